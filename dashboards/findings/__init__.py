@@ -1,6 +1,6 @@
 """Summarises results in words: the headline, the bottleneck behind it, and further facts."""
 
-from dashboards.findings.comparison import LOADS, VARIED, Comparison, compare, compared_point
+from dashboards.findings.comparison import LOADS, Comparison, compare, compared_point
 from dashboards.findings.delays import read_regions
 from dashboards.findings.facts import fastest
 from dashboards.findings.last_suite import accepted_p99_ms
@@ -12,7 +12,6 @@ from experiments.results.word_lists import listed
 
 __all__ = [
     "LOADS",
-    "VARIED",
     "Comparison",
     "Fact",
     "Findings",

@@ -1,36 +1,30 @@
 """Compares the slowest and the fastest protocol that have equal settings.
 
-A *point* is one combination of settings, with the medians of its runs. A *curve* has the points of
-one protocol along one varied setting, called `along`, such as the number of clients. `compare`
-groups the curves whose other settings are equal, and makes a `Comparison` of each group. A curve
-holds its points twice: as the DataFrame `rows`, and as the dicts `records`.
-
-A point is a *peak* if it saturates a resource of its hosts. A *search for the peak* chooses the
-load and some other settings for each protocol separately.
+`compare` makes a `Comparison` of each combination of a `Sweep`. A curve holds its points twice: as
+the DataFrame `rows`, and as the dicts `records`.
 """
 
 import math
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from types import MappingProxyType
 from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.plots.curves import Curve, split_into_curves
+from dashboards.findings.sweep import Settings, Sweep
+from dashboards.plots.curves import Curve
 from experiments.results.estimate import Contrast, contrast
-from experiments.results.gains import Gain, Peak, compare_peaks
+from experiments.results.gains import Gain, Peak, compare_peaks, is_held_back
 from experiments.results.host_resources import own_capacities
-from experiments.results.limits import Limit, is_peak
+from experiments.results.limits import Cause, Limit, is_peak
 from experiments.results.measures import THROUGHPUT
-from experiments.results.peaks import AT, as_asked, has_peaks
+from experiments.results.peaks import AT, has_peaks
 from experiments.results.rows import Point, RunOrPoint, cell, points_in
 
 LOADS = {"clients": "clients", "arrival_rate_rps": "requests/s offered"}
 """Settings that define the load, with their units."""
-
-VARIED = {**LOADS, "replicas": "hosts", "request_bytes": "bytes of payload"}
-"""Settings that can be on the horizontal axis, with their units."""
 
 
 def limits_of(row: RunOrPoint) -> dict[str, float]:
@@ -46,7 +40,7 @@ class Comparison(NamedTuple):
     """The slowest and the fastest protocol with equal settings, and their compared points."""
 
     along: str
-    """The varied setting: a key of `VARIED`."""
+    """The load: a key of `LOADS`."""
     curves: tuple[Curve, ...]
     """The curves of all protocols, the slowest first."""
     slower: Point
@@ -56,6 +50,8 @@ class Comparison(NamedTuple):
 
     It is inf if nothing was cut off.
     """
+    settings: Settings = MappingProxyType({})
+    """The values of the varied settings, if the study has other combinations."""
 
     @property
     def contrast(self) -> Contrast:
@@ -64,24 +60,14 @@ class Comparison(NamedTuple):
 
     @property
     def gain(self) -> Gain:
-        """The peak of the faster protocol relative to that of the slower one.
-
-        Each peak has the throughput of the compared point, and the limit of `points_at_limit`.
-        """
-        slower_at_limit, faster_at_limit = self.points_at_limit
-        faster = Peak.of(self.faster)._replace(limit=Limit.of(faster_at_limit))
-        slower = Peak.of(self.slower)._replace(limit=Limit.of(slower_at_limit))
+        """The peak of the faster protocol relative to that of the slower one."""
+        slower, faster = (peak_of(self.curves[end], self.along) for end in (0, -1))
         return compare_peaks(faster, slower)
 
     @property
     def ratio(self) -> float:
         """Throughput of the faster protocol divided by that of the slower one."""
         return self.contrast.times.value
-
-    @property
-    def has_load_curves(self) -> bool:
-        """Whether the load was varied, with at least three points for each protocol."""
-        return self.along in LOADS and all(len(curve.rows) > 2 for curve in self.curves)
 
     @property
     def is_equal(self) -> bool:
@@ -100,31 +86,22 @@ class Comparison(NamedTuple):
 
     @property
     def points_at_limit(self) -> tuple[Point, Point]:
-        """The points that show what limits the slower and the faster protocol.
-
-        If a compared point saturates no resource, the last point of its curve takes its place,
-        because a limit shows best under the highest load.
-        """
-        slower = self.slower if is_peak(self.slower) else self.curves[0].records[-1]
-        faster = self.faster if is_peak(self.faster) else self.curves[-1].records[-1]
+        """The `limiting_point` of the slower and of the faster protocol."""
+        slower, faster = (limiting_point(self.curves[end], self.along) for end in (0, -1))
         return slower, faster
 
 
-def compare(points: pd.DataFrame, *ignored: str) -> Iterator[Comparison]:
-    """Yield the slowest and the fastest protocol for each combination of settings but `ignored`."""
-    # The axis is the setting to which the user, and not a search, has given the most values.
-    asked = as_asked(points)
-    along = max(VARIED, key=lambda key: asked[key].nunique())
-    by_settings: defaultdict[int, list[Curve]] = defaultdict(list)
-    for curve in split_into_curves(points, along, *ignored):
-        by_settings[curve.rank].append(curve)  # Curves with equal settings have the same rank.
-    for curves in by_settings.values():
-        if along == "clients" and has_peaks(curves[0].rows):  # Searches choose different loads.
-            compared = compare_curves(curves, along)
+def compare(sweep: Sweep) -> Iterator[Comparison]:
+    """Yield the slowest and the fastest protocol of each combination that has several."""
+    for settings, by_protocol in sweep.combinations:
+        curves = list(by_protocol.values())
+        # A search, or a case for each protocol, gives each curve its own loads.
+        if has_peaks(curves[0].rows) or not common_values(curves[:2], sweep.along):
+            compared = compare_curves(curves, sweep.along)
         else:
-            compared = _compare_at_last_common_value(curves, along)
+            compared = _compare_at_last_common_value(curves, sweep.along)
         if compared:
-            yield compared
+            yield compared._replace(settings=settings)
 
 
 def _compare_at_last_common_value(curves: Sequence[Curve], along: str) -> Comparison | None:
@@ -152,13 +129,14 @@ def compare_best_settings(points: pd.DataFrame, p99_ms_max: float) -> Iterator[C
     best = points.sort_values("throughput_rps").drop_duplicates(
         ["case", "protocol", "clients"], keep="last"
     )
-    for _, case_points in best.sort_values("clients").groupby("case"):
+    has_cases = best["case"].nunique() > 1
+    for case, case_points in best.sort_values("clients").groupby("case"):
         curves = [
             Curve(str(protocol), description, rank=0, rows=rows, records=points_in(rows))
             for protocol, rows in case_points.groupby("protocol")
         ]
         if compared := compare_curves(curves, "clients"):
-            yield compared
+            yield compared._replace(settings={"case": case} if has_cases else {})
 
 
 def compare_curves(curves: Iterable[Curve], along: str) -> Comparison | None:
@@ -202,6 +180,28 @@ def compared_point(curve: Curve, along: str) -> Point:
     if along == "clients" and last["peak_role"] == AT:
         return last
     return max(curve.records, key=throughput_of)
+
+
+def reached_peak(point: Point) -> bool:
+    """Return whether a point saturated a resource, and its fixed settings did not hold it back."""
+    return is_peak(point) and not is_held_back(point)
+
+
+def limiting_point(curve: Curve, along: str) -> Point:
+    """Return the point that shows what limits a curve.
+
+    If its `compared_point` saturates no resource, that is the last one, because a limit shows best
+    under the highest load.
+    """
+    compared = compared_point(curve, along)
+    return compared if is_peak(compared) else curve.records[-1]
+
+
+def peak_of(curve: Curve, along: str) -> Peak:
+    """Return the throughput of the `compared_point`, with the limit of the `limiting_point`."""
+    limiting = limiting_point(curve, along)
+    limit = Limit(Cause.CLIENTS) if is_held_back(limiting) else Limit.of(limiting)
+    return Peak.of(compared_point(curve, along))._replace(limit=limit)
 
 
 def throughput_of(point: Point) -> float:

@@ -1,44 +1,43 @@
 """Reports in words how long clients wait: after faults, below the peak load, and in each region.
 
-`after_faults`, `below_the_peak` and `by_region` each take a `Study`, the results of one experiment,
-and return `Findings`: a main sentence and further facts. A *point* is one combination of settings,
-with the medians of its runs. *Peers* are points that a fact compares, usually one of each protocol.
-
-The setting `faults` is a *schedule* such as "1 kill leader; 3 restart host 0", and `case` is the
-user's name for settings that change together. A *measure* is a column with a result.
+The setting `faults` is a *schedule* such as "1 kill leader; 3 restart host 0".
 """
 
-import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from html import unescape
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.last_suite import accepted_p99_ms
+from dashboards.findings.comparison import limiting_point
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.study import Fact, Findings, Study
+from dashboards.findings.sweep import EACH_POINT, Sweep
+from dashboards.findings.sweep_words import SweepWords
+from dashboards.findings.value_answer import Quantity, as_fact, of_values
 from dashboards.findings.words import (
     lowest_in_words,
     name_of,
     named,
     range_of,
     values_of,
-    with_names,
     with_value,
 )
-from dashboards.plots.curves import split_into_curves, varying_settings
-from dashboards.plots.latency import delay_measure_for, is_about_latency, with_most_hosts
+from dashboards.plots.latency import delay_measure_for, delays, has_trials, is_about_latency
+from dashboards.plots.open_loop import has_offered_loads
+from dashboards.plots.time_series.partitions import has_partitions
 from dashboards.plots.world_map import place_name
+from dashboards.style.phrases import count
+from dashboards.style.theme import Plot
 from experiments.analysis.fault_words import first_verb
+from experiments.analysis.wording import sentences
 from experiments.results import store
 from experiments.results.estimate import leading, ranked
 from experiments.results.latency_tables import latency_by_region
-from experiments.results.measures import MEAN_LATENCY, MEASURES, WAIT
+from experiments.results.limits import is_peak
+from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.points import is_valid
-from experiments.results.rows import Point, cell, points_in
+from experiments.results.rows import Point, points_in
 from experiments.results.variants import with_variants
 from experiments.results.word_lists import listed
 
@@ -51,111 +50,54 @@ _FAULT_NOUNS = {
 }
 """The noun for each verb of a schedule of faults."""
 
-_LINK_SETTINGS = ("faults", "case", "clients", "replicas", "request_bytes")
-"""The settings by which the link of a fact selects its runs."""
-
 _MEDIAN_LATENCY = "latency_ms_p50"
 
-
-class _Peers(NamedTuple):
-    """Points that are compared, and the settings that they share but other points do not."""
-
-    points: Sequence[Point]
-    settings: str
-    """The shared settings in words, such as "n = 5". It may be empty."""
-
-
-class _MeasuredFact(NamedTuple):
-    """A fact, and the measure whose values it reports."""
-
-    fact: Fact
-    measure: str
-
-
-def _peer_groups(points: pd.DataFrame) -> list[_Peers]:
-    """Return the peers at each combination of settings, those with the highest settings first.
-
-    Unless all combinations have the same two or more protocols, all points form a single group.
-    """
-    by_settings: dict[str, list[Point]] = {}
-    # Split along "protocol", each curve is a single point. Its `rank` numbers its settings in
-    # ascending order, and `settings` describes them as HTML.
-    curves = split_into_curves(points, "protocol")
-    for curve in sorted(curves, key=lambda curve: -curve.rank):
-        by_settings.setdefault(unescape(curve.settings), []).extend(curve.records)
-    protocol_sets = {
-        frozenset(point["protocol"] for point in peers) for peers in by_settings.values()
-    }
-    have_same_protocols = len(protocol_sets) <= 1
-    if not have_same_protocols or len(min(protocol_sets)) < 2:
-        return [_Peers(with_names(points), "")]
-    return [_Peers(peers, settings) for settings, peers in by_settings.items()]
-
-
-def _compare_peers(
-    title: str, peers: _Peers, measure: str, text: str, all_points: pd.DataFrame
-) -> _MeasuredFact:
-    """Return a fact with the values of a measure among some peers.
-
-    The fact links to their runs by the settings that vary in `all_points`, but not among the peers.
-    """
-    varied = varying_settings(all_points, _LINK_SETTINGS)
-    varied_among_peers = varying_settings(pd.DataFrame(peers.points), varied)
-    first = peers.points[0]
-    settings = {key: cell(first, key) for key in varied if key not in varied_among_peers}
-    if peers.settings:
-        title += f" ({peers.settings})"
-    return _MeasuredFact(Fact(title, range_of(peers.points, measure), text, settings), measure)
-
-
-def _findings_from_facts(facts: Sequence[_MeasuredFact], first: _Peers) -> Findings:
-    """Make the first fact the main sentence, and keep the rest. `first` are that fact's points."""
-    (main, main_measure), *other_facts = facts
-    sentence = f"{main.title}, the {_name_of_measure(main_measure)} is {main.value}."
-    explained = [
-        fact._replace(text=f"This is the {_name_of_measure(measure)}. {fact.text}".strip())
-        for fact, measure in other_facts
-    ]
-    return Findings(sentence, main.text, explained, conditions=conditions_of(first.points))
-
-
-def _name_of_measure(measure: str) -> str:
-    return "longest wait for a reply" if measure == WAIT else MEASURES[measure].name
+_PARTS_OF_WAIT = (
+    Quantity("leaderless_s", "time until a new leader takes over"),
+    Quantity("retry_wait_s", "further time until the client retries"),
+)
 
 
 def after_faults(study: Study) -> Findings:
-    """Compare what clients notice of each schedule of faults. The longest wait comes first."""
-    faulty = study.points[study.points["faults"] != ""].sort_values(["case", "faults"])
-    schedules = {str(faults): points for faults, points in faulty.groupby("faults", sort=False)}
-    titles = {
-        faults: _fault_title(faults, set(points["case"])) for faults, points in schedules.items()
-    }
-    uses_of_title = Counter(titles.values())
-    compared: list[tuple[_MeasuredFact, _Peers]] = []
-    for faults, points in schedules.items():
-        title = titles[faults]
-        if uses_of_title[title] > 1:
-            title += f" ({faults})"
-        measure = delay_measure_for(faults)
-        compared += [
-            (_compare_peers(title, peers, measure, _explain_wait(peers), faulty), peers)
-            for peers in _peer_groups(points)
-        ]
-    worst, worst_peers = max(compared, key=lambda pair: _severity(*pair))
-    others = [fact for fact, _ in compared if fact is not worst]
-    return _findings_from_facts([worst, *others], worst_peers)
+    """Compare what clients notice of faults: the longest wait, or the latency after slowdowns."""
+    faulty = study.points[study.points["faults"] != ""]
+    has_outage = faulty["faults"].map(delay_measure_for) == WAIT
+    if has_outage.any():
+        points, quantity = faulty[has_outage], Quantity(WAIT, "longest wait for a reply")
+    else:
+        points, quantity = faulty, Quantity.of(MEAN_LATENCY)
+    sweep = Sweep.of(points, EACH_POINT)
+    findings = of_values(sweep, quantity, _fault_title(points))
+    reason, facts = findings.reason, list(findings.facts)
+    for part in _parts_of_wait(points):
+        if len(sweep.combinations) == 1:
+            reason = sentences(reason, part.text)
+        else:
+            facts.append(part)
+    facts += as_fact("Throughput, faults included", sweep, Quantity.of(THROUGHPUT))
+    if len(points) < len(faulty):
+        slowed = faulty[~has_outage]
+        latency = Quantity.of(MEAN_LATENCY)
+        facts += as_fact(_fault_title(slowed), Sweep.of(slowed, EACH_POINT), latency)
+    return findings._replace(
+        reason=reason,
+        facts=facts,
+        plot=_figure_of_faults(faulty, sweep),
+        conditions=conditions_of(points_in(faulty)),
+        varied=sweep.varied,
+    )
 
 
-def _severity(fact: _MeasuredFact, peers: _Peers) -> tuple[bool, float]:
-    """Return a key by which an outage is worse than a slowdown, and a longer delay is worse."""
-    delays = [cell(point, fact.measure) for point in peers.points]
-    return fact.measure == WAIT, max((delay for delay in delays if delay >= 0), default=0.0)
+def _figure_of_faults(faulty: pd.DataFrame, sweep: Sweep) -> Plot[...] | None:
+    """Return the bars of the waits if settings vary, unless the question has a better figure."""
+    return delays if sweep.varied and not (has_trials(faulty) or has_partitions(faulty)) else None
 
 
-def _fault_title(faults: str, cases: set[str]) -> str:
-    """Return a title such as "After a crash". If the fault has a single case, it names that."""
-    fault = _FAULT_NOUNS.get(first_verb(faults), "fault")
-    case = next(iter(cases)) if len(cases) == 1 else ""
+def _fault_title(points: pd.DataFrame) -> str:
+    """Return a title such as "After a crash". If the points have a single case, it names that."""
+    nouns = {_FAULT_NOUNS.get(first_verb(faults), "fault") for faults in points["faults"]}
+    fault = nouns.pop() if len(nouns) == 1 else "fault"
+    case = points["case"].iloc[0] if points["case"].nunique() == 1 else ""
     names_the_fault = case.endswith((*_FAULT_NOUNS.values(), "fault"))  # As in "leader crash".
     if names_the_fault:
         article = "an" if case[0] in "aeiou" else "a"
@@ -163,18 +105,14 @@ def _fault_title(faults: str, cases: set[str]) -> str:
     return f"After a {fault} ({case})" if case else f"After a {fault}"
 
 
-def _explain_wait(peers: _Peers) -> str:
-    """Report the two parts of the wait, for the points whose leader was replaced."""
-    openings = {
-        "leaderless_s": "The time until a new leader takes over is",
-        "retry_wait_s": "The further time until the client retries is",
-    }
-    sentences = []
-    for measure, opening in openings.items():
-        known = [point for point in peers.points if cell(point, measure) >= 0]  # Not nan.
-        if known:
-            sentences.append(f"{opening} {range_of(known, measure)}.")
-    return " ".join(sentences)
+def _parts_of_wait(points: pd.DataFrame) -> Iterator[Fact]:
+    """Yield the two parts of the wait, for the points whose leader was replaced."""
+    for part in _PARTS_OF_WAIT:
+        known = points[points[part.measure].notna()]
+        if len(known):
+            title = part.name.removeprefix("further ").capitalize()
+            scope = "" if len(known) == len(points) else ", where the leader was replaced"
+            yield from as_fact(title + scope, Sweep.of(known, EACH_POINT), part)
 
 
 def below_the_peak(study: Study) -> Findings | None:
@@ -182,43 +120,68 @@ def below_the_peak(study: Study) -> Findings | None:
 
     Return None if the study is about throughput instead.
     """
-    if not is_about_latency(study.points):
+    if study.is_tuned or not _asks_for_latency(study):
         return None
-    # With a bound on the latency, the user asks for the highest throughput within that bound.
-    has_latency_bound = accepted_p99_ms(study.folder) < math.inf
-    if has_latency_bound:
-        return None
-    groups = _peer_groups(study.points)
-    facts = []
-    for peers in groups:
-        load_setting = "arrival_rate_rps" if peers.points[0]["arrival_rate_rps"] else "clients"
-        loads = {with_value(point, load_setting) for point in peers.points}
-        title = f"With {next(iter(loads))}" if len(loads) == 1 else "Below the peak"
-        winner_sentence = (
-            f"{lowest_in_words(peers.points, MEAN_LATENCY)}." if len(peers.points) > 1 else ""
-        )
-        # If the groups differ only in their load, the title need not repeat their settings.
-        title_suffices = study.points[load_setting].nunique() == len(groups)
-        titled = peers._replace(settings="") if title_suffices else peers
-        facts.append(_compare_peers(title, titled, MEAN_LATENCY, winner_sentence, study.points))
-    return _findings_from_facts(facts, groups[0])
+    points = points_in(study.points)
+    sweep = Sweep.of(study.points, EACH_POINT)
+    loads = {with_value(point, study.sweep.along) for point in points}
+    has_one_kind_of_load = study.points["arrival_rate_rps"].gt(0).nunique() == 1
+    condition = f"With {loads.pop()}" if len(loads) == 1 and has_one_kind_of_load else ""
+    # The figure of several offered loads shows percentiles, and the others show the mean.
+    measure = _MEDIAN_LATENCY if has_offered_loads(study.points) else MEAN_LATENCY
+    findings = of_values(sweep, Quantity.of(measure), condition)
+    reason = findings.reason
+    if len(sweep.combinations) == 1 and len(points) > 1:
+        peers = [curve.records[0] for curve in sweep.curves]
+        reason = sentences(f"{lowest_in_words(peers, measure)}.", reason)
+    facts = [*findings.facts, *as_fact("Tail latency", sweep, Quantity.of("latency_ms_p99"))]
+    if study.sweep.along == "clients":  # In an open loop, the throughput is the offered load.
+        facts += as_fact("Throughput", sweep, Quantity.of(THROUGHPUT))
+    plot = delays if sweep.varied and measure == MEAN_LATENCY else None
+    return findings._replace(reason=reason, facts=facts, plot=plot, varied=sweep.varied)
+
+
+def _asks_for_latency(study: Study) -> bool:
+    """Return whether the load is light, or is an offered rate or in regions and shows few peaks."""
+    sweep = study.sweep
+    has_peak = [
+        any(is_peak(limiting_point(curve, sweep.along)) for curve in combination.curves.values())
+        for combination in sweep.combinations
+    ]
+    if sweep.along == "arrival_rate_rps":
+        return not all(has_peak)
+    is_in_regions = bool(study.points["regions"].any()) and not any(has_peak)
+    return is_in_regions or is_about_latency(study.points)
 
 
 def by_region(study: Study) -> Findings | None:
-    """Name the two protocols that have the lowest latency in most regions."""
-    if study.folder is None:
+    """Name the protocols with the lowest latency in the regions, for each number of hosts."""
+    sweep = Sweep.of(study.points, EACH_POINT)
+    is_one_for_each_size = len(sweep.combinations) == study.points["replicas"].nunique()
+    if study.folder is None or not is_one_for_each_size:
         return None
     try:
         regions = read_regions(study.folder, study.runs)
     except store.ResultsError:
         return None
-    by_place = {
-        place_name(str(region)): points_in(points)
-        for region, points in with_most_hosts(regions).groupby("region")
-    }
-    facts = [_region_fact(place, points) for place, points in by_place.items() if len(points) > 1]
-    sentence = f"With {regions['replicas'].max()} hosts, {_lowest_latencies(by_place)}."
-    return Findings(sentence, "", facts, regions=regions)
+    statements = []
+    facts = []
+    for hosts in sorted(regions["replicas"].unique(), reverse=True):
+        by_place = {
+            place_name(str(region)): points_in(points)
+            for region, points in regions[regions["replicas"] == hosts].groupby("region")
+        }
+        system = count([hosts], "host")
+        statements.append(f"With {system}, {_lowest_latencies(by_place)}.")
+        scope = f", with {system}" if sweep.varied else ""
+        facts += [
+            _region_fact(f"In {place}{scope}", points)
+            for place, points in by_place.items()
+            if len(points) > 1
+        ]
+    overall = of_values(sweep, Quantity.of(_MEDIAN_LATENCY), "Over all regions").sentence
+    reason = sentences(*statements[1:], overall, SweepWords(sweep).own_settings())
+    return Findings(statements[0], reason, facts, regions=regions, varied=sweep.varied)
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
@@ -258,9 +221,9 @@ def _most_frequent_winner(winners: Mapping[str, Sequence[str]]) -> tuple[str, st
     return protocol, listed(place for place, names in winners.items() if protocol in names)
 
 
-def _region_fact(place: str, points: Sequence[Point]) -> Fact:
+def _region_fact(title: str, points: Sequence[Point]) -> Fact:
     """Compare the two fastest protocols of a region."""
     pair = ranked(points, _MEDIAN_LATENCY)[:2]
     text = f"The median latency is {values_of(pair, _MEDIAN_LATENCY)}."
     settings = {"replicas": int(pair[0]["replicas"])}
-    return Fact(f"In {place}", lowest_in_words(points, _MEDIAN_LATENCY), text, settings)
+    return Fact(title, lowest_in_words(points, _MEDIAN_LATENCY), text, settings)

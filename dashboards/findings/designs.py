@@ -8,9 +8,10 @@ throughput or a *price*, such as the wait after a crash.
 
 from collections.abc import Sequence
 
-from dashboards.findings.facts import NO_PEAK
+import pandas as pd
+
 from dashboards.findings.measured_conditions import conditions_of
-from dashboards.findings.relief import usual_hosts
+from dashboards.findings.peaks import NO_PEAK
 from dashboards.findings.study import Fact, Findings, Study
 from dashboards.findings.words import best_in_words, name_of, named, price_of, range_of
 from dashboards.plots.designs import Panel, classified
@@ -20,6 +21,9 @@ from experiments.results.limits import is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
 
+USUAL_HOSTS = 5
+"""The number of hosts in the main sentence, if it was measured."""
+
 _CONDITIONS = ("request_bytes", "faults", "regions", "arrival_rate_rps", "kv_conflict_fraction")
 """The settings that distinguish the panels."""
 
@@ -27,7 +31,7 @@ _CONDITIONS = ("request_bytes", "faults", "regions", "arrival_rate_rps", "kv_con
 def compare_designs(study: Study) -> Findings:
     """Compare the best design with a single leader. Each panel of the figure gives a fact."""
     points = classified(study.points)  # This adds the columns "panel" and "design".
-    hosts = usual_hosts(points)
+    hosts = _usual_hosts(points)
     by_panel: dict[Panel, list[Point]] = {}
     for point in points_in(points[points["replicas"] == hosts]):
         design = named(point, cell(point, "design"))
@@ -43,6 +47,12 @@ def compare_designs(study: Study) -> Findings:
         [_panel_fact(panel, by_panel[panel], hosts) for panel in panels],
         conditions=conditions_of(by_panel[main]),
     )
+
+
+def _usual_hosts(points: pd.DataFrame) -> int:
+    """Return the number of hosts for the main sentence: `USUAL_HOSTS`, or else the middle one."""
+    counts = sorted(points["replicas"].unique())
+    return USUAL_HOSTS if USUAL_HOSTS in counts else int(counts[len(counts) // 2])
 
 
 def _main_finding(panel: Panel, points: Sequence[Point]) -> tuple[str, str]:

@@ -1,15 +1,7 @@
 """Finds the facts that accompany the headline on throughput, such as what a gain costs.
 
-A `Comparison` has the slowest and the fastest protocol with equal settings. Each has a *curve*: its
-measured *points* along one varied setting, which is called `along`. That is often one of the
-`LOADS`: the number of clients, or the arrival rate. `curves` has the slowest protocol first, and
-`slower` and `faster` are the two points whose throughputs are compared. A throughput is a *peak* if
-it saturates a resource of the hosts. If a search for the peak has chosen some settings of a point,
-its column `tuned` lists them.
-
-`main` is the comparison that the headline reports, and `other` is one with other settings. Most
-public functions look at `main` from one other angle, and yield a `Fact` if the results allow one. A
-fact has a title, a value of a few words, a text with the numbers, and the settings of its runs.
+Each public function looks at one `Comparison` from another angle, and yields a `Fact` if the
+results allow one.
 """
 
 from collections import defaultdict
@@ -29,7 +21,6 @@ from dashboards.findings.comparison import (
     protocols_of,
     throughput_of,
 )
-from dashboards.findings.peaks import what_limited
 from dashboards.findings.study import Fact
 from dashboards.findings.words import (
     SAME,
@@ -54,26 +45,19 @@ from experiments.results.offered_load import sustained_load
 from experiments.results.rows import Point, as_point, cell, points_in
 from experiments.results.word_lists import listed
 
-NO_PEAK = "Peak not reached"
 
-
-def with_other_host_count(main: Comparison, comparisons: Sequence[Comparison]) -> Iterator[Fact]:
-    """Compare with another number of hosts than the headline does.
-
-    That is the largest number. If `main` itself varies the hosts, its headline already reports the
-    largest, so this takes the smallest.
-    """
-    if main.along == "replicas":
-        other = next(compare_by_value(main), main)
-    else:
-        # A comparison `is_limited` if each host has resource limits of its own.
-        on_like_hosts = [
-            comparison for comparison in comparisons if comparison.is_limited == main.is_limited
-        ]
-        other = max(on_like_hosts, key=lambda comparison: int(comparison.slower["replicas"]))
-    hosts = other.slower["replicas"]
-    if hosts != main.slower["replicas"]:
-        yield compared_fact(f"With {hosts} hosts", main, other, "replicas")
+def of_comparison(main: Comparison, *, has_least_load: bool = True) -> list[Fact]:
+    """Return all facts about a comparison. Two that have the same text count once."""
+    candidates = [
+        *at_load_without_gain(main),
+        *(latency_at_least_load(main) if has_least_load else ()),
+        *latency_at_equal_throughput(main),
+        *cpu_cost(main),
+    ]
+    distinct: dict[str, Fact] = {}
+    for fact in candidates:
+        distinct.setdefault(fact.text, fact)
+    return list(distinct.values())
 
 
 def fastest(points: pd.DataFrame) -> str:
@@ -100,15 +84,6 @@ def _fastest_by_size(points: pd.DataFrame) -> dict[str, list[Any]]:
         names = map(name_of, leading(points_in(rows), THROUGHPUT))
         sizes[" or ".join(dict.fromkeys(names))].append(size)
     return sizes
-
-
-def fastest_by_request_size(points: pd.DataFrame) -> Iterator[Fact]:
-    """Name the fastest protocols, if there are more than two protocols."""
-    if points["protocol"].nunique() > 2 and points["request_bytes"].nunique() > 1:
-        winners = list(_fastest_by_size(points))
-        depends = f"Depends on the {sized_item(points['service'])} size"
-        value = winners[0] if len(winners) == 1 else depends
-        yield Fact("Highest throughput", value, fastest(points), {})
 
 
 def latency_at_equal_throughput(main: Comparison) -> Iterator[Fact]:
@@ -167,7 +142,7 @@ def _is_ahead(main: Comparison, other: Comparison) -> bool:
 
 def at_load_without_gain(main: Comparison) -> Iterator[Fact]:
     """Compare at the highest load at which the faster protocol is not ahead yet."""
-    if main.along not in LOADS or main.is_equal or main.slower["tuned"]:
+    if main.is_equal or main.slower["tuned"]:
         return
     # The lowest load is skipped, because `latency_at_least_load` already reports on it.
     above_least_load = list(compare_by_value(main))[1:]
@@ -176,8 +151,7 @@ def at_load_without_gain(main: Comparison) -> Iterator[Fact]:
         other = not_ahead[-1]
         load = cell(other.curves[0].records[-1], main.along)
         title = f"With up to {load:,.0f} {LOADS[main.along]}"
-        value = _throughput_value(main, other, other.contrast.in_words)
-        yield _throughput_fact(title, value, main, other, main.along)
+        yield _throughput_fact(title, main, other, {main.along: load})
 
 
 def latency_at_least_load(main: Comparison) -> Iterator[Fact]:
@@ -200,7 +174,7 @@ def latency_at_least_load(main: Comparison) -> Iterator[Fact]:
         fewest = min(client_counts)
         points = [slower_by_clients[fewest], faster_by_clients[fewest]]
         only = "" if all(map(is_peak, points)) else "only "
-        title = f"With {only}{fewest:,} clients"
+        title = f"With {only}{with_value(points[0], 'clients')}"
         yield _latency_fact(title, points, {"clients": fewest})
 
 
@@ -216,14 +190,6 @@ def _latency_fact(title: str, points: Sequence[Point], settings: Mapping[str, An
     return Fact(title, value, f"The mean latency is {values_of(points, LATENCY)}.", settings)
 
 
-def largest_difference(main: Comparison, comparisons: Sequence[Comparison]) -> Iterator[Fact]:
-    """Compare at the request size at which the difference is largest."""
-    other = max(comparisons, key=lambda comparison: comparison.ratio)
-    key = "request_bytes"
-    if cell(other.slower, key) != cell(main.slower, key):
-        yield compared_fact(f"With {with_value(other.slower, key)}", main, other, key)
-
-
 def cpu_cost(main: Comparison) -> Iterator[Fact]:
     """Compare the CPU time that all hosts need for a request."""
     points = [main.slower, main.faster]
@@ -236,68 +202,36 @@ def cpu_cost(main: Comparison) -> Iterator[Fact]:
         yield Fact("CPU time per request", value, text, {})
 
 
-def with_local_reads_or_no_limits(main: Comparison, others: Sequence[Comparison]) -> Iterator[Fact]:
-    """Compare with reads that any replica serves, and on hosts without limits."""
-    with_local_reads = [other for other in others if other.slower["reads_from"] == "any_replica"]
-    if main.slower["reads_from"] == "log" and with_local_reads:
-        yield compared_fact(
-            "When any replica serves reads", main, with_local_reads[0], "reads_from"
-        )
-    unlimited = next((other for other in others if not other.is_limited), None)
-    if main.is_limited and unlimited:
-        case = unlimited.slower["case"]
-        # The fact links to its runs by a filter on the table of runs, so it needs a column that the
-        # table shows. A `profile` sets the limits of the hosts, and a `case` names several
-        # settings. If the case differs, the table shows the case and not the profile.
-        if case == main.slower["case"]:
-            yield compared_fact("Without resource limits", main, unlimited, "profile")
-        else:
-            title = f'In the case "{case}", without resource limits'
-            yield compared_fact(title, main, unlimited, "case")
-
-
-def compared_fact(title: str, main: Comparison, other: Comparison, key: str) -> Fact:
-    """Return a fact about the peaks in `other`, which differs from `main` in the setting `key`."""
-    gain = other.gain
-    times: str | None
-    if other.slower["faults"]:  # Runs with faults have no peak, so the measured ratio counts.
-        times = other.contrast.in_words
-    elif gain.is_over_a_peak:  # The slower protocol reached its peak.
-        times = gain.in_words
-    else:
-        times = None
-    value = _throughput_value(main, other, times)
-    fact = _throughput_fact(title, value, main, other, key)
-    return fact._replace(text=sentences(fact.text, what_limited(other.points_at_limit)))
-
-
-def _throughput_value(main: Comparison, other: Comparison, times: str | None) -> str:
-    """Return the result of `other` in a few words. `times` is its ratio, if that is known."""
+def _throughput_value(main: Comparison, other: Comparison) -> str:
+    """Return the result of `other`, in which the winner of `main` is not ahead, in a few words."""
     if other.is_equal:
         reversal = _largest_reversal(main, other)
         return f"{name_of(reversal.faster)} is ahead" if reversal else "About the same throughput"
     if other.may_be_chance:
         return UNCLEAR
-    if other.faster["protocol"] != main.faster["protocol"]:
-        return f"{name_of(other.faster)} is ahead"
-    if times is None:
-        return NO_PEAK
-    return f"{times.capitalize()} the throughput"
+    return f"{name_of(other.faster)} is ahead"
 
 
-def _throughput_fact(title: str, value: str, main: Comparison, other: Comparison, key: str) -> Fact:
+def _throughput_fact(
+    title: str, main: Comparison, other: Comparison, settings: Mapping[str, Any]
+) -> Fact:
     """Return a fact whose text gives the throughputs of `other`, and any guarantee given up."""
-    statements = []
-    if reversal := _largest_reversal(main, other):
-        load = with_value(reversal.slower, other.along)
-        slower, faster = names_of(reversal)
-        times = reversal.contrast.in_words
-        statements.append(f"With {load}, {faster} reaches {times} the throughput of {slower}.")
-    measure = "highest throughput" if other.along in LOADS else "throughput"
-    statements.append(f"The {measure} is {values_of([other.slower, other.faster], THROUGHPUT)}.")
+    statements = [reversal_in_words(main, other)]
+    rates = values_of([other.slower, other.faster], THROUGHPUT)
+    statements.append(f"The highest throughput is {rates}.")
     if price := price_of(other.gain):
         statements.append(f"{name_of(other.faster)} is faster{price}.")
-    return Fact(title, value, " ".join(statements), {key: cell(other.slower, key)})
+    return Fact(title, _throughput_value(main, other), sentences(*statements), settings)
+
+
+def reversal_in_words(main: Comparison, other: Comparison) -> str:
+    """Return a sentence on the `_largest_reversal`, or "" if there is none."""
+    reversal = _largest_reversal(main, other)
+    if reversal is None:
+        return ""
+    load = with_value(reversal.slower, other.along)
+    slower, faster = names_of(reversal)
+    return f"With {load}, {faster} reaches {reversal.contrast.in_words} the throughput of {slower}."
 
 
 def _largest_reversal(main: Comparison, other: Comparison) -> Comparison | None:
@@ -307,7 +241,7 @@ def _largest_reversal(main: Comparison, other: Comparison) -> Comparison | None:
     before they reach it. Return None unless its ratio exceeds that of the highest throughputs.
     """
     along = other.along
-    if along not in LOADS or other.slower["tuned"]:  # A search gives each protocol its own loads.
+    if other.slower["tuned"]:  # A search gives each protocol its own loads.
         return None
     pair = [curve for curve in other.curves if curve.protocol in protocols_of(main)]
     reversals = []

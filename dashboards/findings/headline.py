@@ -1,30 +1,38 @@
 """Writes the headline of a set of results: which protocol has more throughput, and why.
 
-Each public function takes a `Study`, the results of one experiment, and returns `Findings`: a main
-sentence, its reason, and further facts. The module `questions` chooses among these functions.
-
-A *point* is one combination of settings with its measurements. A `Comparison` has the slowest and
-the fastest protocol with equal settings, and `main` is the one that the headline reports. If the
-load was varied, each protocol is compared at its highest throughput. Otherwise both are compared at
-the last value of the varied setting, such as the number of hosts.
-
-A throughput is a *peak* if a resource of the hosts was saturated. The *gain* is the ratio of two
-peaks. If a protocol stayed below its peak, the gain is only a bound, or unknown:
-`gain.bound` says which. `gain.is_over_a_peak` means that the slower protocol reached its peak, and
-`gain.is_ahead` that the faster one is clearly ahead.
+A study with one combination of settings gets a sentence on its `Comparison`. One with several gets
+the range of its gains or, if no gain is known, that of its throughputs.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
 from dashboards.findings import facts
-from dashboards.findings.comparison import LOADS, Comparison
+from dashboards.findings.comparison import (
+    LOADS,
+    Comparison,
+    compared_point,
+    limiting_point,
+    reached_peak,
+)
+from dashboards.findings.gain_answer import of_gains
+from dashboards.findings.gain_spread import gain_spreads
 from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.measured_conditions import conditions_of
-from dashboards.findings.peaks import how_to_reach_peaks, saturation, what_limited
+from dashboards.findings.peaks import (
+    how_to_reach_peaks,
+    missed_peaks,
+    peaks_fact,
+    saturated,
+    saturation,
+    what_limited,
+)
 from dashboards.findings.study import Fact, Findings, Study
+from dashboards.findings.sweep import EACH_POINT, Combination, Settings, Sweep
+from dashboards.findings.sweep_words import SweepWords, upper_first
+from dashboards.findings.value_answer import Quantity, as_fact, of_values
 from dashboards.findings.words import (
     name_of,
     named,
@@ -37,120 +45,196 @@ from dashboards.findings.words import (
     with_value,
 )
 from dashboards.plots.curves import at_lowest_load
-from dashboards.style import theme
-from dashboards.style.phrases import READS
+from dashboards.style import phrases
 from experiments.analysis.wording import sentences
 from experiments.results.estimate import in_words, ranked
-from experiments.results.gains import gain_over
 from experiments.results.limit_words import limit_in_words
-from experiments.results.limits import Cause, cause_of, is_peak, saturates_leader
+from experiments.results.limits import Cause, cause_of, is_peak, measures_latency, saturates_leader
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
-from experiments.results.peaks import has_peaks, with_most_clients
+from experiments.results.peaks import BELOW, has_peaks
 from experiments.results.points import is_valid
-from experiments.results.rows import points_in
-from experiments.results.variants import with_variants
+from experiments.results.rows import Point, cell
 
 
 def of_throughput(study: Study) -> Findings:
-    """Compare the slowest and the fastest protocol, or name the best point of a single one."""
-    if not study.comparisons:
-        return _without_comparison(study)
-    main, *other_comparisons = study.comparisons
-    candidates = [
-        *facts.fastest_by_request_size(with_variants(study.points)),
-        *facts.with_other_host_count(main, study.comparisons),
-        *facts.with_local_reads_or_no_limits(main, other_comparisons),
-        *facts.at_load_without_gain(main),
-        *facts.latency_at_least_load(main),
-        *facts.latency_at_equal_throughput(main),
-        *facts.largest_difference(main, study.comparisons),
-        *facts.cpu_cost(main),
+    """Say which protocol reaches how much throughput, across all that the study has varied."""
+    sweep = study.sweep.only(_under_load(study.sweep))
+    is_single = study.is_tuned or len(sweep.combinations) == 1
+    only_settings = sweep.combinations[0].settings
+    compared = [
+        each for each in study.comparisons if study.is_tuned or each.settings == only_settings
     ]
-    distinct_facts: dict[str, Fact] = {}
-    for fact in candidates:
-        distinct_facts.setdefault(fact.text, fact)
-    sentence, reason = _sentence_and_reason(
-        main, study, _opening_condition(main, other_comparisons)
-    )
-    return Findings(sentence, reason, list(distinct_facts.values()))
-
-
-def by_workload(study: Study) -> Findings | None:
-    """Compare the protocols in each workload."""
-    if not study.comparisons:
-        return None
-    main, *other_comparisons = study.comparisons
-    workload_facts = [
-        facts.compared_fact(f"With {settings_of(other)}", main, other, "case")
-        for other in other_comparisons
-    ]
-    sentence, reason = _sentence_and_reason(main, study, f"With {settings_of(main)}, ")
-    return Findings(sentence, reason, workload_facts)
-
-
-def by_read_path(study: Study) -> Findings | None:
-    """Compare the runs of one protocol by how reads are served."""
-    if study.comparisons:  # These results compare several protocols.
-        return None
-    # `name_of` returns this column in place of the protocol, as in "reads at any replica".
-    points = study.points.assign(name="reads " + study.points["reads_from"].map(READS))
-    by_throughput = ranked(points_in(with_most_clients(points)), THROUGHPUT)
-    by_latency = ranked(points_in(at_lowest_load(points)), MEAN_LATENCY)
-    best, worst = by_throughput[0], by_throughput[-1]
-    protocol = theme.protocol_name(best["protocol"])
-    gain = gain_over(best, worst)
-    if gain.bound == "exact" or (gain.is_over_a_peak and gain.is_ahead):
-        peak = f"the peak throughput that it has with {name_of(worst)}"
-        sentence = f"With {name_of(best)}, {protocol} reaches {gain.in_words} {peak}."
+    if is_single and compared:
+        findings = _of_comparison(compared, study)
+    elif study.is_tuned or len(sweep.curves) == 1:
+        findings = _of_best_point(study)
     else:
-        sentence = f"{protocol} did not reach its peak, so its read modes cannot be compared yet."
-    latency_extremes = [by_latency[0], by_latency[-1]]
-    # Even the lowest load that was measured may saturate a host.
-    load = (
-        "At the lowest measured load" if any(map(is_peak, latency_extremes)) else "Under low load"
+        findings = _of_combinations(sweep, study)
+    if study.is_tuned:
+        return findings
+    conditions = sentences(conditions_of(findings.points), _loads_sentence(sweep))
+    has_light_part = len(sweep.combinations) < len(study.sweep.combinations)
+    latency = _latency_of_light_part(study.sweep, sweep) if has_light_part else ()
+    return findings._replace(conditions=conditions, facts=[*findings.facts, *latency])
+
+
+def _under_load(sweep: Sweep) -> Sequence[Combination]:
+    """Return the combinations but those that have a light load of their own, to measure latency."""
+
+    def loads(combination: Combination) -> set[tuple[int, float]]:
+        return {(point["clients"], point["arrival_rate_rps"]) for point in _points(combination)}
+
+    heavy = [each for each in sweep.combinations if not all(map(measures_latency, _points(each)))]
+    heavy_loads = {load for combination in heavy for load in loads(combination)}
+    return [each for each in sweep.combinations if not heavy or loads(each) & heavy_loads]
+
+
+def _points(combination: Combination) -> list[Point]:
+    return [point for curve in combination.curves.values() for point in curve.records]
+
+
+def _latency_of_light_part(whole: Sweep, loaded: Sweep) -> Iterator[Fact]:
+    left_out = [each.settings for each in loaded.combinations]
+    light = whole.only([each for each in whole.combinations if each.settings not in left_out])
+    points = pd.concat([curve.rows for curve in light.curves])
+    loads = {
+        with_value(point, whole.along) for each in light.combinations for point in _points(each)
+    }
+    is_closed_loop = not points["arrival_rate_rps"].any()
+    title = (
+        f"Latency with {loads.pop()}" if len(loads) == 1 and is_closed_loop else "Under low load"
     )
-    reasons = [f"{load}, the mean latency is {values_of(latency_extremes, MEAN_LATENCY)}."]
-    if gain.bound != "exact":
-        for point in (best, worst):
-            # `what_limited` begins its sentence with the name of the point.
-            subject = f"With {name_of(point)}, it"
-            reasons.append(what_limited([named(point, subject)]))
-        reasons.append(how_to_reach_peaks([best, worst], study.folder))
-    return Findings(sentence, sentences(*reasons), conditions=conditions_of([best, worst]))
+    yield from as_fact(title, Sweep.of(points, EACH_POINT), Quantity.of(MEAN_LATENCY))
 
 
-def _without_comparison(study: Study) -> Findings:
-    """Return the findings of points among which no two protocols have equal settings."""
-    if with_variants(study.points)["protocol"].nunique() > 1:
+def _loads_sentence(sweep: Sweep) -> str:
+    """Return over which loads the highest throughput was taken; "" if a search has chosen them."""
+    curves = sweep.curves
+    if any(curve.records[-1]["tuned"].startswith("clients") for curve in curves):
+        return ""
+    loads = {cell(point, sweep.along) for curve in curves for point in curve.records}
+    if len(loads) == 1:
+        return f"The load was {with_value(curves[0].records[0], sweep.along)}."
+    if all(len(curve.records) == 1 for curve in curves):
+        return ""
+    among = f"{phrases.values(loads)} {LOADS[sweep.along]}"
+    return f"The findings take the highest throughput with {among}."
+
+
+def _of_combinations(sweep: Sweep, study: Study) -> Findings:
+    """Sum up several combinations, by their gains if any is known."""
+    spreads = gain_spreads(sweep)
+    if spreads and spreads[0].known:
+        findings = of_gains(sweep, spreads, study.folder)
+    else:
+        findings = _of_throughputs(sweep, study)
+    further = list(_latency_at_lowest_load(sweep))
+    if main := findings.comparison:
+        own = facts.of_comparison(main, has_least_load=not further)
+        if len(sweep.protocols) > 2:
+            further += as_fact(
+                "Highest throughput", sweep, Quantity(THROUGHPUT, "highest throughput")
+            )
+        further += _with_place(own, main.settings, SweepWords(sweep))
+    return findings._replace(
+        facts=[*findings.facts, *further],
+        points=[compared_point(curve, sweep.along) for curve in sweep.curves],
+        varied=sweep.varied,
+    )
+
+
+def _of_throughputs(sweep: Sweep, study: Study) -> Findings:
+    """Report the throughputs themselves, and why they give no ratio of peaks."""
+    peaks = [reached_peak(limiting_point(curve, sweep.along)) for curve in sweep.curves]
+    has_loads = any(len(curve.records) > 1 for curve in sweep.curves)
+    name = "peak throughput" if all(peaks) else "highest throughput" if has_loads else "throughput"
+    findings = of_values(sweep, Quantity(THROUGHPUT, name))
+    caveat = ""
+    if len(sweep.protocols) > 1 and not study.comparisons:
         or_search = "" if has_peaks(study.points) else ", or use --peak"
-        advice = f"To compare protocols, run them with equal settings{or_search}."
-        return Findings("No two protocols have valid runs with the same settings.", advice)
+        caveat = (
+            "No two protocols have valid runs with the same settings. "
+            f"To compare protocols, run them with equal settings{or_search}."
+        )
+    elif len(sweep.protocols) > 1:
+        caveat = "The peaks cannot be compared yet."
+    reason = sentences(findings.reason, caveat, saturated(sweep), missed_peaks(sweep, study.folder))
+    return findings._replace(reason=reason, facts=[*findings.facts, *peaks_fact(sweep)])
+
+
+def _latency_at_lowest_load(sweep: Sweep) -> Iterator[Fact]:
+    """Compare the latencies at the lowest load that all curves have, or that searches chose."""
+    loads = [{cell(point, sweep.along) for point in curve.records} for curve in sweep.curves]
+    points = pd.concat([curve.rows for curve in sweep.curves])
+    latency = Quantity.of(MEAN_LATENCY)
+    if (points["peak_role"] == BELOW).any():
+        lowest = Sweep.of(at_lowest_load(points), EACH_POINT)
+        yield from as_fact("Latency at the lowest load of each search", lowest, latency)
+    elif (common := set.intersection(*loads)) and not has_peaks(points):
+        lowest = Sweep.of(points[points[sweep.along] == min(common)], EACH_POINT)
+        title = f"Latency with {with_value(lowest.curves[0].records[0], sweep.along)}"
+        for fact in as_fact(title, lowest, latency):
+            yield fact._replace(settings={sweep.along: min(common)})
+
+
+def _with_place(found: Sequence[Fact], settings: Settings, words: SweepWords) -> Iterator[Fact]:
+    """Yield facts about one combination of several, each with the settings at which it holds."""
+    for fact in found:
+        title = ", ".join(filter(None, [fact.title, words.where(settings)]))
+        yield fact._replace(title=title, settings={**settings, **fact.settings})
+
+
+def _of_comparison(comparisons: Sequence[Comparison], study: Study) -> Findings:
+    """Report the first comparison. Only a tuned study has others, one for each case."""
+    main, *others = comparisons
+    words = SweepWords(study.sweep)
+    opening = words.opening(main.settings)
+    if math.isfinite(main.cut_off_at):  # Only some protocols were measured with a higher load.
+        opening = f"With up to {main.cut_off_at:,.0f} {LOADS[main.along]}, "
+    sentence, reason = _sentence_and_reason(main, study, opening)
+    own_settings = "" if study.is_tuned else words.own_settings()
+    between = [compared_point(curve, main.along) for curve in reversed(main.curves[1:-1])]
+    between_sentence = ""
+    if between:
+        rates = values_of(between, THROUGHPUT)
+        between_sentence = f"In between, the highest throughput is {rates}. {what_limited(between)}"
+    other_cases = [
+        Fact(
+            upper_first(words.where(other.settings)),
+            _ratio_clause(other, "throughput"),
+            f"The highest throughput is {values_of([other.slower, other.faster], THROUGHPUT)}.",
+            other.settings,
+        )
+        for other in others
+    ]
+    points = [main.slower, *between, main.faster]
+    best_settings = f"The comparison is for {settings_of(main)}." if study.is_tuned else ""
+    own_facts = _with_place(facts.of_comparison(main), main.settings, words)
+    return Findings(
+        sentence,
+        sentences(own_settings, between_sentence.strip(), reason),
+        [*other_cases, *own_facts],
+        conditions=sentences(conditions_of(points), best_settings),
+        comparison=main,
+        points=points,
+    )
+
+
+def _of_best_point(study: Study) -> Findings:
+    """Return the findings of a single curve, or of the best point of a tuned study."""
     best = ranked(with_names(study.points), THROUGHPUT)[0]
     sentence = f"{name_of(best)} reaches {in_words(best, THROUGHPUT)}."
     reason = ""
     p99_ms_max = accepted_p99_ms(study.folder)  # The user's bound on the latency, or inf.
     if math.isfinite(p99_ms_max):
         sentence = f"With a 99th percentile of at most {p99_ms_max:g} ms, {sentence}"
-    elif is_peak(best):
-        saturated = f"This is its peak throughput, which saturates {limit_in_words(best)}."
-        reason = sentences(saturated, other_options(best))
+    elif reached_peak(best):
+        resource = f"This is its peak throughput, which saturates {limit_in_words(best)}."
+        reason = sentences(resource, other_options(best))
     elif cause_of(best) is not Cause.UNKNOWN:
         advice = how_to_reach_peaks([best], study.folder)
         reason = sentences(what_limited([named(best, "It")]), advice)
-    return Findings(sentence, reason, conditions=conditions_of([best]))
-
-
-def _opening_condition(main: Comparison, others: Sequence[Comparison]) -> str:
-    """Return the condition of the main comparison, such as "With 5 hosts, "; or "" if none."""
-    if main.along not in LOADS:
-        return f"With {with_value(main.slower, main.along)}, "
-    if math.isfinite(main.cut_off_at):  # Only some protocols were measured with a higher load.
-        return f"With up to {main.cut_off_at:,.0f} {LOADS[main.along]}, "
-    case = main.slower["case"]  # The user's name for settings that change together.
-    has_other_cases = any(other.slower["case"] != case for other in others)
-    if case and case == main.faster["case"] and has_other_cases:
-        return f"With {case}, "
-    return ""
+    return Findings(sentence, reason, conditions=conditions_of([best]), points=[best])
 
 
 def _sentence_and_reason(main: Comparison, study: Study, opening: str) -> tuple[str, str]:

@@ -18,6 +18,7 @@ from experiments.analysis.wording import sentences
 from experiments.results.host_resources import has_real_hosts, own_capacities
 from experiments.results.host_usage import has_single_leader
 from experiments.results.rows import Point, RunOrPoint, points_in
+from experiments.results.variants import Variant
 from experiments.results.word_lists import listed
 from experiments.suite.run_config import config_of
 
@@ -54,26 +55,31 @@ def conditions_of(points: Sequence[Point], about: str = "") -> str:
 def _is_modelled_on_ray(point: RunOrPoint) -> bool:
     """Return whether real processes ran a point, but a model gave its hosts their limits."""
     # A configuration needs a seed, which a point lacks because each of its runs has another one.
-    return point["backend"] != "simulation" and config_of({"seed": 0, **point}).is_limited
+    if point["backend"] == "simulation":
+        return False
+    protocol = Variant.named(point["protocol"]).protocol
+    return config_of({"seed": 0, **point, "protocol": protocol}).is_limited
 
 
 def _machines_sentence(points: Sequence[Point]) -> str:
     """Return a sentence on where and how fast modelled hosts ran on Ray; "" for other hosts."""
-    if not _is_modelled_on_ray(points[0]):
+    modelled = [point for point in points if _is_modelled_on_ray(point)]
+    if not modelled:
         return ""
-    nodes = points[0].get("nodes", 1)
+    subject = "They" if len(modelled) == len(points) else "The modelled hosts"
+    nodes = modelled[0].get("nodes", 1)
     where = f"{nodes:.0f} Ray nodes" if nodes > 1 else "one machine"
-    dilation = max(point["dilation"] for point in points)
+    dilation = max(point["dilation"] for point in modelled)
     if dilation == 1:
-        return f"They ran as Ray actors on {where}."
+        return f"{subject} ran as Ray actors on {where}."
     speed = f"{100 / dilation:.3g}% of real speed"
-    return f"They ran as Ray actors on {where}, at {speed}. Results are in modelled time."
+    return f"{subject} ran as Ray actors on {where}, at {speed}. Results are in modelled time."
 
 
 def _timeouts_sentence(points: Sequence[Point]) -> str:
     """Return a sentence on how soon a failure is suspected; "" if no host failed."""
-    faults = points[0]["faults"]
-    if not faults or only_slows(faults):
+    points = [point for point in points if point["faults"] and not only_slows(point["faults"])]
+    if not points:
         return ""
     timeouts_ms = values(point["suspect_timeout_ms"] for point in points)
     if all(map(has_single_leader, points)):

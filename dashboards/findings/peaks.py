@@ -6,34 +6,115 @@ those settings that the user's *suite*, the file that describes the runs, leaves
 """
 
 import shlex
-from collections.abc import Collection, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
-from dashboards.findings.comparison import limits_of
+from dashboards.findings.comparison import limiting_point, limits_of, reached_peak
+from dashboards.findings.study import Fact
+from dashboards.findings.sweep import Settings, Sweep
+from dashboards.findings.sweep_words import NAMED_MAX, SweepWords
 from dashboards.findings.words import name_of
+from experiments.analysis.wording import sentences
 from experiments.results import store
+from experiments.results.gains import is_held_back
 from experiments.results.host_resources import has_real_hosts, is_real
 from experiments.results.limit_words import limit_in_words
-from experiments.results.limits import Cause, Place, busiest_resource, cause_of, is_peak
+from experiments.results.limits import Cause, Place, busiest_resource, cause_of
 from experiments.results.rows import Point
 from experiments.results.word_lists import listed
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import THROTTLES
+
+NO_PEAK = "Peak not reached"
+
+_HELD_BACK = "the given clients and windows (well below the computed capacity)"
+
+_NAMED_IN_FACT_MAX = 12
+"""The fact on missed peaks names up to so many combinations for each protocol."""
 
 
 def what_limited(points: Sequence[Point]) -> str:
     """Return a sentence for each limit that kept some of the points below their peaks; or ""."""
     names_by_limit: dict[str, list[str]] = {}
     for point in points:
-        if not is_peak(point) and cause_of(point) is not Cause.UNKNOWN:
-            names_by_limit.setdefault(limit_in_words(point), []).append(name_of(point))
+        if not reached_peak(point) and cause_of(point) is not Cause.UNKNOWN:
+            names_by_limit.setdefault(_limit_below_peak(point), []).append(name_of(point))
     return " ".join(
         f"{listed(names)} {'was' if len(names) == 1 else 'were'} limited by {limit}."
         for limit, names in names_by_limit.items()
     )
+
+
+def _limit_below_peak(point: Point) -> str:
+    return _HELD_BACK if is_held_back(point) else limit_in_words(point)
+
+
+def missed_peaks(sweep: Sweep, folder: Path | None) -> str:
+    """Return where which protocol stayed below its peak, why, and what to do; or ""."""
+    missed = _missed_by_protocol(sweep)
+    points = [point for places in missed.values() for _, point in places]
+    if not points:
+        return ""
+    return sentences(
+        *_missed_sentences(sweep, missed), how_to_reach_peaks(points, folder, sweep.varied)
+    )
+
+
+def peaks_fact(sweep: Sweep) -> Iterator[Fact]:
+    """Yield a fact that lists the missed peaks, if `missed_peaks` could only count them."""
+    missed = _missed_by_protocol(sweep)
+    text = sentences(*_missed_sentences(sweep, missed, named_max=_NAMED_IN_FACT_MAX))
+    if text != sentences(*_missed_sentences(sweep, missed)):
+        count = sum(map(len, missed.values()))
+        yield Fact(NO_PEAK, f"{count} of {len(sweep.curves)} peaks are lower bounds", text, {})
+
+
+def _missed_by_protocol(sweep: Sweep) -> dict[str, list[tuple[Settings, Point]]]:
+    missed = defaultdict(list)
+    for settings, curves in sweep.combinations:
+        for curve in curves.values():
+            point = limiting_point(curve, sweep.along)
+            if not reached_peak(point):
+                missed[name_of(point)].append((settings, point))
+    return missed
+
+
+def _missed_sentences(
+    sweep: Sweep, missed: dict[str, list[tuple[Settings, Point]]], named_max: int = NAMED_MAX
+) -> Iterator[str]:
+    """Yield a sentence for the protocols that missed their peaks in the same combinations."""
+    words = SweepWords(sweep)
+    names_by_places = defaultdict(list)
+    for name, places in missed.items():
+        names_by_places[words.places([settings for settings, _ in places], named_max)].append(name)
+    for where, names in names_by_places.items():
+        limits = dict.fromkeys(_limit_below_peak(p) for name in names for _, p in missed[name])
+        subject, verb = ("its peak", "it was") if len(names) == 1 else ("their peaks", "they were")
+        why = ""
+        if all(limits) and len(limits) <= 2:
+            why = f": {verb} limited by {' or by '.join(limits)}"
+        yield f"{listed(names)} did not reach {subject} {where}{why}."
+
+
+def saturated(sweep: Sweep) -> str:
+    """Return what each protocol saturates at its peaks, if that is the same resource in all."""
+    limits = defaultdict(set)
+    for curve in sweep.curves:
+        point = limiting_point(curve, sweep.along)
+        if reached_peak(point):
+            limits[name_of(point)].add(limit_in_words(point))
+    names_by_limit = defaultdict(list)
+    for name, (limit, *others) in limits.items():
+        if not others:
+            names_by_limit[limit].append(name)
+    clauses = [f"{limit} for {listed(names)}" for limit, names in names_by_limit.items()]
+    if len(sweep.protocols) == 1:
+        clauses = list(names_by_limit)
+    return f"At the peak, the bottleneck is {', and '.join(clauses)}." if clauses else ""
 
 
 def saturation(point: Point) -> str:
@@ -44,9 +125,11 @@ def saturation(point: Point) -> str:
     return f"which saturates the {limit.name}"
 
 
-def how_to_reach_peaks(points: Sequence[Point], folder: Path | None) -> str:
-    """Return what to do about those of the points that are no peaks."""
-    missed = [point for point in points if not is_peak(point)]
+def how_to_reach_peaks(
+    points: Sequence[Point], folder: Path | None, varied: Collection[str] = ()
+) -> str:
+    """Return what to do about those of the points that are no peaks, keeping what is `varied`."""
+    missed = [point for point in points if not reached_peak(point)]
     if all(cause_of(point) is Cause.MACHINE for point in missed):
         return _advice_for_shared_machine(points, missed)
     if all(cause_of(point) is Cause.CLIENT_LINK for point in missed):
@@ -55,7 +138,7 @@ def how_to_reach_peaks(points: Sequence[Point], folder: Path | None) -> str:
     # A setting that the suite fixes may throttle the run. These options let the search choose it.
     options = []
     for key in THROTTLES:
-        if key in given:
+        if key in given and key not in varied:
             options += ["--set", f"{key}={AUTO}"]
     was_peak_searched = all(point["tuned"] for point in missed)
     # The column `busiest_resource` is empty if the hosts have no limited resource.

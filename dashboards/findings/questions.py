@@ -17,20 +17,20 @@ import pandas as pd
 
 from dashboards.findings import delays, headline
 from dashboards.findings.designs import compare_designs
-from dashboards.findings.relief import gain_from_offloading
-from dashboards.findings.study import Findings, Study
+from dashboards.findings.study import Fact, Findings, Study
 from dashboards.plots import latency, open_loop, throughput, tuning
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts
+from dashboards.plots.layout import place_settings
 from dashboards.plots.model_validation import capacity_and_throughput
 from dashboards.plots.relief import relief
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.time_series.partitions import costs_of_broken_links
 from dashboards.plots.transport_cost import transport_costs
 from dashboards.style import theme
-from experiments.results.peaks import BELOW
+from experiments.results.peaks import BELOW, has_peaks, without_lower_loads
 
 Plots = Sequence[theme.Plot[...]]
 
@@ -50,6 +50,18 @@ class Question(NamedTuple):
     """Whether to try `answer` even if no main figure suits."""
 
 
+def _after_faults(study: Study) -> Findings:
+    """Report the faults, and then the points without faults, if there are any."""
+    findings = delays.after_faults(study)
+    fault_free = study.points[study.points["faults"] == ""]
+    if fault_free.empty:
+        return findings
+    runs = study.runs[study.runs["faults"] == ""]
+    other = answer(Study.of(runs, fault_free, study.folder))
+    fact = Fact("Without faults", other.sentence.removesuffix("."), other.reason, {"faults": ""})
+    return findings._replace(facts=[fact, *findings.facts])
+
+
 QUESTIONS = (
     Question(
         "Which way to offload a leader is best, and what does it give up?",
@@ -58,7 +70,7 @@ QUESTIONS = (
     ),
     Question(
         "How long do clients wait after a fault?",
-        answer=delays.after_faults,
+        answer=_after_faults,
         figures=[latency.waits_after_faults, costs_of_broken_links, runs_with_faults],
     ),
     Question(
@@ -67,44 +79,44 @@ QUESTIONS = (
         figures=[latency.latency_by_region, latency.latency_map],
     ),
     Question(
-        "Do the simulator and real processes reach the computed capacity of the hosts?",
-        figures=[capacity_and_throughput],
-        asides=[transport_costs],
-    ),
-    Question(
-        "How much throughput does offloading the leader gain?",
-        answer=gain_from_offloading,
-        figures=[relief],
-    ),
-    Question(
-        "Which protocol has the highest throughput in each workload?",
-        answer=headline.by_workload,
-        figures=[throughput.throughput_by_workload],
-    ),
-    Question(
-        "How do throughput and latency depend on the way in which reads are served?",
-        answer=headline.by_read_path,
-        figures=[tuning.readers],
-        asides=[tuning.reads_and_writes],
-    ),
-    Question(
         "What is the latency under a load that does not saturate the hosts?",
         answer=delays.below_the_peak,
         figures=[open_loop.latency_at_equal_load],
         asides=[latency.delays],
         is_always_asked=True,  # The answer itself tests whether the load is that low.
     ),
+    Question(
+        "Do the simulator and real processes reach the computed capacity of the hosts?",
+        figures=[capacity_and_throughput],
+        asides=[transport_costs],
+    ),
+    Question(
+        "How much throughput does offloading the leader gain?",
+        answer=headline.of_throughput,
+        figures=[relief],
+    ),
+    Question(
+        "Which protocol has the highest throughput in each workload?",
+        answer=headline.of_throughput,
+        figures=[throughput.throughput_by_workload],
+    ),
+    Question(
+        "How do throughput and latency depend on the way in which reads are served?",
+        answer=headline.of_throughput,
+        figures=[tuning.readers],
+        asides=[tuning.reads_and_writes],
+    ),
 )
 """The questions, from the most specific to the most general."""
 
-_BY_CLIENTS = (
+BY_CLIENTS = (
     throughput.throughput_by_clients,
     latency.latency_by_clients,
     latency.latency_by_throughput,
 )
 """The figures whose lines lead from few clients to many."""
 
-GENERAL = (*_BY_CLIENTS, usage_of_hosts)
+GENERAL = (*BY_CLIENTS, usage_of_hosts)
 """The figures for results that ask no specific question."""
 
 
@@ -117,7 +129,8 @@ def answer(study: Study) -> Findings:
         findings = question.answer(study)
         if findings is not None:
             illustrations = figures or _suitable_plots(study.points, question.asides)
-            return findings._replace(plot=illustrations[0] if illustrations else None)
+            plot = illustrations[0] if illustrations else None
+            return findings._replace(plot=findings.plot or plot)
     return headline.of_throughput(study)
 
 
@@ -147,7 +160,7 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
     yield from sorted(main + asides, key=lambda plot: plot is runs_with_faults)
 
     has_latency_bound = math.isfinite(p99_ms_max)
-    if has_latency_bound or _has_many_unshown_settings(points, main):
+    if has_latency_bound or _has_unshown_settings(points, main):
         yield tuning.best_settings
         main.append(tuning.best_settings)
 
@@ -174,14 +187,14 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
     replacements = _plots_by_hosts_or_request_size(points)
     if not replacements:
         return plots
-    return replacements + [plot for plot in plots if plot not in _BY_CLIENTS]
+    return replacements + [plot for plot in plots if plot not in BY_CLIENTS]
 
 
-def _has_many_unshown_settings(points: pd.DataFrame, main: Plots) -> bool:
-    """Return whether there are too many settings for a line each, and `main` does not show them."""
-    # These two figures have a cell or a bar for every combination of settings.
-    shows_all_settings = relief in main or throughput.throughput_by_workload in main
-    return tuning.has_many_settings(points) and not shows_all_settings
+def _has_unshown_settings(points: pd.DataFrame, main: Plots) -> bool:
+    """Return whether there are too many settings for the panels of the general figures."""
+    if main or not tuning.has_many_settings(points):
+        return False
+    return len(place_settings(points).points) < len(without_lower_loads(points))
 
 
 def _has_curves_beside_faults(points: pd.DataFrame) -> bool:
@@ -207,4 +220,6 @@ def _plots_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.Plot[...
 
 
 def _suitable_plots(points: pd.DataFrame, plots: Plots) -> list[theme.Plot[...]]:
-    return [plot for plot in plots if plot.suits(points)]
+    # Without a search, the cells of `relief` may show as exact what the headline calls a bound.
+    has_same_gains = has_peaks(points)
+    return [plot for plot in plots if (plot is not relief or has_same_gains) and plot.suits(points)]

@@ -4,14 +4,20 @@ A `Study` goes in. Its *runs* are single measurements, and its *points* are the 
 settings, each with the medians of its runs. `Findings` come out: a main sentence, and `Fact`s.
 """
 
+import math
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
-from dashboards.findings.comparison import Comparison
+from dashboards.findings.comparison import Comparison, compare, compare_best_settings
+from dashboards.findings.last_suite import accepted_p99_ms
+from dashboards.findings.sweep import Sweep, load_setting
+from dashboards.plots.tuning import has_many_settings
 from dashboards.style import theme
+from experiments.results.rows import Point
+from experiments.results.variants import with_variants
 
 
 class Study(NamedTuple):
@@ -21,8 +27,36 @@ class Study(NamedTuple):
     points: pd.DataFrame
     """The points of the runs, at least one. After `paxoscope tune`, those within its bound."""
     folder: Path | None
+    sweep: Sweep
+    """The points as curves along the load."""
     comparisons: Sequence[Comparison]
-    """The comparisons of protocols with equal settings, the most important first."""
+    """The comparisons of protocols, the most important first."""
+    is_tuned: bool
+    """Whether each protocol is compared at its own best settings, and not at equal ones."""
+
+    @classmethod
+    def of(cls, runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Self:
+        """Compare the protocols of some points.
+
+        They are tuned if the user has bounded the latency, or if there are many settings but no
+        equal ones.
+        """
+        sweep = Sweep.of(points, load_setting(points))
+        comparisons = list(compare(sweep))
+        p99_ms_max = accepted_p99_ms(folder)
+        lacks_equal_settings = not comparisons and len(sweep.protocols) > 1
+        is_tuned = math.isfinite(p99_ms_max) or (lacks_equal_settings and has_many_settings(points))
+        if is_tuned:
+            comparisons = list(compare_best_settings(with_variants(points), p99_ms_max))
+        comparisons.sort(key=_importance, reverse=True)
+        return cls(runs, points, folder, sweep, comparisons, is_tuned)
+
+
+def _importance(comparison: Comparison) -> tuple[bool, bool, int, int]:
+    """Return a key that prefers faults, hosts with limits, more points, and then fewer hosts."""
+    point_count = min(len(curve.rows) for curve in comparison.curves)
+    has_faults = bool(comparison.slower["faults"])
+    return has_faults, comparison.is_limited, point_count, -int(comparison.slower["replicas"])
 
 
 class Fact(NamedTuple):
@@ -52,11 +86,15 @@ class Findings(NamedTuple):
     conditions: str = ""
     """The conditions under which the runs were made, in words."""
     comparison: Comparison | None = None
-    """The comparison of protocols that `sentence` reports, if it reports one."""
+    """The comparison of protocols that `sentence` reports. Of several, the one with most gain."""
     regions: pd.DataFrame | None = None
     """The latency in each region, if `sentence` is about regions."""
     runs: pd.DataFrame | None = None
     """The runs that were compared, if the folder also has runs with earlier settings."""
+    points: Sequence[Point] = ()
+    """The points on which `sentence` rests, if it does not rest on all."""
+    varied: Sequence[str] = ()
+    """The settings across which `sentence` sums up, apart from the protocol."""
 
     def __repr__(self) -> str:
         """Return the texts, one a line."""

@@ -12,24 +12,22 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards.findings.comparison import Comparison, compare, compare_best_settings
 from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
-from dashboards.findings.measured_conditions import conditions_of, hosts_of
+from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
-from dashboards.findings.words import name_of, settings_of, with_names
-from dashboards.plots.curves import matching, split_into_curves
+from dashboards.findings.words import name_of, with_names
+from dashboards.plots.curves import matching
 from dashboards.plots.designs import designs
-from dashboards.plots.tuning import has_many_settings, within_bound
+from dashboards.plots.tuning import within_bound
 from dashboards.style import theme
 from dashboards.style.phrases import checked_replies
 from experiments.advice.answer import stored_advice
 from experiments.analysis.wording import sentences
 from experiments.results.health import trouble
 from experiments.results.points import is_valid
-from experiments.results.rows import Run, runs_in
+from experiments.results.rows import Run, points_in, runs_in
 from experiments.results.tables import OK
-from experiments.results.variants import with_variants
 
 
 def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
@@ -85,37 +83,16 @@ def _summarise(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) ->
     points = within_bound(points, p99_ms_max)
     if points.empty:
         return Findings(f"No settings have a 99th percentile of at most {p99_ms_max:g} ms.")
-    comparisons = _compare_protocols(points, p99_ms_max)
-    findings = answer(Study(runs, points, folder, comparisons))
-    main = comparisons[0] if comparisons else None
-    conditions = findings.conditions
-    if main and not conditions:
-        conditions = _describe_conditions(main, points, findings.sentence)
+    study = Study.of(runs, points, folder)
+    findings = answer(study)
+    conditions = findings.conditions or conditions_of(findings.points or points_in(points))
     return findings._replace(
         reason=sentences(_outages_sentence(points), findings.reason),
         conditions=sentences(
             conditions, _invalid_runs_sentence(runs), _linearizability_sentence(runs)
         ),
-        comparison=main,
+        comparison=findings.comparison or next(iter(study.comparisons), None),
     )
-
-
-def _compare_protocols(points: pd.DataFrame, p99_ms_max: float) -> list[Comparison]:
-    """Return the comparisons of the protocols, the most important first.
-
-    Protocols are compared with equal settings. Each is taken at its own best settings instead if
-    the user has bounded the latency, or if there are many settings but no equal ones.
-    """
-    variants = with_variants(points)
-    comparisons = list(compare(variants))
-    if not comparisons:
-        # A suite may give each protocol a *case*, a named group of settings. The column `case` then
-        # differs between protocols even if their settings are equal, so compare without it.
-        comparisons = list(compare(variants, "case"))
-    has_latency_bound = math.isfinite(p99_ms_max)
-    if has_latency_bound or (not comparisons and has_many_settings(points)):
-        comparisons = list(compare_best_settings(variants, p99_ms_max))
-    return sorted(comparisons, key=_importance, reverse=True)
 
 
 def _outages_sentence(points: pd.DataFrame) -> str:
@@ -150,37 +127,6 @@ def _explain_failure(runs: pd.DataFrame) -> Findings:
 def _severity(run: Run) -> tuple[bool, bool]:
     """Return a key by which unsafe runs are the highest, and then those that were down."""
     return run["safety"] not in ("", OK), bool(run["outage"])
-
-
-def _describe_conditions(main: Comparison, points: pd.DataFrame, sentence: str) -> str:
-    """Describe the hosts of the main comparison, and its settings if these are not obvious.
-
-    They are not obvious if the same hosts were also measured with other settings, and the main
-    `sentence` does not name them.
-    """
-    # A curve is a series of points that differ only in the varied setting, `main.along`.
-    # `main.slower` and `main.faster` are the two points that are compared.
-    settings_on_these_hosts = {
-        curve.settings
-        for curve in split_into_curves(points, main.along)
-        if hosts_of(curve.records[-1]) == hosts_of(main.slower)
-    }
-    must_name_settings = len(settings_on_these_hosts) > 1 and settings_of(main) not in sentence
-    settings_sentence = f" The comparison is for {settings_of(main)}." if must_name_settings else ""
-    return conditions_of([main.slower, main.faster]) + settings_sentence
-
-
-def _importance(comparison: Comparison) -> tuple[bool, bool, bool, int, int]:
-    """Return a key by which the comparison for the headline is the highest.
-
-    In this order, it prefers faults, hosts with resource limits, reads that go through the log,
-    more measured points, and fewer hosts.
-    """
-    point_count = min(len(curve.rows) for curve in comparison.curves)
-    has_faults = bool(comparison.slower["faults"])
-    reads_use_log = comparison.slower["reads_from"] == "log"
-    replicas = int(comparison.slower["replicas"])
-    return has_faults, comparison.is_limited, reads_use_log, point_count, -replicas
 
 
 def _invalid_runs_sentence(runs: pd.DataFrame) -> str:

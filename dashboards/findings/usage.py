@@ -1,7 +1,7 @@
 """Finds how busy the hosts were in the runs that the headline compares, for a bar chart.
 
-For each protocol, the chart shows its busiest resource: the CPU, the uplink or the downlink. The
-numbers come from *counters*, a table of what each process of a run has used over time.
+The leader and the other hosts each show their busiest resource: the CPU, the uplink or the
+downlink. The numbers come from the table of counters.
 """
 
 import math
@@ -22,7 +22,7 @@ from experiments.results.variants import with_variants
 
 
 class HostLoad(NamedTuple):
-    """How much each host used of the busiest resource of its protocol, in the compared runs."""
+    """How much each host used of its busiest resource, in the compared runs."""
 
     resource: str
     """The names of the busiest resources, joined by "or"."""
@@ -49,9 +49,9 @@ def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostL
 
 
 def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
-    """Return how much each host used of the bottleneck resource of its protocol.
+    """Return how much the leader and the other hosts of each protocol used of their resources.
 
-    This is the resource with the highest utilisation, or the CPU without limits. `runs` are
+    Each shows the resource with its highest utilisation, or the CPU without limits. `runs` are
     `compared_runs`, and `counters` are their counters.
     """
     capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
@@ -60,9 +60,9 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     usage = hosts[["cpu_cores"]]
     if capacities:
         usage = 100 * hosts[list(capacities)] / pd.Series(capacities)
-    highest_by_protocol = usage.groupby(hosts["protocol"]).max().fillna(0.0)
-    bottleneck_of_host = hosts["protocol"].map(highest_by_protocol.idxmax(axis=1))
-    # From each row, take the column of its protocol's bottleneck.
+    mean_by_role = usage.groupby([hosts["protocol"], hosts["leads"]]).transform("mean")
+    bottleneck_of_host = mean_by_role.fillna(0.0).idxmax(axis=1)
+    # From each row, take the column of the busiest resource of its role.
     column_numbers = usage.columns.get_indexer(pd.Index(bottleneck_of_host))
     used = usage.to_numpy()[np.arange(len(hosts)), column_numbers]
     hosts = hosts.assign(
@@ -72,6 +72,7 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     )
     keys = ["protocol", "resource", "leads"]
     means_by_run = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()
-    table = medians(means_by_run, keys, ["used"]).sort_values(keys, ascending=[True, True, False])
+    table = medians(means_by_run, keys, ["used"])
+    table = table.sort_values(["protocol", "leads"], ascending=[True, False])
     names = " or ".join(table["resource"].unique())
     return HostLoad(names, "" if capacities else "cores", table)

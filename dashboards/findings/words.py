@@ -11,7 +11,7 @@ from html import unescape
 
 import pandas as pd
 
-from dashboards.findings.comparison import VARIED, Comparison, protocols_of
+from dashboards.findings.comparison import LOADS, Comparison, protocols_of
 from dashboards.plots.curves import split_into_curves
 from dashboards.style import theme
 from dashboards.style.setting_labels import sized_item
@@ -35,11 +35,11 @@ def names_of(comparison: Comparison) -> tuple[str, str]:
 def with_value(point: Point, key: str) -> str:
     """Return a setting of a point in words that follow "with", such as "records of 1,000 bytes".
 
-    `key` is one of the settings in `VARIED`, which has their units in the plural.
+    `key` is `request_bytes` or one of the `LOADS`.
     """
     if key == "request_bytes":
         return f"{sized_item([point['service']])}s of {cell(point, key):,} bytes"
-    unit = VARIED[key].removesuffix("s") if cell(point, key) == 1 else VARIED[key]
+    unit = LOADS[key].removesuffix("s") if cell(point, key) == 1 else LOADS[key]
     return f"{cell(point, key):,.10g} {unit}"
 
 

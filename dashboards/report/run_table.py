@@ -15,7 +15,7 @@ from dashboards.style import setting_labels, theme
 from experiments.analysis.result_checks import at_percentile
 from experiments.results.host_resources import are_real
 from experiments.results.limit_words import limit_name
-from experiments.results.measures import in_tables
+from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
 from experiments.results.peaks import AT
 from experiments.results.points import is_valid, medians
 from experiments.results.rows import cell, points_in
@@ -54,6 +54,8 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     varied = distinguishing_settings(runs, _SETTINGS_OF_A_PROTOCOL)
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
     headings = {measure.column: measure.heading for measure in in_tables(runs)}
+    if runs[MEAN_LATENCY].notna().any():  # Findings compare it.
+        headings = {THROUGHPUT: MEASURES[THROUGHPUT].heading, MEAN_LATENCY: "Mean (ms)"} | headings
     points = _summarise_points(runs, warnings, settings, list(headings))
     rows = points_in(points)
 

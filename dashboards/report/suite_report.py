@@ -14,15 +14,18 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings import Findings, accepted_p99_ms, find, listed
-from dashboards.findings.questions import of_report
+from dashboards.findings.questions import BY_CLIENTS, of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
+from dashboards.plots.curves import has_curves_by_clients
+from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.need_curves import has_need_curves, need_curves
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.failures import Failure, attempt
 from dashboards.report.figures import draw, draw_headline
+from dashboards.report.illustrations import Illustration, latency_figure, main_figure, usage_figure
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -49,8 +52,9 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     """
     runs = store.runs(folder)
     points = aggregate_repeats(runs)
-    main_finding = summary(folder, runs, points)
-    findings: Findings = main_finding["found"]
+    findings = find(runs, points, folder)
+    # The figures of a sweep have panels, which need the width of a section.
+    headline = [] if findings.varied else _headline_figures(folder, runs, findings)
     advice = None  # A recommended design, if the runs were made to choose one.
     description = ""
     read_error = ""
@@ -69,14 +73,14 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         "suite.html",
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
-        **main_finding,
+        found=findings,
+        headline=headline,
         introduction=introduction,
         notes=[*_notes_on_predictions(runs), *notes_on_regions],
         unread=read_error,
         failures=failures,
         warnings=group_by_rule(at_percentile(warnings), runs),
         figures=figures,
-        has_intervals=not points.empty and points["repeats"].max() > 1,
         advice=advice,
         peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
@@ -90,10 +94,16 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
 def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
     """Return the main finding and its figures, as arguments of the templates' macro `headline`."""
     findings = find(runs, points, folder)
+    return {"found": findings, "headline": _headline_figures(folder, runs, findings)}
+
+
+def _headline_figures(
+    folder: Path, runs: pd.DataFrame, findings: Findings
+) -> list[go.Figure | Failure]:
+    """Return the figures that stand beside each other below the headline."""
     if findings.plot:  # That figure has its own section.
-        return {"found": findings, "headline": []}
-    figures = [figure for _plot, figure in draw_headline(folder, runs, findings)]
-    return {"found": findings, "headline": figures}
+        return []
+    return [figure for _plot, figure in draw_headline(folder, runs, findings)]
 
 
 def _draw_figures(
@@ -112,15 +122,23 @@ def _draw_figures(
     # The finding may have read the latency by region. Reuse that table unless the finding covers
     # only some of the runs, which it then has in `runs`.
     regions = findings.regions if findings.runs is None else None
-    figures = []
-    failures = []
-    for plot in plots:
-        drawn = attempt(plot, partial(draw, plot, folder, runs, regions))
-        if isinstance(drawn, Failure):
-            failures.append(drawn)
-        else:
-            figures.append((plot, drawn))
-    return figures, failures
+    drawn = []
+    if findings.varied and advice is None:
+        of_sweep = _illustrations_of_sweep(findings, points)
+        drawn = [(each.plot, each.draw(folder, runs, points, findings)) for each in of_sweep]
+        # Figures along the clients would have a single marker in each panel.
+        has_clients = has_curves_by_clients(points)
+        plots = [plot for plot in plots if has_clients or plot not in BY_CLIENTS]
+        plots = [plot for plot in plots if plot not in {each.plot for each in of_sweep}]
+    drawn += [(plot, attempt(plot, partial(draw, plot, folder, runs, regions))) for plot in plots]
+    failures = [figure for _, figure in drawn if isinstance(figure, Failure)]
+    return [(plot, figure) for plot, figure in drawn if not isinstance(figure, Failure)], failures
+
+
+def _illustrations_of_sweep(findings: Findings, points: pd.DataFrame) -> list[Illustration]:
+    """Return the figures of the page Findings. `of_report` has those against the load."""
+    shown = main_figure(findings, points), latency_figure(findings, points), usage_figure(findings)
+    return [each for each in shown if each and each.plot is not latency_under_load]
 
 
 def _period(runs: pd.DataFrame) -> str:

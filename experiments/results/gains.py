@@ -7,15 +7,19 @@ decides this. Other modules only put its result into words.
 The input is a run, or a *point*: one configuration with the medians of its repeated runs.
 """
 
+import math
 from typing import NamedTuple
 
 from experiments.results.bounds import Bound, Bounded
 from experiments.results.estimate import Verdict, judge, times_in_words
 from experiments.results.guarantees import Guarantees, Loss, guarantees
 from experiments.results.intervals import Interval, interval
-from experiments.results.limits import Limit
+from experiments.results.limits import Limit, is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import RunOrPoint
+
+CAPACITY_SHARE_MIN = 0.85
+"""The share of the computed capacity that counts as the peak, if no search has looked for more."""
 
 
 class Peak(NamedTuple):
@@ -79,6 +83,18 @@ def compare_peaks(design: Peak, baseline: Peak) -> Gain:
         verdict="ahead" if is_infinite_ratio else judge(higher.over(lower)),
         loss=Loss(design.guarantees, baseline.guarantees),
     )
+
+
+def is_held_back(row: RunOrPoint) -> bool:
+    """Return whether a resource is saturated well below the computed capacity, without a search.
+
+    With few clients or a small window, batches are small, and the resource works on their overhead.
+    The throughput is then only where these settings put it: a lower bound of the peak.
+    """
+    capacity_rps = row.get("capacity_rps", math.inf)
+    if row.get("tuned") or not is_peak(row) or not math.isfinite(capacity_rps):
+        return False
+    return row[THROUGHPUT] < CAPACITY_SHARE_MIN * capacity_rps
 
 
 def gain_over(design: RunOrPoint, baseline: RunOrPoint) -> Gain:

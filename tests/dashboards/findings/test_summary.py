@@ -147,21 +147,9 @@ def test_a_fact_names_the_faster_protocol_if_it_differs() -> None:
         ],
         ignore_index=True,
     )
-    fact = findings_of(runs).facts[0]
-    assert (fact.settings, facts(fact.value)) == ({"replicas": 5}, ["JPaxos"])
-    assert facts(fact.text) == ["10.0", "S-Paxos", "30.0", "JPaxos"]
-
-
-def test_reads_from_any_replica_are_a_fact_and_no_hosts_without_limits() -> None:
-    """Their capacity is not computed, so they used to count as runs on such hosts."""
-    limited = {"egress_mbit_s": 100.0}
-    ordered = faster(runs_of(clients=(10, 100, 1000)).assign(**limited), "spaxos", 2)
-    local = faster(runs_of(clients=(10, 100, 1000)).assign(**limited), "jpaxos", 1.05)
-    local = local.assign(reads_from="any_replica", capacity_rps=float("inf"))
-    found = findings_of(pd.concat([local, ordered], ignore_index=True))
-    assert facts(found.sentence) == ["S-Paxos", "2.0", "JPaxos"]
-    assert {"reads_from": "any_replica"} in [each.settings for each in found.facts]
-    assert not any("limits" in each.title for each in found.facts)
+    fact = fact_of(runs, "With", "5", "hosts")
+    assert (fact.settings, facts(fact.value)) == ({"replicas": 5}, ["JPaxos", "3.0", "S-Paxos"])
+    assert facts(fact.text) == ["30.0", "JPaxos", "10.0", "S-Paxos"]
 
 
 def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
@@ -174,9 +162,9 @@ def test_equal_peaks_do_not_hide_a_difference_with_fewer_clients() -> None:
         rates[protocol][clients.index(count)]
         for protocol, count in shared[["protocol", "clients"]].itertuples(index=False)
     ]
-    fact = fact_of(pd.concat([limited, shared], ignore_index=True), "limits")
-    assert facts(fact.value) == ["JPaxos"]
-    assert facts(fact.text)[:5] == ["500", "JPaxos", "2.8", "S-Paxos", "28.0"]
+    fact = fact_of(pd.concat([limited, shared], ignore_index=True), "In", '"this')
+    assert "same" in fact.value
+    assert facts(fact.text)[-4:] == ["500", "JPaxos", "2.8", "S-Paxos"]
 
 
 def test_latencies_at_equal_throughput_name_the_clients_that_it_takes() -> None:
@@ -202,19 +190,6 @@ def test_only_valid_repeats_count() -> None:
     found = findings_of(runs.assign(outcome=runs["outcome"].mask(bad, "no quorum")))
     assert "once" in found.conditions
     assert numbers(found.conditions)[-2:] == ["4", "6"]
-
-
-def test_the_finding_names_the_number_of_hosts_if_it_varies() -> None:
-    runs = pd.concat(
-        [
-            faster(runs_of(clients=(100,), replicas=(hosts,)), "spaxos", hosts / 2)
-            for hosts in (3, 5, 7)
-        ],
-        ignore_index=True,
-    )
-    found = findings_of(runs)
-    assert facts(found.sentence) == ["7", "S-Paxos", "3.5", "JPaxos"]
-    assert (found.facts[0].settings, facts(found.facts[0].value)) == ({"replicas": 3}, ["1.50"])
 
 
 def test_latencies_are_compared_at_similar_throughput() -> None:
@@ -261,7 +236,8 @@ def test_a_fact_says_up_to_which_load_nothing_is_gained() -> None:
 def test_the_conditions_do_not_repeat_the_case_of_the_hosts() -> None:
     runs = runs_of(clients=(10, 1000))
     slow = runs.assign(case="100 Mbit/s hosts", egress_mbit_s=100.0, capacity_rps=1e9)
-    found = findings_of(pd.concat([runs.assign(case="fast"), slow], ignore_index=True))
+    both = pd.concat([runs.assign(case="fast"), slow], ignore_index=True)
+    found = findings_of(at_peak(both).assign(capacity_rps=float("inf")))
     assert "100 Mbit/s hosts" in found.sentence, "the other case may have another winner"
     assert "100 Mbit/s hosts" not in found.conditions
 
@@ -300,15 +276,17 @@ def test_protocols_are_compared_at_equal_numbers_of_hosts() -> None:
         ignore_index=True,
     )
     found = findings_of(at_peak(runs))
-    assert facts(found.sentence) == ["9", "JPaxos", "S-Paxos"]
-    assert (found.facts[0].settings, "same" in found.facts[0].value) == ({"replicas": 5}, True)
+    assert ("same" in found.sentence, numbers(found.sentence)) == (True, [])
+    assert facts(found.reason)[:3] == ["JPaxos", "3", "15"]
+    assert [fact.settings for fact in found.facts[:2]] == [{"replicas": 5}, {"replicas": 9}]
 
 
 def test_protocols_with_different_settings_are_not_compared() -> None:
     runs = runs_of(clients=(10,))
     found = findings_of(runs.assign(window=runs["protocol"].map({"jpaxos": 1, "spaxos": 2})))
     assert found.comparison is None
-    assert "same settings" in found.sentence
+    assert "same settings" in found.reason
+    assert "times" not in found.sentence
 
 
 def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
@@ -328,7 +306,9 @@ def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
     assert facts(found.sentence) == ["S-Paxos", "1.50", "JPaxos"]
     assert "best settings" in found.conditions
     other = runs.assign(case="fast", throughput_rps=1000 / runs["throughput_rps"])
-    assert findings_of(pd.concat([runs, other], ignore_index=True)).sentence == found.sentence
+    of_cases = findings_of(pd.concat([runs, other], ignore_index=True))
+    assert facts(of_cases.sentence) == facts(found.sentence)
+    assert of_cases.facts[0].settings == {"case": "fast"}
     (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
     found = find(runs, aggregate_repeats(runs), tmp_path)
     assert facts(found.sentence) == ["S-Paxos", "1.25", "JPaxos"]
@@ -347,8 +327,9 @@ def test_a_single_protocol_is_compared_by_who_answers_reads() -> None:
         for reader, rate, latency_ms in rows
     ]
     found = findings_of(at_peak(pd.concat(tables, ignore_index=True)))
-    assert re.search("any replica.*JPaxos.*3.0 times.*log", found.sentence)
-    assert re.search("2.00 ms.*lease.*4.10 ms.*any replica", found.reason)
+    assert facts(found.sentence) == ["JPaxos", "1.00", "3.00"]
+    assert re.search("highest.*any replica.*lowest.*log", found.reason)
+    assert numbers(found.facts[-1].value) == ["2.00", "4.10"]
 
 
 def test_a_single_protocol_is_shown_with_its_best_throughput() -> None:
@@ -362,17 +343,18 @@ def test_without_a_valid_run_there_is_no_comparison() -> None:
     assert "valid" in findings_of(runs).sentence
 
 
-def test_after_faults_the_waits_of_clients_are_compared_and_the_longest_comes_first() -> None:
+def test_after_faults_the_waits_of_clients_are_compared_in_each_case() -> None:
     """The protocols lead to the same time without a leader."""
     runs = runs_of(clients=(10,)).assign(faults="1 kill host leader", leaderless_s=0.2)
     waits_s = runs["protocol"].map({"jpaxos": 0.5, "spaxos": 0.3})
     silent = runs.assign(faults="1 pause host leader", case="silent crash", unavailability_s=0.7)
     both = [runs.assign(case="crash", unavailability_s=waits_s), silent]
     found = findings_of(pd.concat(both, ignore_index=True))
-    assert ("silent crash" in found.sentence, facts(found.sentence)) == (True, ["0.700"])
-    assert facts(found.reason) == ["0.200"]
-    (fact,) = found.facts
-    assert facts(fact.value) == ["0.300", "S-Paxos", "0.500", "JPaxos"]
+    assert facts(found.sentence) == ["0.300", "0.700", "S-Paxos", "0.500", "0.700", "JPaxos"]
+    assert re.search("highest.*silent crash", found.reason)
+    crash, _, leaderless, *_ = found.facts
+    assert facts(crash.text) == ["0.300", "S-Paxos", "0.500", "JPaxos"]
+    assert set(numbers(leaderless.text)) == {"0.200"}
 
 
 def test_a_case_that_names_no_fault_is_added_to_the_name_of_the_fault() -> None:
@@ -396,8 +378,9 @@ def test_waits_after_faults_name_what_differs_between_them() -> None:
     small = runs.assign(request_bytes=100, unavailability_s=0.5)
     large = runs.assign(request_bytes=4000, unavailability_s=1.5)
     found = findings_of(pd.concat([small, large], ignore_index=True))
-    assert facts(found.sentence) == ["4,000", "1.50"]
-    assert [facts(f"{fact.title} {fact.value}") for fact in found.facts] == [["100", "0.500"]]
+    assert "request size" in found.sentence
+    by_size = [numbers(f"{fact.title} {fact.text}") for fact in found.facts[:2]]
+    assert by_size == [["100", "0.500"], ["4,000", "1.50"]]
     slow = small.assign(profile="ethernet-10mbit")
     found = findings_of(pd.concat([small, slow], ignore_index=True))
     assert sorted(re.findall(r"profile = ([\w-]+)", repr(found))) == ["ethernet-10mbit", "none"]
@@ -429,9 +412,10 @@ def test_each_workload_has_its_own_comparison() -> None:
         ignore_index=True,
     )
     found = findings_of(runs)
-    assert re.search(r"\bA\b.*S-Paxos.*2\.0", found.sentence)
-    assert [(each.settings, facts(each.value)) for each in found.facts] == [
-        ({"case": "B"}, ["3.0"])
+    assert re.search(r"\bB\b.*3\.0.*\bA\b.*2\.0", found.sentence)
+    assert [(each.settings, numbers(each.value)) for each in found.facts[:2]] == [
+        ({"case": "A"}, ["2.0"]),
+        ({"case": "B"}, ["3.0"]),
     ]
 
 
@@ -456,6 +440,19 @@ def test_the_load_of_hosts_shows_the_resource_that_limits_each_protocol() -> Non
     }
 
 
+def test_followers_show_their_own_busiest_resource() -> None:
+    """The leader's uplink is saturated, and theirs is idle."""
+    runs = runs_of(("jpaxos",), clients=(1000,)).assign(egress_mbit_s=100.0, ingress_mbit_s=100.0)
+    counters = counters_of(runs)
+    leads = counters["host"] == 0
+    busy = {"network_bytes_in": 5e4 * ~leads, "network_bytes_out": 1e5 * leads}
+    hosts = host_load(runs, counters.assign(**busy)).hosts
+    assert [*zip(hosts["leads"], hosts["resource"], strict=True)] == [
+        (True, "uplink"),
+        (False, "downlink"),
+    ]
+
+
 def test_the_load_of_hosts_is_that_of_the_compared_runs() -> None:
     runs = runs_of(clients=(10, 1000))
     comparison = findings_of(runs).comparison
@@ -465,20 +462,6 @@ def test_the_load_of_hosts_is_that_of_the_compared_runs() -> None:
     load = host_load(compared, counters_of(compared))
     assert (load.resource, load.unit) == ("CPU", "cores")
     assert load.hosts.groupby("protocol")["leads"].sum().to_list() == [1, 1]
-
-
-def test_the_request_size_with_the_largest_difference_is_a_fact() -> None:
-    runs = pd.concat(
-        [
-            faster(runs_of(clients=(10, 100, 1000)), "spaxos", times).assign(request_bytes=size)
-            for size, times in ((20, 2), (1000, 5))
-        ],
-        ignore_index=True,
-    )
-    found = findings_of(runs)
-    assert "request size = 20 bytes" in found.conditions
-    fact = fact_of(runs, "1,000", "bytes")
-    assert facts(fact.value) == ["5.0"]
 
 
 def test_the_size_in_a_key_value_store_is_that_of_a_record_and_not_of_a_request() -> None:
@@ -523,9 +506,8 @@ def test_hosts_that_ran_other_protocols_or_loads_are_compared_by_these() -> None
     renamed = five.replace({"protocol": {"jpaxos": "raft"}})
     swapped = five.replace({"protocol": {"multipaxos": "spaxos"}})
     for others in (five, renamed, swapped[~lacks_load]):
-        fact = findings_of(pd.concat([three, others], ignore_index=True)).facts[0]
-        assert fact.settings == {"replicas": 5}
-        assert "requests/s" in fact.text
+        found = findings_of(pd.concat([three, others], ignore_index=True))
+        assert any(each.settings == {"replicas": 5} and "3.0" in each.value for each in found.facts)
 
 
 def test_the_settings_that_were_run_last_are_compared(tmp_path: Path) -> None:

@@ -1,15 +1,12 @@
-"""What the figure and the main sentence say about leaders that other hosts relieve."""
+"""What the figure says about leaders that other hosts relieve."""
 
 import itertools
-import re
 
 import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.findings import find
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
-from dashboards.report import figures
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
 
@@ -59,43 +56,8 @@ def test_the_figure_has_a_map_for_each_network_and_the_latency_below(points: pd.
     assert [(bar.name, *bar.y) for bar in bars] == [("Raft", 0.4, 0.4), ("PigRaft", 0.6, 0.6)]
 
 
-def test_the_main_sentence_says_for_which_requests_relays_help(points: pd.DataFrame) -> None:
-    found = find(relieved_runs(), points)
-    assert found.plot is relief
-    assert re.search(
-        r"relays.*5 hosts.*2\.0 times.*1 Gbit/s.*4,000 bytes.*10 Gbit/s", found.sentence
-    )
-    assert re.search("leader.*CPU", found.reason)
-    assert found.facts[0].value == "+50% with relays"
-
-
-def test_relays_that_never_help_are_called_useless() -> None:
-    runs = relieved_runs(gain_of_large=1.05)
-    found = find(runs, aggregate_repeats(runs))
-    assert found.sentence == "With relays, Raft on 5 hosts reaches no higher throughput."
-    assert found.facts[1].value == "No gain"
-
-
-@pytest.mark.parametrize(
-    ("protocol", "ending", "value"),
-    [
-        ("raft", "so the gain from relays is not known.", "Peak not reached"),
-        ("pigraft", "no higher throughput so far.", "No gain so far"),
-    ],
-)
-def test_relays_are_not_called_useless_without_both_peaks(
-    protocol: str, ending: str, value: str
-) -> None:
-    runs = relieved_runs(gain_of_large=1.05)
-    runs.loc[runs["protocol"] == protocol, "limited_by"] = "clients"
-    found = find(runs, aggregate_repeats(runs))
-    assert found.sentence.endswith(ending)
-    assert found.facts[1].value == value
-
-
 def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.DataFrame) -> None:
     assert has_relief(points)
-    assert [plot.__name__ for plot in figures.of_report(points, np.inf)] == ["relief"]
     assert not has_relief(points[points["protocol"] == "pigraft"])
     assert not has_relief(points[points["protocol"] == "raft"])
     assert not has_relief(points[points["clients"] == 1000])

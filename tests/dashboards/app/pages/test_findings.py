@@ -1,5 +1,6 @@
 """The first page: the main finding with its figures, or the first steps without results."""
 
+import os
 import re
 import shutil
 from pathlib import Path
@@ -12,7 +13,9 @@ from dashboards.app.pages import findings
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots import headline
 from experiments.analysis.rules import RULES
+from experiments.results.store import RUNS_FILE
 from tests.dashboards.app.browsing import Site, click_a_point
+from tests.dashboards.findings.sweeps import sweep_of
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
@@ -75,10 +78,34 @@ def test_results_with_faults_are_shown_over_time(
 def test_the_sentence_and_each_fact_link_to_their_runs(tmp_path: Path) -> None:
     write_results(tmp_path / "one", at_peak(runs_of(replicas=(3, 5), clients=(10, 1000))))
     found = links(findings.layout(ResultIndex(tmp_path), ""))
-    for start in ("With 5 hosts", "JPaxos |"):
-        (linked,) = (to for words, to in found.items() if words.startswith(start))
-        assert "replicas" in linked[0]
-        assert linked[0].startswith("/runs?folders=one")
+    (of_card,) = (to for words, to in found.items() if words.startswith("With 5 hosts | JPaxos"))
+    assert of_card[0].startswith("/runs?folders=one")
+    assert "replicas" in of_card[0]
+    assert found["See the runs"] == ["/runs?folders=one"]
+
+
+def test_the_latest_folder_opens_whatever_it_compares(tmp_path: Path) -> None:
+    write_results(tmp_path / "older", at_peak(runs_of(repeats=1)))
+    write_results(tmp_path / "newer", runs_of(("multipaxos",), clients=(10,), repeats=1))
+    os.utime(tmp_path / "older" / RUNS_FILE, (0, 0))
+    assert "MultiPaxos" in texts(findings.layout(ResultIndex(tmp_path), ""))
+
+
+def test_a_sweep_has_its_setting_on_the_x_axis_and_the_link_chooses_a_printed_value(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    axes = {"batch_bytes_max": [256, 1024, 4096], "window": [2, 8], "replicas": [3, 5]}
+    write_results(tmp_path / "one", sweep_of(request_bytes=[10, 20], **axes))
+    results = ResultIndex(tmp_path)
+    for query, window in {"where.window=2": 2, "where.window=8": 8}.items():
+        page = findings.layout(results, f"{query}&where.replicas=5&where.nothing=1")
+        for figure in (graphs(page)["throughput"], graphs(page)["latency"]):
+            assert (figure.layout.meta["x"], figure.layout.meta["shape"]) == (
+                "batch_bytes_max",
+                [2, 2],
+            )
+            assert [each["value"] for each in figure.layout.meta["printed"]] == [window]
+    assert without_row_names(drawn_by_code(page, monkeypatch)) == without_row_names(graphs(page))
 
 
 def test_a_damaged_table_removes_only_its_own_figure(root: Path, tmp_path: Path) -> None:

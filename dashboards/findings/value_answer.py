@@ -1,0 +1,343 @@
+"""Writes the findings of a sweep as the values of one measure, such as the wait after a crash.
+
+This answers every sweep that has no gains of peaks. In each combination, a protocol counts with its
+highest throughput over the load, or with its only point if the load is among the settings.
+"""
+
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from dashboards.findings.comparison import compared_point
+from dashboards.findings.study import Fact, Findings
+from dashboards.findings.sweep import Combination, Settings, Sweep
+from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
+from dashboards.findings.trends import Reading, is_flat, trends
+from dashboards.findings.words import best_in_words, lowest_in_words, name_of, range_of, values_of
+from dashboards.style.theme import protocol_name
+from experiments.analysis.wording import sentences
+from experiments.results.bounds import Bounded
+from experiments.results.estimate import Estimate, contrast, in_words, leading, ranked
+from experiments.results.intervals import Interval
+from experiments.results.measures import MEASURES, THROUGHPUT
+from experiments.results.rows import Point
+from experiments.results.word_lists import listed
+
+_IN_SENTENCE_MAX = 3
+"""The main sentence has the values of up to so many protocols. Of more, the best and the worst."""
+
+_FACTS_MAX = 4
+"""Up to so many combinations get a fact each. Of more, only the extremes do."""
+
+
+class Quantity(NamedTuple):
+    """A measure, and what the findings call it."""
+
+    measure: str
+    name: str
+
+    @classmethod
+    def of(cls, measure: str) -> "Quantity":
+        """Return a measure under its usual name."""
+        return cls(measure, MEASURES[measure].name)
+
+
+class _Value(NamedTuple):
+    """The point of one protocol in one combination."""
+
+    settings: Settings
+    point: Point
+    estimate: Estimate
+
+
+def of_values(sweep: Sweep, quantity: Quantity, condition: str = "") -> Findings:
+    """Report a quantity for each protocol. `condition` opens the sentence, as "After a crash"."""
+    words = SweepWords(sweep)
+    by_protocol = _values_by_protocol(sweep, quantity.measure)
+    opening = upper_first(f"{condition} {words.where(words.shared())}".strip())
+    claim = f"the {quantity.name} {_predicate(sweep, by_protocol, quantity.measure, words)}"
+    sentence = f"{opening}, {claim}." if opening else f"{upper_first(claim)}."
+    details = []
+    if len(sweep.combinations) > 1:
+        details = [
+            _further_values(sweep, by_protocol, quantity.measure),
+            _extremes(by_protocol, words),
+            *_trends(sweep, by_protocol, words),
+            _winners(sweep, quantity, words),
+            _without_value(sweep, quantity, words),
+            words.gaps(),
+        ]
+    reason = sentences(*details, words.own_settings())
+    return Findings(sentence, reason, list(_facts(sweep, by_protocol, quantity, words)))
+
+
+def as_fact(title: str, sweep: Sweep, quantity: Quantity) -> Iterator[Fact]:
+    """Yield one fact that sums up a quantity in a part of a study, if that part has values."""
+    by_protocol = _values_by_protocol(sweep, quantity.measure)
+    if not by_protocol:
+        return
+    words = SweepWords(sweep)
+    values = _predicate(sweep, by_protocol, quantity.measure, words)
+    points = [value.point for values in by_protocol.values() for value in values]
+    if len(sweep.combinations) == 1 and len(points) > 1:
+        value = _verdict(points, quantity.measure)
+    elif len(by_protocol) > 1:
+        value = _overall_verdict(sweep, quantity)
+    else:
+        value = _span(next(iter(by_protocol.values())), quantity.measure)
+    text = sentences(f"The {quantity.name} {values}.", _without_value(sweep, quantity, words))
+    shared = words.shared()
+    yield Fact(f"{title} {words.where(shared)}".strip(), value, text, shared)
+
+
+def points_of(sweep: Sweep, combination: Combination) -> list[Point]:
+    """Return the point with which each protocol counts in a combination."""
+    return [compared_point(curve, sweep.along) for curve in combination.curves.values()]
+
+
+def _values_by_protocol(sweep: Sweep, measure: str) -> dict[str, list[_Value]]:
+    """Return the values that exist, in ascending order. The protocol with the best comes first."""
+    by_protocol: defaultdict[str, list[_Value]] = defaultdict(list)
+    for combination in sweep.combinations:
+        for point in points_of(sweep, combination):
+            estimate = Estimate.of(point, measure)
+            if not math.isnan(estimate.value):
+                by_protocol[point["protocol"]].append(_Value(combination.settings, point, estimate))
+    for values in by_protocol.values():
+        values.sort(key=lambda value: value.estimate.value)
+    sign = -1 if measure == THROUGHPUT else 1
+
+    def mean(protocol: str) -> float:
+        values = by_protocol[protocol]
+        return sign * sum(value.estimate.value for value in values) / len(values)
+
+    return {protocol: by_protocol[protocol] for protocol in sorted(by_protocol, key=mean)}
+
+
+def _predicate(
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str, words: SweepWords
+) -> str:
+    """Return what follows the name of the quantity in the main sentence."""
+    if len(sweep.combinations) == 1:
+        return f"is {range_of(points_of(sweep, sweep.combinations[0]), measure)}"
+    if not by_protocol:
+        names = listed(map(protocol_name, sweep.protocols))
+        return f"of {names} has no steady value, regardless of {words.nouns(sweep.varied)}"
+    points = [(each, point) for each in sweep.combinations for point in points_of(sweep, each)]
+    if len(points) <= NAMED_MAX and len(sweep.protocols) == 1:
+        values = [f"{in_words(point, measure)} {words.place(at.settings)}" for at, point in points]
+        return f"of {name_of(points[0][1])} is {', and '.join(values)}"
+    is_constant = all(is_flat([*map(_bounded, values)]) for values in by_protocol.values())
+    is_complete = sum(map(len, by_protocol.values())) == len(points) > len(by_protocol)
+    scope = words.scope()
+    if is_constant and is_complete:
+        scope = f"almost regardless of {words.nouns(sweep.varied)}"
+    if len(sweep.protocols) == 1:
+        ((protocol, only),) = by_protocol.items()
+        unless = _unless_overloaded(sweep, protocol, measure)
+        return f"of {protocol_name(protocol)} is {_span(only, measure)}{unless}, {scope}"
+    return f"is {_spans(sweep, by_protocol, _in_sentence(by_protocol), measure)}, {scope}"
+
+
+def _in_sentence(by_protocol: Mapping[str, Sequence[_Value]]) -> list[str]:
+    protocols = list(by_protocol)
+    return protocols if len(protocols) <= _IN_SENTENCE_MAX else [protocols[0], protocols[-1]]
+
+
+def _spans(
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], names: Sequence[str], measure: str
+) -> str:
+    return listed(
+        f"{_span(by_protocol[name], measure)} with {protocol_name(name)}"
+        + _unless_overloaded(sweep, name, measure)
+        for name in names
+    )
+
+
+def _unless_overloaded(sweep: Sweep, protocol: str, measure: str) -> str:
+    return " (unless overloaded)" if protocol in _overloads(sweep, measure) else ""
+
+
+def _span(values: Sequence[_Value], measure: str) -> str:
+    """Return the range of ascending values without their intervals, such as "2.00 to 4.10 ms"."""
+    lowest, highest = (
+        end.estimate._replace(low=end.estimate.value, high=end.estimate.value).text(
+            has_prefix=measure == THROUGHPUT
+        )
+        for end in (values[0], values[-1])
+    )
+    numbers = lowest if lowest == highest else f"{lowest} to {highest}"
+    return f"{numbers} {MEASURES[measure].unit}"
+
+
+def _bounded(value: _Value) -> Bounded:
+    estimate = value.estimate
+    return Bounded.of(Interval(estimate.value, estimate.low, estimate.high), estimate.bounded.bound)
+
+
+def _further_values(sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str) -> str:
+    further = [name for name in by_protocol if name not in _in_sentence(by_protocol)]
+    return f"It is {_spans(sweep, by_protocol, further, measure)}." if further else ""
+
+
+def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords) -> str:
+    """Return where the quantity is highest and lowest; "" if the main sentence has said so."""
+    varying = [values for values in by_protocol.values() if not is_flat([*map(_bounded, values)])]
+    everywhere = [value for values in by_protocol.values() for value in values]
+    if not varying or len(everywhere) <= NAMED_MAX:
+        return ""
+    ordered = sorted(everywhere, key=lambda value: value.estimate.value)
+
+    def where(extreme: _Value) -> str:
+        own = by_protocol[extreme.point["protocol"]]
+        ties = [each.settings for each in own if each.estimate.number == extreme.estimate.number]
+        name = f"for {name_of(extreme.point)} " if len(by_protocol) > 1 else ""
+        return f"{name}{words.places(ties, everywhere='throughout')}"
+
+    highest, lowest = where(ordered[-1]), where(ordered[0])
+    return f"It is highest {highest}, and lowest {lowest}."
+
+
+def _trends(
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords
+) -> Iterator[str]:
+    """Yield the trends that all protocols share, and then those of each of a few protocols."""
+    if all(is_flat([*map(_bounded, values)]) for values in by_protocol.values()):
+        return
+    found = {
+        protocol: trends([Reading(each.settings, _bounded(each)) for each in values], sweep.varied)
+        for protocol, values in by_protocol.items()
+    }
+    first, *others = found.values()
+    shared = {
+        key: trend for key, trend in first.items() if all(o.get(key) is trend for o in others)
+    }
+    if shared and len(sweep.combinations) > NAMED_MAX:
+        yield f"It {words.trends(shared)}."
+    if len(found) <= _IN_SENTENCE_MAX:
+        for protocol, of_protocol in found.items():
+            if own := {key: trend for key, trend in of_protocol.items() if key not in shared}:
+                yield f"With {protocol_name(protocol)}, it {words.trends(own)}."
+
+
+def _places_by_winner(sweep: Sweep, measure: str) -> tuple[dict[str, list[Settings]], int]:
+    """Return where each protocol is clearly the best, and in how many combinations several meet."""
+    places = defaultdict(list)
+    contests = [each for each in sweep.combinations if len(each.curves) > 1]
+    for combination in contests:
+        best, *tied = leading(points_of(sweep, combination), measure)
+        estimate = Estimate.of(best, measure)
+        if not tied and not math.isnan(estimate.value) and not estimate.is_lower_bound:
+            places[name_of(best)].append(combination.settings)
+    return dict(sorted(places.items(), key=lambda item: -len(item[1]))), len(contests)
+
+
+def _winners(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
+    """Return which protocol is the best where."""
+    places, contests = _places_by_winner(sweep, quantity.measure)
+    if not contests:
+        return ""
+    if not places:
+        return "In no combination is one protocol clearly the best."
+    return sentences(
+        *(
+            f"{name} is clearly ahead {words.places(some, everywhere='in every combination')}."
+            for name, some in places.items()
+        )
+    )
+
+
+def _overall_verdict(sweep: Sweep, quantity: Quantity) -> str:
+    places, contests = _places_by_winner(sweep, quantity.measure)
+    best = "Highest" if quantity.measure == THROUGHPUT else "Lowest"
+    if not places:
+        return "No protocol is clearly ahead"
+    if len(places) > 1:
+        return "Which protocol is ahead depends on the settings"
+    ((name, some),) = places.items()
+    if len(some) == contests:
+        return f"{best} with {name} in every combination"
+    return f"Clearly {best.lower()} with {name} in {len(some)} of {contests} combinations"
+
+
+def _overloads(sweep: Sweep, measure: str) -> dict[str, list[Settings]]:
+    """Return where each protocol is overloaded, so that a latency has no value."""
+    places = defaultdict(list)
+    for combination in sweep.combinations:
+        for point in points_of(sweep, combination):
+            if Estimate.of(point, measure).is_overloaded:
+                places[point["protocol"]].append(combination.settings)
+    return places
+
+
+def _without_value(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
+    statements = []
+    for protocol, some in _overloads(sweep, quantity.measure).items():
+        where = words.places(some, everywhere="throughout")
+        statements.append(f"{protocol_name(protocol)} is overloaded {where}.")
+    return sentences(*statements)
+
+
+def _facts(
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], quantity: Quantity, words: SweepWords
+) -> Iterator[Fact]:
+    """Yield a fact for each of a few combinations, or else for those with the extremes."""
+    if len(sweep.combinations) == 1 or not by_protocol:
+        return
+    titled = [(upper_first(words.where(each.settings)), each) for each in sweep.combinations]
+    if len(titled) > _FACTS_MAX:
+        titled = [
+            (f"{title}, {words.where(combination.settings)}", combination)
+            for title, combination in _extreme_combinations(sweep, by_protocol, quantity).items()
+        ]
+    for title, combination in titled:
+        points = points_of(sweep, combination)
+        values = values_of(ranked(points, quantity.measure), quantity.measure)
+        if len(points) > 1:
+            value, text = _verdict(points, quantity.measure), f"The {quantity.name} is {values}."
+        else:
+            value = upper_first(in_words(points[0], quantity.measure))
+            text = f"This is the {quantity.name} of {name_of(points[0])}."
+        yield Fact(title, value, text, combination.settings)
+
+
+def _extreme_combinations(
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], quantity: Quantity
+) -> dict[str, Combination]:
+    """Return where protocols differ most and least or, for a single one, where its extremes are."""
+    differences = []
+    for combination in sweep.combinations:
+        best, *others = ranked(points_of(sweep, combination), quantity.measure)
+        if not others:
+            continue
+        difference = contrast(best, others[-1], quantity.measure)
+        if difference.times.value >= 1:
+            differences.append((difference.times.value, combination))
+        elif difference.verdict == "ahead":  # Only the worse one is overloaded.
+            differences.append((math.inf, combination))
+    if len(differences) > 1:
+        ordered = [combination for _, combination in sorted(differences, key=lambda pair: pair[0])]
+        return {"Largest difference": ordered[-1], "Smallest difference": ordered[0]}
+    values = sorted(
+        (value for values in by_protocol.values() for value in values),
+        key=lambda value: value.estimate.value,
+    )
+    by_settings = {id(each.settings): each for each in sweep.combinations}
+    ends = {"Highest": values[-1], "Lowest": values[0]}
+    return {title: by_settings[id(value.settings)] for title, value in ends.items()}
+
+
+def _verdict(points: Sequence[Point], measure: str) -> str:
+    """Return which of several points is the best, and by how much, in a few words."""
+    if all(math.isnan(Estimate.of(point, measure).value) for point in points):
+        return "No protocol has a steady value"
+    if MEASURES[measure].unit == "ms":
+        return lowest_in_words(points, measure)
+    if tie := best_in_words(points, measure):
+        return tie
+    best, second, *_ = ranked(points, measure)
+    difference = contrast(best, second, measure)
+    if measure == THROUGHPUT:
+        return f"{name_of(best)} has {difference.in_words} the throughput of {name_of(second)}"
+    return f"{name_of(second)} takes {difference.in_words} as long as {name_of(best)}"
