@@ -19,12 +19,13 @@ import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import bar_labels, bar_number, measured_bars
 from dashboards.plots.builders import Axis, Place, place_in_grid
-from dashboards.plots.curves import Curve
+from dashboards.plots.curves import Curve, varies
 from dashboards.plots.hover import hover_text
 from dashboards.plots.latency import delay_measure_for
+from dashboards.plots.layout import place_settings
 from dashboards.plots.relief import in_order
 from dashboards.plots.traces import measured_line
-from dashboards.style import theme
+from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import name_faults
 from experiments.results import presentations
@@ -34,8 +35,11 @@ from experiments.results.peaks import without_lower_loads
 from experiments.results.rows import Point, points_in
 from experiments.results.variants import Variant, has_groups, variant_of
 
+_SETUP = ("replicas", "request_bytes", "arrival_rate_rps", "profile", "disk")
+"""The settings that the title of a panel names, unless all panels share them."""
+
 _COLUMNS = 3
-_ROW_PIXELS = 250
+_ROW_PIXELS = 270
 _LEGEND_PIXELS = 48
 _MARGIN_PIXELS = 48
 """The space for the headings above the panels, and that for the axes below them."""
@@ -44,7 +48,7 @@ _LEGEND_GAP_PIXELS = 30
 _TITLE_CHARACTERS_MAX = 44
 _ROOM_FOR_LABELS = 1.3
 """The length of an axis relative to its longest bar."""
-_ROW_GAP = 0.42
+_ROW_GAP = 0.46
 """The gap between two rows of panels, relative to a row's share of the height."""
 
 
@@ -163,7 +167,22 @@ def has_designs(points: pd.DataFrame) -> bool:
         and has_one_point_per_position
         and are_peaks_searched
         and _share_one_setup(design_points[is_price])
+        and all(map(_varies_only_hosts, _by_panel(design_points).values()))
     )
+
+
+def _by_panel(design_points: pd.DataFrame) -> dict[Panel, pd.DataFrame]:
+    """Return the `classified` points of each panel, in the order of the figure."""
+    panels = design_points["panel"]
+    return {
+        panel: design_points[[other == panel for other in panels]] for panel in sorted(set(panels))
+    }
+
+
+def _varies_only_hosts(points: pd.DataFrame) -> bool:
+    """Return whether the design and the hosts tell the settings of all points of a panel."""
+    layout = place_settings(points, x="replicas", directions=())
+    return not layout.printed and layout.is_x_numeric
 
 
 def _share_one_setup(prices: pd.DataFrame) -> bool:
@@ -180,8 +199,7 @@ def _share_one_setup(prices: pd.DataFrame) -> bool:
 @theme.plot(
     "Ways to offload a leader, and their costs",
     "The first panels show the peak throughput for each size of requests, if possible against the "
-    "number of hosts. A hollow marker is only a lower bound. The other panels show what each "
-    f"design gives up. {theme.ERROR_BARS}",
+    "number of hosts. The other panels show one further measure of each design.",
     caption="Peak throughput against the number of hosts (lines), or the effect of one condition "
     "(bars), for each way to offload a leader.",
     suits=has_designs,
@@ -189,17 +207,15 @@ def _share_one_setup(prices: pd.DataFrame) -> bool:
 def designs(points: pd.DataFrame) -> go.Figure:
     """Plot a panel of lines for each size of requests, and one of bars for each price."""
     design_points = classified(points)
-    panels: list[Panel] = sorted(set(design_points["panel"]))
+    by_panel = _by_panel(design_points)
+    panels = list(by_panel)
     line_panels = []
     if design_points["replicas"].nunique() > 1:  # Otherwise the peaks are bars, too.
         line_panels = [panel for panel in panels if not panel.is_price]
     bar_panels = [panel for panel in panels if panel not in line_panels]
     cells, columns = _arrange(line_panels, bar_panels)
     rows = math.ceil(len(cells) / columns)
-    titles = [
-        figure_text(shorten(panel.title, _TITLE_CHARACTERS_MAX)) if panel else " "
-        for panel in cells
-    ]
+    titles = [_title(panel, by_panel[panel], design_points) if panel else " " for panel in cells]
     figure = theme.panels(
         designs.title,
         rows=rows,
@@ -209,8 +225,7 @@ def designs(points: pd.DataFrame) -> go.Figure:
         vertical_spacing=_ROW_GAP / rows,  # Plotly takes it as a share of the whole height.
     )
     all_designs = list(design_points["design"].unique())
-    for panel in panels:
-        panel_points = design_points[[other == panel for other in design_points["panel"]]]
+    for panel, panel_points in by_panel.items():
         place = place_in_grid(cells.index(panel), columns)
         if panel in line_panels:
             _add_lines(figure, panel, panel_points, place)
@@ -218,7 +233,23 @@ def designs(points: pd.DataFrame) -> go.Figure:
             _add_bars(figure, panel, panel_points, all_designs, place)
     theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
+    if not all(is_peak(row) for panel in line_panels for row in points_in(by_panel[panel])):
+        figure.update_layout(meta={"marks": ["A hollow marker is only a lower bound."]})
     return _set_height_and_legend(figure, rows, has_legend=bool(line_panels))
+
+
+def _title(panel: Panel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
+    """Return the condition of a panel, above the settings in which others differ, as HTML."""
+    stated = {Condition.REQUEST_SIZE: "request_bytes", Condition.OFFERED_LOAD: "arrival_rate_rps"}
+    phrases = []
+    for key in _SETUP:
+        value, *others = points[key].unique().tolist()
+        is_own = not others and varies(all_points[key])
+        if value and is_own and key != stated.get(panel.condition):
+            phrases.append(setting_labels.phrase(key, value, points["service"]))
+    title = figure_text(shorten(panel.title, _TITLE_CHARACTERS_MAX))
+    setup = figure_text(", ".join(phrases))
+    return f'{title}<br><span style="font-size: 11px">{setup}</span>' if phrases else title
 
 
 def _set_height_and_legend(figure: go.Figure, rows: int, *, has_legend: bool) -> go.Figure:

@@ -6,13 +6,17 @@ between the warm-up and the cool-down. `distribution` adds histograms up to one 
 *bucket* of latencies, with its `count` and the cumulative `share` of the requests.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import Curve, busiest, has_few_settings, split_into_curves
+from dashboards.plots.curves import Curve, busiest
+from dashboards.plots.grid import Json, Subplot, draw_grid
+from dashboards.plots.highest_load import load_notes, place_at_highest_load
+from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.plots.traces import step_line
 from dashboards.style import theme
 from experiments.results.latency_tables import distribution, histogram
@@ -22,6 +26,8 @@ from experiments.results.window_latency import waiting_at
 
 FEW_REQUESTS = 10
 """Minimum number of requests above a percentile for it to be meaningful."""
+
+_CDF_AXIS = {"title": {"text": "CDF"}, "tickformat": ".0%", "range": [0, 1.02]}
 
 
 def _window_histograms(run: Run, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
@@ -57,33 +63,40 @@ def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
 
 @theme.plot(
     "Latency distribution by protocol",
-    "Each protocol is shown at its highest load, with all repeats pooled. Left: the share of "
+    "All repeats are pooled. Left: the share of "
     "requests that took at most the given time. Right: the share that took longer, which shows the "
     f"tail. A tail ends where fewer than {FEW_REQUESTS} samples remain.",
     caption="Cumulative distribution of the latency {high_load}, and its complement on a "
     f"logarithmic scale, which ends where fewer than {FEW_REQUESTS} samples remain. {{pooled}}",
-    suits=has_few_settings,
+    suits=lambda _points: True,
 )
-def latency_cdf(runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame) -> go.Figure:
-    """Plot the CDF and the CCDF of the latency, one line per curve. All runs must be valid."""
-    figure = theme.panels(latency_cdf.title, cols=2, shared_xaxes="all", horizontal_spacing=0.1)
-    shown_ms = []
-    lowest_share = 0.1
-    for curve in split_into_curves(at_highest_load(runs)):
-        steps = _cumulative_steps(distribution(_pool_repeats(curve, timeline, latency)))
-        # The tail ends with the first step that has too few requests beyond it.
-        tail = steps[steps["beyond"].shift(fill_value=FEW_REQUESTS) >= FEW_REQUESTS]
-        count_beyond = tail["beyond"].clip(lower=FEW_REQUESTS)
-        share_beyond = (count_beyond / steps["count"].sum()).clip(upper=1)
-        _add_shares(figure, curve, steps["latency_ms"], steps["share"], is_tail=False)
-        _add_shares(figure, curve, tail["latency_ms"], share_beyond, is_tail=True)
-        shown_ms += steps["latency_ms"].tolist()
-        lowest_share = min([lowest_share, *share_beyond])
-    figure.update_xaxes(theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS))
-    figure.update_yaxes(title_text="CDF", tickformat=".0%", range=[0, 1.02], col=1)
+def latency_cdf(
+    runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, view: View = AUTOMATIC
+) -> go.Figure:
+    """Plot the CDF and the CCDF of the latency at the highest load. All runs must be valid."""
+    layout = place_at_highest_load(runs, view)
+    subplots = []
+    for panel in layout.panels:
+        pairs = [
+            _share_lines(curve, _pool_repeats(curve, timeline, latency)) for curve in panel.curves
+        ]
+        cdfs, tails = [cdf for cdf, _ in pairs], [tail for _, tail in pairs]
+        shown_ms = [latency_ms for cdf in cdfs for latency_ms in cdf["x"]]
+        x = theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS)
+        scale = f"{panel.row} {panel.column}"
+        left = 2 * panel.column
+        subplots += [
+            Subplot(panel.row, left, panel.labels, cdfs, x, _CDF_AXIS, scale),
+            Subplot(panel.row, left + 1, panel.labels, tails, x, _tail_axis(tails), scale),
+        ]
+    return draw_grid(latency_cdf.title, layout, subplots, notes=load_notes(layout))
+
+
+def _tail_axis(tails: Sequence[Json]) -> Json:
+    lowest_share = min([0.1, *(share for tail in tails for share in tail["y"])])
     exponents = [np.floor(np.log10(lowest_share)), 0.05]  # It ends a little above 100%.
-    tail_axis = {"type": "log", "dtick": 1, "tickformat": ".4~%", "range": exponents}
-    return figure.update_yaxes(tail_axis, title_text="CCDF", col=2)
+    scale = {"type": "log", "dtick": 1, "tickformat": ".4~%", "range": exponents}
+    return {"title": {"text": "CCDF"}, **scale}
 
 
 def _pool_repeats(curve: Curve, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
@@ -96,21 +109,21 @@ def _pool_repeats(curve: Curve, timeline: pd.DataFrame, latency: pd.DataFrame) -
     return pd.concat(histograms)
 
 
-def _add_shares(
-    figure: go.Figure,
-    curve: Curve,
-    latencies_ms: "pd.Series[float]",
-    shares: "pd.Series[float]",
-    *,
-    is_tail: bool,
-) -> None:
-    """Add the CDF of a curve to the left panel, or its tail (the CCDF) to the right one."""
-    relation = "more than" if is_tail else "at most"
-    hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
-    line = step_line(curve, latencies_ms, shares, hover, is_first=not is_tail)
-    first_run = curve.rows.index[0]  # A click on the line opens it.
-    line.update(customdata=[first_run] * len(latencies_ms))
-    figure.add_trace(line, row=1, col=2 if is_tail else 1)
+def _share_lines(curve: Curve, histograms: pd.DataFrame) -> tuple[Json, Json]:
+    """Return the CDF of a curve, and its tail (the CCDF)."""
+
+    def line(steps: pd.DataFrame, shares: "pd.Series[float]", relation: str) -> Json:
+        hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
+        drawn = step_line(curve, steps["latency_ms"], shares, hover, is_first=True)
+        first_run = curve.rows.index[0]  # A click on the line opens it.
+        return dict(drawn.to_plotly_json(), customdata=[first_run] * len(steps))
+
+    steps = _cumulative_steps(distribution(histograms))
+    # The tail ends with the first step that has too few requests beyond it.
+    tail = steps[steps["beyond"].shift(fill_value=FEW_REQUESTS) >= FEW_REQUESTS]
+    count_beyond = tail["beyond"].clip(lower=FEW_REQUESTS)
+    share_beyond = (count_beyond / steps["count"].sum()).clip(upper=1)
+    return line(steps, steps["share"], "at most"), line(tail, share_beyond, "more than")
 
 
 # --- One run ------------------------------------------------------------------------------------

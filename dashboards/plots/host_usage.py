@@ -2,11 +2,10 @@
 
 A host runs a replica and, in some protocols, a coordinator, which disseminates requests. These are
 the two *roles*, and the two parts of a bar. The usage comes from `counters`, a table of what each
-process has used over time. A *curve* has the runs of one protocol that differ only in their number
-of clients.
+process has used over time.
 """
 
-from collections.abc import Hashable, Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any
 
@@ -14,8 +13,12 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import measured_bars
-from dashboards.plots.curves import has_few_settings, split_into_curves, varies
+from dashboards.plots.curves import Curve, varies
+from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
+from dashboards.plots.highest_load import load_notes, place_at_highest_load
+from dashboards.plots.layout import AUTOMATIC, Panel, View
+from dashboards.plots.time_series.event_marks import above_panel, whole_panel
 from dashboards.style import setting_labels, theme
 from experiments.results.host_resources import own_capacities
 from experiments.results.host_usage import usage_by_run
@@ -33,35 +36,70 @@ NEAR_SHARE = 0.4
 _OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.5}
 """The opacity of the part of a bar that the actors with each role use."""
 
-_BAR_PIXELS = 30
-_FRAME_PIXELS = 150
+_BAR_PIXELS = 26
+_HATCHED = "Hatched bars belong to the leader's host."
 
 
-def usage_under_most_clients(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the usage of each host with the most clients of each curve.
+@theme.plot(
+    "CPU and network usage of each host",
+    "Equal bars mean that the load is balanced.",
+    caption="Resource usage of each host. {unmodelled_cpu}",
+    suits=lambda _points: True,
+)
+def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+    """Plot the usage at the highest load, with a column for each resource that was measured."""
+    layout = place_at_highest_load(runs, view)
+    used = _usage_by_role(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
+    resources = [key for key in PANELS if used[key].notna().any()]
+    subplots: list[Subplot] = []
+    limits = []
+    for panel in layout.panels:
+        bars = _bars_of(panel.curves, used)
+        for index, resource in enumerate(resources):
+            limit = _near_limit(panel, bars, resource)
+            column = len(resources) * panel.column + index
+            subplots.append(_subplot(panel, column, bars, resource, limit))
+            limits.append(limit)
+    most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
+    figure = draw_grid(
+        usage_of_hosts.title,
+        layout,
+        subplots,
+        legend=_legend(used),
+        notes=load_notes(layout),
+        marks=[_HATCHED] if any("(leader)" in str(each.y) for each in subplots) else [],
+        panel_height=_BAR_PIXELS * (most_bars + 1),
+        barmode="stack",
+    )
+    for number, limit in enumerate(limits, start=1):
+        if limit is not None:
+            _add_limit(figure, limit, number)
+    return figure
 
-    There is one row per curve, host and role, in drawing order. Columns: `protocol`, `curve` (its
-    name), `clients`, `host`, `role`, `leads` (whether the host led in most repeats), `run` (the row
-    name of the first repeat), `label` (the name of the bar, as HTML), and the `medians` of `PANELS`
-    over the repeats.
+
+def _bars_of(curves: Sequence[Curve], used: pd.DataFrame) -> pd.DataFrame:
+    """Return a row for each curve, host and role, in drawing order, with the `medians` of `PANELS`.
+
+    Further columns: `protocol`, `leads` (whether the host led in most repeats), `run` (the row name
+    of the first repeat), and the `label` and the `hover` text of the bar, as HTML.
     """
-    used = _usage_by_role(runs, counters).merge(runs.assign(run=runs.index), on="run_id")
     tables = []
-    for curve in split_into_curves(used):
-        rows = curve.rows[curve.rows["clients"] == curve.rows["clients"].max()]
+    for curve in curves:
+        rows = used.merge(curve.rows.assign(run=curve.rows.index), on="run_id")
         rows = rows.sort_values(["host", "role"], kind="stable")
         repeats = rows.groupby(["host", "role"])
-        tables.append(
-            medians(rows, ["host", "role"], PANELS).assign(
-                leads=(repeats["leads"].mean() > 0.5).to_numpy(),
-                run=repeats["run"].first().to_numpy(),
-                clients=rows["clients"].iloc[0],
-                protocol=curve.protocol,
-                curve=curve.name,
-            )
+        table = medians(rows, ["host", "role"], PANELS).assign(
+            leads=(repeats["leads"].mean() > 0.5).to_numpy(),
+            run=repeats["run"].first().to_numpy(),
+            clients=curve.records[0]["clients"],
+            protocol=curve.protocol,
+            curve=curve.name,
         )
-    rows = pd.concat(tables, ignore_index=True)
-    return rows.assign(label=[_host_label(row) for row in rows.to_dict("records")])
+        settings = setting_labels.hover_lines(curve.records[0])
+        records = table.to_dict("records")
+        hovers = [_usage_hover_text(row, settings) for row in records]
+        tables.append(table.assign(label=[*map(_host_label, records)], hover=hovers))
+    return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame({"label": []})
 
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
@@ -74,58 +112,44 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     return pd.concat(tables, ignore_index=True).merge(leads, on=["run_id", "host"])
 
 
-@theme.plot(
-    "CPU and network usage of each host",
-    "Each protocol is shown with its largest number of clients. Hatched bars belong to the "
-    f"leader's host. Equal bars mean that the load is balanced. {theme.ERROR_BARS}",
-    caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
-    suits=has_few_settings,
-)
-def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame) -> go.Figure:
-    """Plot `usage_under_most_clients`, with a panel for each resource that was measured."""
-    rows = usage_under_most_clients(runs, counters)
-    run_by_name = dict(zip(runs.index, runs_in(runs), strict=True))
-    settings = {name: setting_labels.hover_lines(run) for name, run in run_by_name.items()}
-    rows["hover"] = [
-        _usage_hover_text(row, settings[row["run"]]) for row in rows.to_dict("records")
-    ]
-    panels = {key: title for key, title in PANELS.items() if rows[key].notna().any()}
-    figure = theme.panels(
-        usage_of_hosts.title, cols=len(panels), shared_yaxes="all", horizontal_spacing=0.03
-    )
-    limits = pd.DataFrame(map(own_capacities, run_by_name.values()))
-    for column, (measure, title) in enumerate(panels.items(), start=1):
-        figure.add_traces(list(_usage_bars(rows, measure)), rows=1, cols=column)
-        longest_bar = rows.groupby("label")[f"{measure}_high"].sum().max()
-        limit = limits[measure].max()
-        shows_limit = not varies(limits[measure]) and longest_bar >= NEAR_SHARE * limit
-        highest = max(longest_bar, limit) if shows_limit else longest_bar
-        axis_end = 1.05 * highest if highest else 1
-        axis = theme.linear_axis(title, theme.PLAIN_TICKS)
-        figure.update_xaxes(axis, range=[0, axis_end], col=column)
-        if shows_limit:
-            _add_limit(figure, limit, column)
-    # The legend explains only the roles, because the names of the bars have the protocols.
-    if varies(rows["role"]):
+def _longest(bars: pd.DataFrame, resource: str) -> float:
+    return float(bars.groupby("label")[f"{resource}_high"].sum().max()) if len(bars) else 0.0
+
+
+def _near_limit(panel: Panel, bars: pd.DataFrame, resource: str) -> float | None:
+    """Return the capacity of a resource if all hosts have the same, and one comes near it."""
+    limits = {own_capacities(run)[resource] for run in runs_in(panel.points)}
+    is_near = len(limits) == 1 and _longest(bars, resource) >= NEAR_SHARE * max(limits)
+    return max(limits) if is_near else None
+
+
+def _subplot(
+    panel: Panel, column: int, bars: pd.DataFrame, resource: str, limit: float | None
+) -> Subplot:
+    highest = max(_longest(bars, resource), limit or 0.0)
+    x = theme.linear_axis(PANELS[resource], theme.PLAIN_TICKS) | {"range": [0, 1.05 * highest or 1]}
+    # The first place stays empty, for the label of a limit.
+    y = theme.categories(bars["label"]) | {"range": [bars["label"].nunique() - 0.5, -1.5]}
+    traces = list(_usage_bars(bars, resource)) if len(bars) else []
+    return Subplot(panel.row, column, panel.labels, traces, x, y, "", f"{panel.row} {panel.column}")
+
+
+def _legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
+    """Yield the entries of the roles. The names of the bars have the protocols."""
+    if len(used) and varies(used["role"]):
         for role, opacity in _OPACITY_BY_ROLE.items():
-            swatch = {"symbol": "square", "size": 12, "opacity": opacity}
-            figure.add_trace(legend_entry(role, marker=swatch))
-    figure.update_yaxes(theme.categories(rows["label"]), autorange="reversed")
-    height = _FRAME_PIXELS + _BAR_PIXELS * rows["label"].nunique()
-    return figure.update_layout(barmode="stack", height=height)
+            yield legend_entry(role, marker={"symbol": "square", "size": 12, "opacity": opacity})
 
 
-def _add_limit(figure: go.Figure, limit: float, column: int) -> None:
-    label = {"text": f"limit: {limit:g}", "font": {"size": 11}}
-    figure.add_vline(
-        limit,
-        line={"color": theme.MUTED, "dash": "dash", "width": 1},
-        annotation={**label, "xanchor": "right", "yanchor": "bottom"},
-        col=column,
-    )
+def _add_limit(figure: go.Figure, limit: float, number: int) -> None:
+    """Mark a capacity in a panel. Panels count from 1."""
+    line = {"color": theme.MUTED, "dash": "dash", "width": 1}
+    figure.add_shape(type="line", x0=limit, x1=limit, line=line, **whole_panel(number))
+    place = above_panel(number) | {"x": limit, "xanchor": "right", "yanchor": "top"}
+    figure.add_annotation(text=f"limit: {limit:g}", font={"size": 11}, **place)
 
 
-def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
+def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[Json]:
     """Yield a trace for each look of bars, which the role, the leader and the protocol decide."""
     rows = rows.assign(group=rows["label"]).set_index("run")
     protocols = rows["protocol"].unique()
@@ -143,7 +167,7 @@ def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[go.Bar]:
             "pattern": theme.hatching([leads] * len(bars)),
         }
         trace = measured_bars(bars, measure, list(bars["hover"]), is_horizontal=True)
-        yield trace.update(width=0.8, name=name, showlegend=False, marker=marker)
+        yield trace.update(width=0.8, name=name, showlegend=False, marker=marker).to_plotly_json()
 
 
 def _host_label(row: dict[Hashable, Any]) -> str:

@@ -270,7 +270,7 @@ def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     if is_valid.any():
         plot = CATALOGUE[figure.plot].plot
         drawn = attempt(plot, partial(draw, folder, figure))
-        description = plot.description
+        description = plot.describe(drawn) if isinstance(drawn, go.Figure) else ""
     repeats_by_suite = runs.groupby("suite")["repeat"].nunique().tolist()
     return {
         **figure._asdict(),

@@ -11,9 +11,9 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.plots.curves import SETTINGS, split_into_curves
+from dashboards.plots.curves import SETTINGS
+from dashboards.style import theme
 from dashboards.style.markup import figure_text
-from dashboards.style.setting_labels import repeat_name
 from experiments.results.health import FAULTS
 from experiments.results.host_usage import has_single_leader
 from experiments.results.measurement_window import measured_window
@@ -21,7 +21,7 @@ from experiments.results.points import is_valid
 from experiments.results.rows import Run, runs_in
 
 MAX_RUNS = 12
-"""Maximum number of runs in a figure."""
+"""With more runs than these, a figure has rows for only one setting."""
 
 _PHRASES = {
     "kill": "{} killed",
@@ -68,28 +68,15 @@ def has_faults(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def select_runs(runs: pd.DataFrame) -> list[FaultyRun]:
-    """Return the repeat with the longest wait of each point, ordered by protocol and settings.
+    """Return `worst_repeats`, each named by its protocol."""
+    return [FaultyRun(theme.label(row["protocol"]), row) for row in runs_in(worst_repeats(runs))]
 
-    There are at most `MAX_RUNS`.
-    """
+
+def worst_repeats(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the valid repeat with the longest wait of each point with faults."""
     faulty = runs[is_valid(runs) & has_faults(runs)]
     worst_first = faulty.sort_values("unavailability_s", ascending=False, kind="stable")
-    chosen = worst_first.drop_duplicates(["protocol", *SETTINGS, "clients"])[:MAX_RUNS]
-    return [
-        FaultyRun(_run_name(curve.name, row, chosen), row)
-        for curve in split_into_curves(chosen)
-        for row in runs_in(curve.rows.sort_values("clients"))
-    ]
-
-
-def _run_name(curve_name: str, row: Run, runs: pd.DataFrame) -> str:
-    """Return the name of a run: its curve, and its clients and repeat if these vary in `runs`."""
-    name = curve_name
-    if runs["clients"].nunique() > 1:
-        name += f", {row['clients']:,} clients"
-    if runs["repeat"].nunique() > 1:
-        name += f", {repeat_name(row['repeat'])}"
-    return name
+    return worst_first.drop_duplicates(["protocol", *SETTINGS, "clients"])
 
 
 def events_in_window(run: Run, events: pd.DataFrame, *, names_leader: bool = True) -> list[Event]:

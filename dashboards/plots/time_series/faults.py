@@ -13,7 +13,9 @@ import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import PERCENTILES
+from dashboards.plots.grid import facts_of, with_printed_values
 from dashboards.plots.guides import legend_entry
+from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.plots.time_series.event_marks import (
     LABEL_PIXELS,
     above_panel,
@@ -22,18 +24,28 @@ from dashboards.plots.time_series.event_marks import (
     event_texts,
     whole_panel,
 )
-from dashboards.plots.time_series.events import Event, FaultyRun, events_in_window, select_runs
+from dashboards.plots.time_series.events import (
+    MAX_RUNS,
+    Event,
+    FaultyRun,
+    events_in_window,
+    worst_repeats,
+)
 from dashboards.plots.time_series.panels import HEAD_PIXELS, two_columns
 from dashboards.style import setting_labels, theme
+from dashboards.style.markup import figure_text
 from experiments.results.latency_tables import over_time
 from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import runs_in
 from experiments.suite.run_config import BIN_S
 
 FAULT_LABEL = "fault"
 
 _DASHES = {"p50": "solid", "p99": "dash"}
 """The percentiles of the latency that are drawn, with their line styles."""
+
+_LASTING = "The background is grey while a fault lasts."
 
 _FILL_OPACITY = 0.25
 _GAP_PIXELS = 16 + HEAD_PIXELS
@@ -49,20 +61,25 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
     "Runs with faults",
     "Each row is the repeat with the longest wait, in bins of 100 ms from the start of the "
     "measurement window. All rows have the same axes. The latency has gaps while no client gets a "
-    "reply. The background is grey while a fault lasts. Point at a triangle for details.",
+    "reply. Point at a triangle for details.",
     caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
     "{faults} Vertical lines mark events. {worst_runs}",
     suits=_has_any_fault,
 )
 def runs_with_faults(
-    runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, events: pd.DataFrame
+    runs: pd.DataFrame,
+    timeline: pd.DataFrame,
+    latency: pd.DataFrame,
+    events: pd.DataFrame,
+    view: View = AUTOMATIC,
 ) -> go.Figure:
     """Plot the runs with faults over their measurement window, with one row per run.
 
     At least one run must have faults. The other tables are those of `store`, and may contain more
     runs. The `customdata` of each trace has the row name of its run.
     """
-    shown_runs = select_runs(runs)
+    layout = _place_in_rows(worst_repeats(runs), view)
+    shown_runs = list(_named_runs(layout))
     figure = two_columns(
         runs_with_faults.title, len(shown_runs), gap_pixels=_GAP_PIXELS, spacing=0.11
     )
@@ -91,7 +108,32 @@ def runs_with_faults(
     # Beside the panels, the legend would take the width that the labels of events need.
     figure.update_layout(legend=theme.LEGEND_BELOW, height=figure.layout.height + _LEGEND_PIXELS)
     # Added together, because Plotly takes quadratic time to add them one by one.
-    return figure.update_layout(shapes=shapes, annotations=headings)
+    figure.update_layout(shapes=shapes, annotations=headings)
+    figure = with_printed_values(figure, layout.note)
+    marks = [_LASTING] if _has_lasting(all_events) else []
+    return figure.update_layout(meta={**facts_of(figure), **layout.facts, "marks": marks})
+
+
+def _place_in_rows(runs: pd.DataFrame, view: View) -> Layout:
+    """Return a layout whose runs can stand below each other."""
+    layout = place_settings(runs, view, x="")
+    is_too_long = len(layout.points) > MAX_RUNS and layout.rows and layout.columns
+    return place_settings(runs, view, x="", directions=("rows",)) if is_too_long else layout
+
+
+def _named_runs(layout: Layout) -> Iterator[FaultyRun]:
+    """Yield the runs panel by panel, named by their curve, their panel and their repeat."""
+    names_repeats = layout.points["repeat"].nunique() > 1
+    for panel in layout.panels:
+        for curve in panel.curves:
+            for run in runs_in(curve.rows):
+                repeat = [setting_labels.repeat_name(run["repeat"])] if names_repeats else []
+                parts = [curve.name, *map(figure_text, panel.labels), *repeat]
+                yield FaultyRun(", ".join(parts), run)
+
+
+def _has_lasting(events: Sequence[Event]) -> bool:
+    return any(event.ended_s > event.time_s for event in events)
 
 
 def _window_bins(run: FaultyRun, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
@@ -114,7 +156,7 @@ def _legend(events: Sequence[Event]) -> Iterator[go.Scatter]:
     """Yield the entries that explain the lines of the latency and the marks of events."""
     for name, dash in _DASHES.items():
         yield legend_entry(name, line={"dash": dash, "width": 1.5})
-    if any(event.ended_s > event.time_s for event in events):
+    if _has_lasting(events):
         yield legend_entry(FAULT_LABEL, marker={"symbol": "square", "size": 12, "opacity": 0.25})
     consequences = [event for event in events if not event.is_fault]
     kinds = {"new leader" if event.kind == "view" else "recovery" for event in consequences}

@@ -7,9 +7,10 @@ other links, and becomes a group of bars with one bar for each protocol.
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.bar_groups import in_groups
-from dashboards.plots.builders import Axis, Panel, bars
+from dashboards.plots import facets
+from dashboards.plots.builders import Axis
 from dashboards.plots.curves import points_with
+from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.style import theme
 from experiments.results.measurement_window import measured_window, replies_by_bin
@@ -20,7 +21,7 @@ from experiments.suite.run_config import BIN_S
 AFTER_S = 2.0
 """The last part of the measurement window, in which the throughput should have recovered."""
 
-_RECOVERED = Axis("throughput_after", "Throughput<br>recovered (%)", ".0%")
+_RECOVERED = Axis("throughput_after", "Throughput recovered (%)", ".0%")
 
 
 def has_partitions(points: pd.DataFrame) -> bool:
@@ -31,33 +32,33 @@ def has_partitions(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Effect of partial partitions",
-    "A leader that is still connected to a majority should stay, and clients should hardly "
-    "notice. Top: how often the leader changed. Middle: the longest time that a client waited for "
+    "Top: how often the leader changed. Middle: the longest time that a client waited for "
     f"a reply. Bottom: the throughput in the last {AFTER_S:g} s, relative to that before the "
-    f"first fault. {theme.ERROR_BARS}",
+    "first fault.",
     caption="Effect of partial partitions: leader changes (top), the longest wait of a client "
     f"(middle), and the throughput in the last {AFTER_S:g} s relative to that before the "
     "first fault (bottom).",
     suits=has_partitions,
 )
 def costs_of_broken_links(
-    runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame
+    runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame, view: View = AUTOMATIC
 ) -> go.Figure:
     """Plot three measures of each case as bars, one for each protocol. All runs must be valid."""
     shares = [_throughput_after(run, timeline, events) for run in runs_in(runs)]
     points = points_with(runs.assign(throughput_after=shares), _RECOVERED.column)
-    bar_points = in_groups(points)
-    changes = bar_points["leader_changes"]
-    change_labels = [f"{count:g}" for count in changes]
-    recovery_labels = [f"{share:.0%}" for share in bar_points[_RECOVERED.column]]
-    panels = [
-        Panel(bar_points.assign(number=change_labels), Axis.of("leader_changes").in_two_lines),
-        Panel(bar_points, Axis.of(WAIT).in_two_lines),
-        Panel(bar_points.assign(number=recovery_labels), _RECOVERED),
-    ]
-    figure = bars(costs_of_broken_links.title, panels).update_layout(height=640)
+    points = points.assign(
+        changes_label=[f"{count:g}" for count in points["leader_changes"]],
+        recovered_label=[f"{share:.0%}" for share in points[_RECOVERED.column]],
+    )
+    layout = place_settings(points, view, x="case", directions=("columns",))
+    measures = [facets.Shown(y) for y in (Axis.of("leader_changes"), Axis.of(WAIT), _RECOVERED)]
+    numbers = {"leader_changes": "changes_label", _RECOVERED.column: "recovered_label"}
+    figure = facets.bars(costs_of_broken_links.title, layout, measures, numbers=numbers)
     # Leader changes are whole numbers, so their axis has whole steps, at most about four.
-    return figure.update_yaxes(dtick=1 + changes.max() // 4, row=1)
+    step = 1 + layout.points["leader_changes"].max() // 4
+    return figure.update_yaxes(
+        dtick=step, selector=lambda axis: axis.title.text == figure.layout.yaxis.title.text
+    )
 
 
 def _throughput_after(run: Run, timeline: pd.DataFrame, events: pd.DataFrame) -> float:

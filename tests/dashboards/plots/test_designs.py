@@ -61,6 +61,14 @@ def test_each_price_has_the_measure_that_shows_it() -> None:
     ]
 
 
+def test_bars_beside_lines_name_their_number_of_hosts() -> None:
+    figure = designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
+    assert ["5 hosts" in note.text for note in figure.layout.annotations] == [
+        *(False, False, False),
+        *(True, True, True),
+    ]
+
+
 def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
     runs = PEAKS.assign(limited_by=PEAKS["limited_by"].mask(PEAKS["replicas"] == 5, "clients"))
     for line in designs(aggregate_repeats(runs)).data:
@@ -94,8 +102,16 @@ def test_a_report_of_prices_has_no_other_figure() -> None:
         runs_with(faults="1 pause host 0"),
         pd.concat([runs_with(arrival_rate_rps=rate) for rate in (100.0, 200.0)]),
         pd.concat([PEAKS, runs_with(egress_mbit_s=10.0)]),
+        pd.concat([runs_with((3,)), runs_with((5,), egress_mbit_s=10.0)]),
     ],
-    ids=["no groups", "no peaks", "one fault", "a sweep of the load", "two networks"],
+    ids=[
+        "no groups",
+        "no peaks",
+        "one fault",
+        "a sweep of the load",
+        "two networks",
+        "a network for each number of hosts",
+    ],
 )
 def test_other_suites_keep_their_figures(runs: pd.DataFrame) -> None:
     assert not has_designs(aggregate_repeats(runs))

@@ -19,7 +19,9 @@ def test_the_cdf_of_each_protocol_passes_through_its_percentiles() -> None:
     runs, timeline, latency, _ = results_with_faults("")
     figure = latency_cdf(runs, timeline, latency)
     assert legend_of(figure) == ["JPaxos", "S-Paxos"]
-    for run, line in zip(runs.to_dict("records"), figure.select_traces(col=1), strict=True):
+    for run, line in zip(
+        runs.to_dict("records"), figure.select_traces({"xaxis": "x"}), strict=True
+    ):
         bins, own = (each[each["run_id"] == run["run_id"]] for each in (timeline, latency))
         expected = percentiles(in_window(bins, *measured_window(run)), own)
         for share, key in ((0.5, "latency_ms_p50"), (0.99, "latency_ms_p99")):
@@ -35,7 +37,7 @@ def test_the_tail_ends_where_few_samples_of_all_repeats_remain() -> None:
         for bucket, count in ((500, 450), (600, 48), (700, 2))
     ]
     _, tail = latency_cdf(runs, timeline, pd.DataFrame(rows, columns=latency.columns)).data
-    assert tail.y == (1, 0.1, FEW_REQUESTS / 1000)
+    assert tuple(tail.y) == (1, 0.1, FEW_REQUESTS / 1000)
 
 
 def test_only_the_highest_load_is_shown() -> None:

@@ -1,10 +1,6 @@
 import pytest
 
-from dashboards.plots.host_usage import (
-    PANELS,
-    usage_of_hosts,
-    usage_under_most_clients,
-)
+from dashboards.plots.host_usage import PANELS, usage_of_hosts
 from dashboards.style import theme
 from tests.dashboards.result_set import counters_of, legend_of, runs_of, unchanged, with_data
 
@@ -13,7 +9,9 @@ pytestmark = pytest.mark.slow
 
 def test_only_the_runs_with_the_most_clients_are_shown() -> None:
     runs = runs_of(clients=(1, 1_000))
-    assert set(usage_under_most_clients(runs, counters_of(runs))["clients"]) == {1_000}
+    figure = usage_of_hosts(runs, counters_of(runs))
+    shown = [name for trace in with_data(figure) for name in trace.customdata]
+    assert set(runs.loc[shown, "clients"]) == {1_000}
 
 
 def test_usage_is_the_median_of_the_repeats_with_its_interval() -> None:
@@ -22,10 +20,8 @@ def test_usage_is_the_median_of_the_repeats_with_its_interval() -> None:
     for repeat, cores in enumerate((0.2, 0.9, 0.5)):
         one = counters["run_id"] == runs["run_id"][repeat]
         counters.loc[one, "cpu_s"] = cores / 10
-    row = usage_under_most_clients(runs, counters).iloc[0]
-    assert row["cpu_cores"] == pytest.approx(0.5)
     bars = usage_of_hosts(runs, counters).data[1]
-    assert bars.error_x.arrayminus[0] == pytest.approx(0.5 - row["cpu_cores_low"]) != 0
+    assert (bars.x[0], bars.error_x.arrayminus[0]) == pytest.approx((0.5, 0.3))
     assert "CPU (cores): 0.500 (0.200\N{EN DASH}0.900)" in bars.hovertext[0]
 
 
@@ -37,9 +33,11 @@ def test_cpu_without_a_model_has_no_panel() -> None:
 
 def test_replica_and_coordinator_of_a_host_are_stacked() -> None:
     runs = runs_of(("spaxos",), clients=(1_000,))
-    rows = usage_under_most_clients(runs, counters_of(runs))
-    assert rows.groupby("label")["role"].agg(set).tolist() == [{"replica", "coordinator"}] * 3
-    assert usage_of_hosts(runs, counters_of(runs)).layout.barmode == "stack"
+    figure = usage_of_hosts(runs, counters_of(runs))
+    for role in ("replica", "coordinator"):
+        bars = figure.select_traces({"xaxis": "x", "name": f"S-Paxos {role}"})
+        assert {host for trace in bars for host in trace.y} == {*figure.layout.yaxis.categoryarray}
+    assert figure.layout.barmode == "stack"
 
 
 def test_the_leaders_host_is_marked_in_label_and_bar() -> None:
@@ -59,9 +57,9 @@ def test_the_leaders_host_is_marked_in_label_and_bar() -> None:
 def test_bars_show_the_usage_in_the_colour_of_the_protocol() -> None:
     runs = runs_of(("jpaxos",), clients=(1_000,))
     counters = counters_of(runs)
-    rows = usage_under_most_clients(runs, counters)
+    counters["cpu_s"] = 0.01 * (1 + counters["host"])  # In 0.1 s.
     followers, leader = usage_of_hosts(runs, counters).data[:2]
-    assert [*leader.x, *followers.x] == rows["cpu_cores"].tolist()
+    assert [*leader.x, *followers.x] == pytest.approx([0.1, 0.2, 0.3])
     assert leader.marker.color == theme.colour("jpaxos")
 
 
@@ -92,7 +90,7 @@ def test_the_limit_of_a_host_is_marked_if_usage_is_near_it() -> None:
     runs = runs_of(("jpaxos",), clients=(1_000,)).assign(egress_mbit_s=100.0, ingress_mbit_s=1e6)
     counters = counters_of(runs).assign(network_bytes_out=1e6)  # In 0.1 s: 80 Mbit/s.
     figure = usage_of_hosts(runs, counters)
-    assert [note.text for note in figure.layout.annotations] == ["limit: 100"]
+    assert "limit: 100" in [note.text for note in figure.layout.annotations]
     assert [line.x0 for line in figure.layout.shapes] == [100.0]
 
 
@@ -100,4 +98,4 @@ def test_limits_that_differ_between_hosts_are_not_marked() -> None:
     runs = runs_of(clients=(1_000,))
     runs["egress_mbit_s"] = (runs["protocol"] == "jpaxos").map({True: 100.0, False: 90.0})
     counters = counters_of(runs).assign(network_bytes_out=1e6)
-    assert not usage_of_hosts(runs, counters).layout.annotations
+    assert not usage_of_hosts(runs, counters).layout.shapes

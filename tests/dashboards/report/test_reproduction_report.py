@@ -137,6 +137,12 @@ def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None
     assert f"{stands_on}; 1 of them do not count." in text
 
 
+@pytest.mark.parametrize("repeats", [1, 3])
+def test_error_bars_are_mentioned_only_if_they_are_drawn(folder: Path, repeats: int) -> None:
+    write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=repeats))
+    assert ("Error bars" in render(folder, "throughput_by_clients")) == (repeats > 1)
+
+
 def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 10), repeats=1))
     settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, requests_per_frame_max=1)

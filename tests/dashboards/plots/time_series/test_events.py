@@ -36,20 +36,6 @@ def test_only_valid_runs_with_faults_are_shown() -> None:
     assert [run.row["run_id"] for run in select_runs(runs)] == [runs["run_id"][faulty[2]]]
 
 
-def test_runs_are_named_by_the_settings_that_differ() -> None:
-    runs = results_with_faults(KILL, repeats=2).runs.assign(unavailability_s=[1.0, 2.0, 2.0, 1.0])
-    names = [run.name for run in select_runs(runs)]
-    assert names == ["JPaxos, repeat 2", "S-Paxos, repeat 1"]
-    runs = results_with_faults(KILL, protocols=("jpaxos",), repeats=2).runs.assign(
-        clients=[10, 1_000]
-    )
-    runs["repeat"] = 0
-    assert [run.name for run in select_runs(runs)] == [
-        "JPaxos, 10 clients",
-        "JPaxos, 1,000 clients",
-    ]
-
-
 def test_only_the_repeat_with_the_longest_wait_of_each_point_is_shown() -> None:
     runs = results_with_faults(KILL, repeats=3).runs
     runs["unavailability_s"] = [1.0, 3.0, 2.0, 0.3, 0.2, 0.1]

@@ -40,6 +40,13 @@ def test_each_run_has_a_row_in_the_colour_of_its_protocol() -> None:
     assert len({trace.yaxis for trace in with_data(figure)}) == 4
 
 
+def test_a_row_names_its_repeat_if_the_worst_ones_differ() -> None:
+    tables = results_with_faults(KILL, repeats=2)
+    runs = tables.runs.assign(unavailability_s=[1.0, 2.0, 2.0, 1.0])
+    figure = runs_with_faults(*tables._replace(runs=runs))
+    assert titles(figure) == ["<b>JPaxos, repeat 2</b>", "<b>S-Paxos, repeat 1</b>"]
+
+
 def test_a_row_shows_the_throughput_and_the_latency_of_every_bin() -> None:
     tables = results_with_faults(KILL, protocols=("jpaxos",))
     replies, _, median, tail = with_data(runs_with_faults(*tables))

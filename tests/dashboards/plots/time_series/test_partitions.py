@@ -21,7 +21,7 @@ def test_it_compares_the_end_of_the_window_with_the_time_before_the_first_fault(
     timeline["completed"] = np.where(is_late, 25, 100)
     figure = costs_of_broken_links(runs, timeline, events)
     shares = sorted(
-        share for bar in figure.select_traces({"type": "bar"}, row=3) for share in bar.y
+        share for bar in figure.select_traces({"type": "bar", "yaxis": "y3"}) for share in bar.y
     )
     assert shares == pytest.approx([0.25, 1.0, 1.0, 1.0])
 

@@ -1,0 +1,63 @@
+"""The figures that are drawn from the tables of runs name the settings of all that they show."""
+
+from itertools import product
+
+import pandas as pd
+import plotly.graph_objects as go
+import pytest
+
+from dashboards.plots.distribution import at_highest_load, latency_cdf
+from dashboards.plots.grid import facts_of
+from dashboards.plots.host_usage import usage_of_hosts
+from dashboards.plots.layout import View
+from dashboards.plots.time_series.faults import runs_with_faults
+from dashboards.style.setting_labels import phrase
+from tests.dashboards.result_set import counters_of, results_with_faults, with_data
+
+pytestmark = pytest.mark.slow
+
+AXES = {"request_bytes": (100, 400), "window": (13, 17), "clients": (24, 130)}
+
+
+@pytest.fixture(scope="module")
+def tables() -> list[pd.DataFrame]:
+    """Return the runs, the timeline, the latency and the events of a sweep over `AXES`."""
+    runs, *others = results_with_faults("2 kill host leader")
+    parts = []
+    for values in product(*AXES.values()):
+        varied = runs.assign(**dict(zip(AXES, values, strict=True)))
+        parts.append(
+            [each.assign(run_id=each["run_id"] + str(values)) for each in (varied, *others)]
+        )
+    return [pd.concat(part, ignore_index=True) for part in zip(*parts, strict=True)]
+
+
+def text_around(figure: go.Figure, axis: str) -> str:
+    """Return the notes, and the heading of the panel with this x axis or of its row."""
+    facts = facts_of(figure)
+    if "panels" in facts:
+        (heading,) = (panel["title"] for panel in facts["panels"] if panel["xaxis"] == axis)
+    else:
+        headings = [note.text for note in figure.layout.annotations if note.text.startswith("<b>")]
+        heading = headings[(int(axis[1:] or 1) - 1) // 2]
+    return " ".join([heading, *facts["notes"]])
+
+
+@pytest.mark.parametrize(
+    "view", [View(), View(rows="window", where={"clients": 24})], ids=["", "view"]
+)
+def test_each_line_and_bar_can_be_traced_to_its_settings(
+    tables: list[pd.DataFrame], view: View
+) -> None:
+    runs, timeline, latency, events = tables
+    for figure in (
+        latency_cdf(at_highest_load(runs[view.is_shown(runs)]), timeline, latency, view),
+        usage_of_hosts(runs, counters_of(runs), view),
+        runs_with_faults(runs, timeline, latency, events, view),
+    ):
+        assert with_data(figure)
+        for trace in with_data(figure):
+            text = text_around(figure, trace.xaxis)
+            for key, values in AXES.items():
+                named = {value for value in values if phrase(key, value, ["null"]) in text}
+                assert named == set(runs.loc[list(trace.customdata), key]), (key, text)
