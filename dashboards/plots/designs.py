@@ -20,6 +20,7 @@ import plotly.graph_objects as go
 from dashboards.plots.bar_groups import bar_labels, bar_number, measured_bars
 from dashboards.plots.builders import Axis, Place, place_in_grid
 from dashboards.plots.curves import Curve, varies
+from dashboards.plots.grid import wrapped
 from dashboards.plots.hover import hover_text
 from dashboards.plots.latency import delay_measure_for
 from dashboards.plots.layout import place_settings
@@ -39,16 +40,17 @@ _SETUP = ("replicas", "request_bytes", "arrival_rate_rps", "profile", "disk")
 """The settings that the title of a panel names, unless all panels share them."""
 
 _COLUMNS = 3
-_ROW_PIXELS = 270
+_ROW_PIXELS = 280
 _LEGEND_PIXELS = 48
 _MARGIN_PIXELS = 48
 """The space for the headings above the panels, and that for the axes below them."""
 _LEGEND_GAP_PIXELS = 30
 """The distance from the panels up to the legend."""
 _TITLE_CHARACTERS_MAX = 44
+_SETUP_CHARACTERS_MAX = 30
 _ROOM_FOR_LABELS = 1.3
 """The length of an axis relative to its longest bar."""
-_ROW_GAP = 0.46
+_ROW_GAP = 0.48
 """The gap between two rows of panels, relative to a row's share of the height."""
 
 
@@ -248,7 +250,7 @@ def _title(panel: Panel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
         if value and is_own and key != stated.get(panel.condition):
             phrases.append(setting_labels.phrase(key, value, points["service"]))
     title = figure_text(shorten(panel.title, _TITLE_CHARACTERS_MAX))
-    setup = figure_text(", ".join(phrases))
+    setup = wrapped(", ".join(phrases), _SETUP_CHARACTERS_MAX)
     return f'{title}<br><span style="font-size: 11px">{setup}</span>' if phrases else title
 
 

@@ -71,9 +71,12 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
         panel_height=_BAR_PIXELS * (most_bars + 1),
         barmode="stack",
     )
-    for number, limit in enumerate(limits, start=1):
+    for number, (subplot, limit) in enumerate(zip(subplots, limits, strict=True), start=1):
         if limit is not None:
             _add_limit(figure, limit, number)
+        if subplot.traces and all(pd.isna(bars["x"]).all() for bars in subplot.traces):
+            middle = above_panel(number) | {"x": 0.5, "y": 0.5}  # The axis ends at 1.
+            figure.add_annotation(text=theme.NOT_MODELLED, font={"color": theme.MUTED}, **middle)
     return figure
 
 

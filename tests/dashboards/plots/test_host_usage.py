@@ -31,6 +31,14 @@ def test_cpu_without_a_model_has_no_panel() -> None:
     assert [axis.title.text for axis in figure.select_xaxes()] == [*PANELS.values()][1:]
 
 
+def test_a_case_without_a_modelled_cpu_says_so_beside_one_with_it() -> None:
+    runs = runs_of(("jpaxos",), replicas=(3, 5), clients=(1_000,))
+    counters = counters_of(runs)
+    counters.loc[counters["run_id"].isin(runs.query("replicas == 5")["run_id"]), "cpu_s"] = 0.0
+    notes = usage_of_hosts(runs, counters).layout.annotations
+    assert [note.xref for note in notes if note.text == theme.NOT_MODELLED] == ["x4"]
+
+
 def test_replica_and_coordinator_of_a_host_are_stacked() -> None:
     runs = runs_of(("spaxos",), clients=(1_000,))
     figure = usage_of_hosts(runs, counters_of(runs))
