@@ -15,7 +15,7 @@ import plotly.graph_objects as go
 
 from dashboards.plots.curves import Curve, busiest
 from dashboards.plots.grid import Json, Subplot, draw_grid
-from dashboards.plots.highest_load import load_notes, place_at_highest_load
+from dashboards.plots.highest_load import has_points, load_notes, place_at_highest_load
 from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.plots.traces import step_line
 from dashboards.style import theme
@@ -68,7 +68,7 @@ def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
     f"tail. A tail ends where fewer than {FEW_REQUESTS} samples remain.",
     caption="Cumulative distribution of the latency {high_load}, and its complement on a "
     f"logarithmic scale, which ends where fewer than {FEW_REQUESTS} samples remain. {{pooled}}",
-    suits=lambda _points: True,
+    suits=has_points,
 )
 def latency_cdf(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, view: View = AUTOMATIC

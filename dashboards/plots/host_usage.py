@@ -16,7 +16,7 @@ from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import Curve, varies
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
-from dashboards.plots.highest_load import load_notes, place_at_highest_load
+from dashboards.plots.highest_load import has_points, load_notes, place_at_highest_load
 from dashboards.plots.layout import AUTOMATIC, Panel, View
 from dashboards.plots.time_series.event_marks import above_panel, whole_panel
 from dashboards.style import setting_labels, theme
@@ -37,14 +37,13 @@ _OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.5}
 """The opacity of the part of a bar that the actors with each role use."""
 
 _BAR_PIXELS = 26
-_HATCHED = "Hatched bars belong to the leader's host."
 
 
 @theme.plot(
     "CPU and network usage of each host",
     "Equal bars mean that the load is balanced.",
-    caption="Resource usage of each host. {unmodelled_cpu}",
-    suits=lambda _points: True,
+    caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
+    suits=has_points,
 )
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the usage at the highest load, with a column for each resource that was measured."""
@@ -67,7 +66,6 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
         subplots,
         legend=_legend(used),
         notes=load_notes(layout),
-        marks=[_HATCHED] if any("(leader)" in str(each.y) for each in subplots) else [],
         panel_height=_BAR_PIXELS * (most_bars + 1),
         barmode="stack",
     )

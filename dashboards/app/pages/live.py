@@ -126,8 +126,7 @@ def _figure(results: ResultIndex, name: str) -> list[Any]:
     if points.empty:
         return []
     plot = plot_catalog.select_plot(state, points)
-    all_points = Selection.of(results, state, list(points.index))
-    chosen, _hint = plot_catalog.limit_lines(all_points, plot)
+    chosen = Selection.of(results, state, list(points.index))
     return [graph("finished", plot_catalog.draw(chosen, plot), plot_catalog.code(chosen, plot))]
 
 

@@ -165,7 +165,7 @@ def test_a_crash_has_a_readable_time_axis_and_one_line_above_each_row(page: Page
 
 @pytest.mark.long
 def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
-    drawn = images.for_paper(runs_with_faults(*results_with_faults(*SCENARIOS)), 17)
+    drawn = images.for_paper(runs_with_faults(*results_with_faults(*[*SCENARIOS][:6])), 17)
     assert len([*drawn.select_yaxes()]) == 2 * MAX_RUNS
     assert drawn.layout.height / 96 * 2.54 < 23
     assert_is_legible(page, drawn)

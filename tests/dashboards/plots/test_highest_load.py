@@ -61,3 +61,10 @@ def test_each_line_and_bar_can_be_traced_to_its_settings(
             for key, values in AXES.items():
                 named = {value for value in values if phrase(key, value, ["null"]) in text}
                 assert named == set(runs.loc[list(trace.customdata), key]), (key, text)
+
+
+def test_a_filter_may_name_loads_below_the_highest(tables: list[pd.DataFrame]) -> None:
+    runs, timeline, latency, _ = tables
+    view = View(where={"clients": AXES["clients"]})
+    figure = latency_cdf(at_highest_load(runs), timeline, latency, view)
+    assert "130 clients" in text_around(figure, "x")

@@ -170,7 +170,7 @@ def test_a_figure_that_fails_is_named_and_the_others_are_shown(
 ) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=1))
     broken = CATALOGUE["latency_by_clients"].plot
-    monkeypatch.setattr(broken, "_draw", lambda _: 1 / 0)
+    monkeypatch.setattr(broken, "_draw", lambda *_, **__: 1 / 0)
     html = render(folder, "latency_by_clients", "latency_by_throughput")
     assert html.count("ZeroDivisionError") == 1
     assert "plotly-graph-div" in html[html.index('id="latency_by_throughput"') :]
@@ -195,7 +195,7 @@ def test_a_figure_of_two_suites_is_drawn_from_both(folder: Path) -> None:
     assert (
         "<code>srds12_batch_window_jpaxos</code>, <code>srds12_batch_window_spaxos</code>" in html
     )
-    assert html.count("plotly-graph-div") == 1
+    assert html[: html.index("<nav")].count("plotly-graph-div") == 1
 
 
 def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Path) -> None:

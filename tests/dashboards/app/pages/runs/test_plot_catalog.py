@@ -97,7 +97,7 @@ def test_the_swept_settings_decide_which_plots_are_available(results: ResultInde
     assert drawable(results, "replicas") == hosts | {"throughput_by_replicas"}
     assert drawable(results, "sizes") == hosts | {"throughput_by_request_size"}
     assert drawable(results, "workloads") == hosts | {"throughput_by_workload"}
-    assert drawable(results, "tuned") == {CUSTOM, "best_settings"} | curves
+    assert drawable(results, "tuned") == {"best_settings"} | hosts | curves
     assert drawable(results, "offered") == hosts | {"latency_at_equal_load"}
     assert drawable(results, "faults") == hosts | {"runs_with_faults"}
     assert drawable(results, "trials") == hosts | {"runs_with_faults", "waits_after_faults"}
