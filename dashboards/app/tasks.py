@@ -57,7 +57,9 @@ def task_of_folder(name: object, root: Path) -> Task:
     if name in all_tasks() and not _has_other_repeats(root / name):
         return all_tasks()[name]
     origin = origins.stored(root / name, name)
-    ready_to_start(review(origin, origin.entries | {NAME: name}, root, [REPRODUCTION]))
+    checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, [REPRODUCTION]))
+    if checked != origin.suite:  # The command reads the file, and not what was checked.
+        raise InputError(f"{name}: its suite was not stored by Paxoscope; run it in a terminal")
     return stored_task(name, root)
 
 

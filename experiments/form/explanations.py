@@ -106,8 +106,8 @@ def factors_in_words(suite: Suite) -> str:
     else:
         factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
         factors += [_axis_in_words(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
-    if suite.peak and suite.loads_below_peak:
-        factors.append(f"{1 + suite.loads_below_peak} loads")
+    if (loads := size.count_loads(suite)) > 1:
+        factors.append(f"up to {loads} loads")
     if suite.runs_per_point > suite.repeats:
         factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
     elif suite.repeats > 1:

@@ -12,6 +12,7 @@ from typing import Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from experiments.advice.question import Question
 from experiments.errors import InputError
 from experiments.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry_of, read_entry
 from experiments.results import store
@@ -106,6 +107,8 @@ def stored(folder: Path, name: str) -> Origin:
         suite = msgspec.convert(document, Suite)
     except msgspec.ValidationError as error:
         raise InputError(f"{name}: its suite cannot be read: {error}") from error
+    if suite.name == Question().suite({}).name:  # It is only one round of that command.
+        raise InputError(f"{name}: holds an answer of `paxoscope advise`; use the page Design")
     unknown = document.keys() - Suite.__struct_fields__
     unknown |= {*suite.base, *suite.axes} - (FIELDS.keys() - SUITE_FIELDS.keys())
     if unknown:

@@ -11,6 +11,8 @@ from experiments.suite import RunSpec, Suite, expand
 
 RUNS_MAX = 2000
 HOURS_MAX = 6
+PEAKS_MAX = 200
+"""The most points of a suite that searches peaks. Estimating one search takes up to 0.1 s."""
 
 _USE_A_TERMINAL = "Use fewer values, or download the suite and run it in a terminal."
 
@@ -25,12 +27,24 @@ def count_points(suite: Suite) -> int:
 
 def count_runs(suite: Suite) -> int:
     """Return the most runs that a suite has, without the trials of its searches for peaks."""
-    loads = 1 + suite.loads_below_peak if suite.peak else 1
-    return count_points(suite) * loads * suite.runs_per_point
+    return count_points(suite) * count_loads(suite) * suite.runs_per_point
+
+
+def count_loads(suite: Suite) -> int:
+    """Return the most loads that a point is measured at. Only a search chooses several."""
+    has_clients = "clients" in suite.base or "clients" in suite.axes
+    if not suite.peak or has_clients or suite.base.get("faults"):
+        return 1
+    return 1 + suite.loads_below_peak
 
 
 def check_runs(suite: Suite) -> None:
     """Raise InputError if a suite has too many runs."""
+    if suite.peak and (points := count_points(suite)) > PEAKS_MAX:
+        raise InputError(
+            f"The sweep has {points:,} points, and with a search for their peaks the limit is "
+            f"{PEAKS_MAX}. {_USE_A_TERMINAL}"
+        )
     if (runs := count_runs(suite)) > RUNS_MAX:
         raise InputError(
             f"The sweep has up to {runs:,} runs, and the limit is {RUNS_MAX:,}. {_USE_A_TERMINAL}"

@@ -13,7 +13,7 @@ from collections.abc import Callable, Collection, Mapping
 from msgspec.inspect import BoolType, FloatType, IntType, LiteralType, Metadata, StrType, type_info
 from msgspec.structs import fields
 
-from actors.plugins.spelling import did_you_mean, find_name, plain
+from actors.plugins.spelling import did_you_mean, plain
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
@@ -29,13 +29,13 @@ _CLOSED_TYPES = (BoolType, FloatType, IntType, LiteralType)
 def read_self_contained(key: str, value: Value) -> Value:
     """Return the normal form of a value as `read_setting` does, if it is self-contained.
 
+    A shipped name must be spelled exactly, since another spelling may be that of a user's file.
     Raise ValueError, which says what would be right without naming the setting or the value.
     """
     if not isinstance(KINDS[key], StrType):
         return read_setting(key, value)
-    text = find_name(str(value), shipped_names(key))
-    _check_text(key, text)
-    normal_form = read_setting(key, text)
+    _check_text(key, str(value))
+    normal_form = read_setting(key, value)
     # The normal form is stored and read again, and it may have other characters than the text.
     _check_text(key, str(normal_form))
     return normal_form

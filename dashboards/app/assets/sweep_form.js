@@ -37,14 +37,13 @@
         },
 
         // Open the form with another origin. Dash also calls this when the form appears.
-        open(address) {
+        open(address, shownQuery) {
             const origin = (query) => {
                 const parameters = new URLSearchParams(query);
                 return JSON.stringify([parameters.get("suite"), parameters.get("folder")]);
             };
-            const isChosen = clientside.callback_context.triggered_id === "form-start-from";
-            const isOther = origin(address.slice(address.indexOf("?"))) !== origin(location.search);
-            return isChosen && isOther ? address : clientside.no_update;
+            const isOther = origin(address.slice(address.indexOf("?"))) !== origin(shownQuery);
+            return isOther ? address : clientside.no_update;
         },
     };
 })();

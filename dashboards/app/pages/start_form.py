@@ -17,6 +17,7 @@ from dashboards.app.following import Change
 from dashboards.app.form_links import PATH, FormQuery
 from dashboards.app.pages import start_fields
 from dashboards.app.result_index import ResultIndex
+from dashboards.findings.last_suite import is_of_last_suite
 from experiments.errors import InputError
 from experiments.form import explanations, size
 from experiments.form.fields import (
@@ -85,6 +86,7 @@ def layout(results: ResultIndex, query_text: str) -> Any:
     marked = [*query.changes, *query.to_choose]
     head = [
         _origin_choice(results, query),
+        *_earlier_runs_note(results, query.folder),
         *_changes_alert(query, query.unchanged_origin(results), origin),
         start_fields.lists_help(),
     ]
@@ -122,6 +124,17 @@ def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
     return choice
 
 
+def _earlier_runs_note(results: ResultIndex, folder: str) -> Iterator[Any]:
+    """Yield a note if a folder has runs that its suite does not describe."""
+    if folder not in results.readable():
+        return
+    if not is_of_last_suite(results.runs([folder]), results.path(folder)).all():
+        yield note(
+            f"The form has the suite that ran last in {folder}. That folder also has runs with "
+            "earlier settings, which are left out here."
+        )
+
+
 def _changes_alert(query: FormQuery, before: Origin, after: Origin) -> Iterator[Any]:
     """Yield an alert that lists what a link has changed, or asks the user to change."""
 
@@ -154,7 +167,8 @@ def _summary() -> Any:
         dmc.Button("Download the suite", id="form-download", variant="default", disabled=True),
     ]
     limits = (
-        f"This page starts up to {size.RUNS_MAX:,} runs that take up to {size.HOURS_MAX} hours."
+        f"The limits here are {size.RUNS_MAX:,} runs, {size.PEAKS_MAX} searched peaks and "
+        f"{size.HOURS_MAX} hours."
     )
     parts = [
         html.Div(id="form-size", **live),
@@ -180,6 +194,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         ClientsideFunction("sweepForm", "open"),
         Output("address", "href", allow_duplicate=True),
         Input("form-start-from", "value"),
+        State("form-origin", "data"),
         prevent_initial_call=True,
     )
     _connect_review(app, results)

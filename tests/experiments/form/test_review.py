@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from experiments.advice.question import Question
 from experiments.errors import InputError
 from experiments.form import explanations, origins, size
 from experiments.form.fields import CASES, NAME, Entry
@@ -55,7 +56,8 @@ def test_each_wrong_value_is_reported_at_its_field(tmp_path: Path) -> None:
 def test_a_large_sweep_can_be_downloaded_but_not_started(tmp_path: Path) -> None:
     many = edited(EXAMPLE, tmp_path, repeats="1000")
     long = edited(EXAMPLE, tmp_path, backend=["ray"], duration_s="1 h")
-    for result in (many, long):
+    peaks = edited(EXAMPLE, tmp_path, peak="true", seed=", ".join(map(str, range(101))))
+    for result in (many, long, peaks):
         assert result.suite is not None
         with pytest.raises(InputError, match="limit"):
             ready_to_start(result)
@@ -123,6 +125,11 @@ def test_the_code_in_a_stored_suite_is_shown_as_an_error_and_never_run(
         origins.shipped("theirs/suite.toml")
     with pytest.raises(InputError):
         EXAMPLE.with_changes({"protocol": "mine"})
+
+
+def test_the_last_round_of_advise_is_no_origin(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="advise"):
+        stored(tmp_path / "advice", Question().suite({"one leader": {}}))
 
 
 @pytest.mark.parametrize("changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}])

@@ -29,6 +29,7 @@ def own_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("protocol", "mine.py"),
         ("protocol", "mine:PROTOCOL"),
         ("protocol", "real"),
+        ("protocol", "ra:ft"),
         ("protocol", "./real.py"),
         ("service", "store"),
         ("service", "store:SERVICE"),
@@ -39,6 +40,7 @@ def own_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         ("regions", "a\N{FULLWIDTH FULL STOP}csv: b 10"),  # Its normal form names a file.
         ("workload", "workloada"),
         ("workload", "./workloada"),
+        ("workload", "ycsb/a"),
         ("workload", "a: service=kv kv_trace=times.csv"),
         ("workload", "a: service=kv protocol=mine"),
         ("kv_trace", "times.csv"),
@@ -60,7 +62,7 @@ def test_a_value_that_names_a_file_a_program_or_code_is_refused(
 @pytest.mark.parametrize(
     ("key", "value"),
     [
-        ("protocol", "S-Paxos"),
+        ("protocol", "spaxos"),
         ("protocol", "etcd"),
         ("service", "kv"),
         ("profile", "srds12"),

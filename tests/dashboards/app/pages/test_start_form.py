@@ -19,7 +19,7 @@ from experiments.form.fields import Entry
 from experiments.form.origins import EXAMPLE
 from experiments.form.review import ready_to_start, review
 from experiments.results import progress_file
-from experiments.results.store import SUITE_FILE
+from experiments.results.store import SUITE_FILE, ResultsWriter
 from experiments.suite import load_suite, shipped_suites
 from tests.support.page_content import links, texts
 
@@ -112,9 +112,10 @@ def test_the_server_starts_nothing_that_the_form_would_refuse(results: ResultInd
     assert not list(results.root.parent.iterdir())
 
 
-def test_a_stored_suite_that_names_code_is_not_resumed(results: ResultIndex) -> None:
+@pytest.mark.parametrize("protocol", ["os:PROTOCOL", "ra:ft"])
+def test_a_stored_suite_that_names_code_is_not_resumed(protocol: str, results: ResultIndex) -> None:
     (results.root / "theirs").mkdir(parents=True)
-    suite = 'name = "theirs"\n[base]\nprotocol = "os:PROTOCOL"\n'
+    suite = f'name = "theirs"\n[base]\nprotocol = "{protocol}"\n'
     (results.root / "theirs" / SUITE_FILE).write_text(suite)
     client = server.create(results).server.test_client()
     assert client.post("/activity/start", json={"name": "theirs"}).status_code == 400
@@ -168,6 +169,14 @@ def test_the_advice_of_a_warning_opens_the_form_with_it(
         assert "Changes to mine" in texts(
             server.PAGES["/start"].layout(results, urlsplit(other).query)
         )
+
+
+def test_the_form_says_that_earlier_runs_of_a_folder_are_left_out(
+    results: ResultIndex, finished: Path
+) -> None:
+    assert "earlier settings" not in texts(server.PAGES["/start"].layout(results, "folder=mine"))
+    with ResultsWriter(finished, load_suite(str(finished / SUITE_FILE), ["clients=10"])):
+        assert "earlier settings" in texts(server.PAGES["/start"].layout(results, "folder=mine"))
 
 
 def test_the_page_lists_every_shipped_suite_by_its_description(results: ResultIndex) -> None:
