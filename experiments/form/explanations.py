@@ -50,7 +50,7 @@ def reading(result: Review, key: str) -> Reading:
         return Reading(typed, f"{remark} has its own value.")
     remarks = [] if values else [_default(result, key)]
     if setting_cases:
-        remarks.append(f"{len(setting_cases)} of the {len(cases)} cases set their own value.")
+        remarks.append(f"Overridden in {len(setting_cases)} of the {len(cases)} cases.")
     return Reading(typed, " ".join(remarks).strip())
 
 
@@ -90,7 +90,7 @@ def _default(result: Review, key: str) -> str:
 def runs_in_words(suite: Suite) -> str:
     """Return the number of runs of a suite, such as "12 runs"."""
     if suite.peak:
-        return f"Up to {counted(size.count_runs(suite), 'run')}, after the searches"
+        return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
     if suite.precision and suite.runs_per_point > suite.repeats:
         return f"{size.count_points(suite) * suite.repeats:,} to {size.count_runs(suite):,} runs"
     return counted(size.count_runs(suite), "run")
@@ -143,6 +143,9 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
         yield f"The sweep keeps {key} = {value} from {origin.name}."
     if origin.suite.description and not suite.description:
         yield f"The description of {origin.name} is left out, because the settings differ."
+    is_continued = result.destination is not None and result.destination.finished_ids
+    if is_continued and any(point.backend != "simulation" for point in result.points):
+        yield "Runs on Ray depend on the machine. Add them only where the finished ones ran."
     if suite.repeats > 1 and result.points and not any(map(is_random, result.points)):
         yield (
             "These simulated runs draw no random arrivals, delays or keys, so their repeats may be "

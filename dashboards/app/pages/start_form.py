@@ -98,6 +98,7 @@ def layout(results: ResultIndex, query_text: str) -> Any:
             dcc.Store(id="form-origin", data=query._replace(entries={}).text),
             dcc.Store(id="form-edited"),
             dcc.Store(id="form-query"),
+            dcc.Store(id="form-found"),
             dcc.Download(id="form-file"),
             following.trigger("form-commands", Change.COMMANDS),
         ],
@@ -187,9 +188,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     """Review the form after each pause in typing, and react to its buttons."""
     sync_url(app, "form-query", PATH)
     app.clientside_callback(ClientsideFunction("sweepForm", "edited"), Input(_ENTRIES, "value"))
-    app.clientside_callback(
-        ClientsideFunction("sweepForm", "focus"), Input(start_fields.SEARCH, "value")
-    )
+    app.clientside_callback(ClientsideFunction("sweepForm", "focus"), Input("form-found", "data"))
     app.clientside_callback(
         ClientsideFunction("sweepForm", "open"),
         Output("address", "href", allow_duplicate=True),
@@ -255,18 +254,19 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
 def _connect_buttons(app: Dash, results: ResultIndex) -> None:
     @app.callback(
         Output(start_fields.FURTHER, "children"),
+        Output("form-found", "data"),
         Output(start_fields.SEARCH, "value"),
         Output(start_fields.SEARCH, "searchValue"),
         Input(start_fields.SEARCH, "value"),
         State(_ENTRIES, "id"),
         prevent_initial_call=True,
     )
-    def add_field(key: object, ids: list[Any]) -> tuple[Any, None, str]:
+    def add_field(key: object, ids: list[Any]) -> tuple[Any, object, None, str]:
         if key not in FURTHER_KEYS or {"entry": key} in ids:
-            return no_update, None, ""
+            return no_update, key, None, ""
         fields = Patch()
         fields.prepend(start_fields.field(str(key), "", is_marked=True))
-        return fields, None, ""
+        return fields, key, None, ""
 
     @app.callback(
         Output("form-file", "data"),

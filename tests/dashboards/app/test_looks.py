@@ -58,7 +58,7 @@ LOWEST_CONTRAST = """() => {
 """Returns the lowest contrast of a text on the page, as defined by WCAG 2.2, and the text."""
 
 
-@pytest.mark.parametrize("path", ["/", "/playground", "/runs"])
+@pytest.mark.parametrize("path", ["/", "/playground", "/runs", "/start"])
 @pytest.mark.sampled(every=3, first=1)
 def test_text_has_enough_contrast(site: Site, path: str) -> None:
     page = site.open(path)

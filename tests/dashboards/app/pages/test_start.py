@@ -1,5 +1,6 @@
-"""A sweep is started, watched, stopped and resumed in a real browser."""
+"""A sweep is set up, started, watched, stopped and resumed in a real browser."""
 
+import re
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -9,6 +10,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app import activity_bar
+from dashboards.paper import images
 from experiments.results import store
 from experiments.results.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
@@ -23,6 +25,61 @@ def wait_until(condition: Callable[[], bool]) -> None:
     while not condition():
         assert time.monotonic() < until_s
         time.sleep(0.01)
+
+
+@pytest.mark.slow
+def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(activity_bar, "POLL_MS", dict.fromkeys(activity_bar.POLL_MS, 200))
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/start")
+        summary = page.get_by_role("complementary", name="Summary")
+        start = summary.get_by_role("button", name="Start the sweep")
+        clients = page.get_by_label("Clients", exact=True)
+        clients.fill("3,100")
+        expect(clients).to_have_attribute("aria-invalid", "true")
+        expect(start).to_be_disabled()
+        clients.fill("3, 6")
+        page.get_by_label("Request size").fill("2kB 4kB")
+        page.get_by_label("Warm-up").fill("100 ms")
+        page.get_by_label("Measurement window").fill("0.3")
+        search = page.locator("#form-search")
+        search.evaluate("input => input.scrollIntoView({ block: 'center' })")
+        search.fill("cooldown")
+        page.get_by_role("option", name="cooldown_s").click()
+        page.get_by_label("cooldown_s").fill("0")
+        page.get_by_label("Name of the folder").fill("thesis")
+        page.wait_for_url("**name=thesis*")
+        page.reload()  # The address keeps the entries.
+        expect(page.get_by_text("4,000 bytes", exact=True)).to_be_visible()
+        expect(summary).to_contain_text("8 runs")
+        with page.expect_download() as toml:
+            summary.get_by_role("button", name="Download the suite").click()
+
+        start.click()
+        expect(page).to_have_title("Live - Paxoscope")
+        wait_until(lambda: site.results.background.running is None)
+        page.get_by_role("link", name="Runs", exact=True).click()
+        expect(page.locator("#runs-count")).to_have_text("8 rows")
+        expect(page.locator(TRACES).first).to_be_attached()
+        page.get_by_role("button", name="Share the figure runs").click()
+        page.get_by_role("menuitem", name="For a paper").click()
+        preview = page.locator(".paper-preview")
+        for text in ("JPaxos", "S-Paxos", "2,000", "4,000"):
+            expect(preview).to_contain_text(text)
+        with page.expect_download() as pdf:
+            page.get_by_role("button", name="PDF", exact=True).click()
+        content = Path(pdf.value.path()).read_bytes()
+        suite = load_suite(str(toml.value.path()))
+
+    assert content.startswith(b"%PDF")
+    left, _, right, _ = map(float, re.findall(rb"/MediaBox \[([^]]*)", content)[0].split())
+    assert right - left == pytest.approx(images.COLUMN_CM / 2.54 * 72, abs=1)
+    runs = store.runs(tmp_path / "thesis")
+    assert set(runs["run_id"]) == {run.run_id for run in expand(suite)}, "the download ran"
+    assert set(runs["outcome"]) == {"ok"}
+    assert (set(runs["warmup_s"]), set(runs["cooldown_s"])) == ({0.1}, {0})
 
 
 @pytest.mark.slow
