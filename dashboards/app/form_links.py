@@ -136,7 +136,7 @@ def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
         for change in summary.changes:
             text = _change_in_words(change) + of_folder
             links.append(dcc.Link(text, href=_query(folder, change).address, className="link"))
-    return [dmc.Group(links, gap="2px 20px", className="advice-links")] if links else []
+    return [dmc.Group(links, gap="2px 20px")] if links else []
 
 
 def _origin(results: ResultIndex, folder: str) -> Origin | None:
@@ -174,4 +174,4 @@ def _change_in_words(change: Change) -> str:
 
 def _button(text: str, query: FormQuery) -> Any:
     # The keyboard stops only at the link.
-    return dcc.Link(dmc.Button(text, variant="default", tabIndex=-1), href=query.address)
+    return dcc.Link(dmc.Button(text, variant="default", h=32, tabIndex=-1), href=query.address)

@@ -8,8 +8,9 @@ nothing. A free text may name anything, so it is refused unless this module know
 new setting of that type is therefore refused until it is added here.
 """
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 
+from msgspec import Struct
 from msgspec.inspect import BoolType, FloatType, IntType, LiteralType, Metadata, StrType, type_info
 from msgspec.structs import fields
 
@@ -23,7 +24,7 @@ from experiments.suite.run_config import IMPLIED, KINDS, Value, read_setting
 
 _ONLY_IN_A_TERMINAL = "may name a file, a program or code, which only a terminal accepts"
 
-_CLOSED_TYPES = (BoolType, FloatType, IntType, LiteralType)
+_CLOSED_TYPES = (FloatType, IntType, LiteralType)
 
 
 def read_self_contained(key: str, value: Value) -> Value:
@@ -92,25 +93,24 @@ def _is_content_of_workload(text: str) -> bool:
 
 
 def _has_only_closed_options(text: str) -> bool:
-    """Return whether options avoid those of real systems, and those that are free texts.
+    """Return whether no option is a free text, nor a switch of a real system.
 
-    The options of a real system all configure its program.
+    Such a switch may lift a safeguard, for example against listening on all interfaces.
     """
-    open_options = {
-        option
-        for system in SYSTEMS.shipped().values()
-        for option in system.options.__struct_fields__
-    }
+    open_options: set[str] = set()
     for protocol in PROTOCOLS.shipped().values():
-        for option in fields(protocol.options):
-            if not _is_closed(option.type):
-                open_options.add(option.name)
+        open_options.update(_options_except(protocol.options, (BoolType, *_CLOSED_TYPES)))
+    for system in SYSTEMS.shipped().values():
+        open_options.update(_options_except(system.options, _CLOSED_TYPES))
     return open_options.isdisjoint(plain(text).replace("=", " ").split())
 
 
-def _is_closed(annotation: object) -> bool:
-    kind = type_info(annotation)
-    return isinstance(kind.type if isinstance(kind, Metadata) else kind, _CLOSED_TYPES)
+def _options_except(options: type[Struct], kinds: tuple[type, ...]) -> Iterator[str]:
+    """Yield the names of the options that are declared as none of these kinds."""
+    for option in fields(options):
+        kind = type_info(option.type)
+        if not isinstance(kind.type if isinstance(kind, Metadata) else kind, kinds):
+            yield option.name
 
 
 _LANGUAGES: Mapping[str, Callable[[str], bool]] = {
