@@ -32,6 +32,16 @@ def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None
 
 
 @pytest.mark.long
+def test_the_latencies_at_low_load(tmp_path: Path) -> None:
+    (stated,) = re.findall(
+        r"takes ([\d.]+) ms with Raft,\s([\d.]+) ms with relays and ([\d.]+) ms", FINDINGS_PAGE
+    )
+    found = peaks("raft_relief", tmp_path, "protocol", case="low load", replicas=5)
+    means_ms = found.loc[["raft", "pigraft", "sraft"], "latency_ms_mean"]
+    assert [*means_ms] == pytest.approx([*map(float, stated)], abs=0.02)
+
+
+@pytest.mark.long
 def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     (gain,) = re.findall(r"relays give\s([\d.]+) times the peak", FINDINGS_PAGE)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
