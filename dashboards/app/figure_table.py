@@ -14,9 +14,10 @@ Json = Mapping[str, Any]
 def figure_to_table(figure: Json) -> pd.DataFrame:
     """Return the points of a figure, given as `plotly.graph_objects.Figure.to_dict` returns it.
 
-    Columns: `panel` if there are several; `trace`, the name in the legend; one for each axis, named
-    by its title; `<title>, low` and `<title>, high` if there are error bars. Entries of the legend
-    and numbers written on bars are left out.
+    Columns: each setting of which the figure prints a value; `panel` if there are several; `trace`,
+    the name in the legend; one for each axis, named by its title; `<title>, low` and
+    `<title>, high` if there are error bars. Entries of the legend and numbers written on bars are
+    left out.
     """
     traces = [trace for trace in figure["data"] if trace.get("mode") != "text"]
     panels = list(dict.fromkeys(map(_axes_of, traces)))  # A panel is a pair of axes.
@@ -28,6 +29,8 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
             axes = _axes_of(trace)
             number = 1 + panels.index(axes)
             table.insert(0, "panel", _panel_title(figure["layout"], *axes) or str(number))
+        for printed in reversed(_facts(figure["layout"]).get("printed", ())):
+            table.insert(0, printed["setting"], printed["value"])
         tables.append(table)
     return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame(columns=["trace"])
 
@@ -78,11 +81,25 @@ def _axes_of(trace: Json) -> tuple[str, str]:
     return f"xaxis{x_number}", f"yaxis{y_number}"
 
 
+def _facts(layout: Json) -> Json:
+    """Return `grid.facts_of` a figure."""
+    meta = layout.get("meta")
+    return meta if isinstance(meta, Mapping) else {}
+
+
+def _panel_with(layout: Json, axis: str) -> Json | None:
+    """Return what a figure records about the panel of an axis such as `yaxis2`, if anything."""
+    panels = _facts(layout).get("panels", ())
+    return next((each for each in panels if each[axis[:5]] == axis.replace("axis", "")), None)
+
+
 def _axis_title(layout: Json, axis: str) -> str:
     """Return the title of an axis, or "".
 
     The axes of inner panels have no title. They take that of an axis with which they share a scale.
     """
+    if panel := _panel_with(layout, axis):
+        return str(panel[f"{axis[0]}_title"])
     direction = "xaxis" if axis.startswith("x") else "yaxis"
     parallel = [key for key in layout if key.startswith(direction)]
     same_scale = [key for key in parallel if _scale_of(layout, key) == _scale_of(layout, axis)]
@@ -103,6 +120,8 @@ def _scale_of(layout: Json, axis: str) -> str:
 
 def _panel_title(layout: Json, x_axis: str, y_axis: str) -> str:
     """Return the title of a panel, or "". It is the annotation at the middle of the upper edge."""
+    if panel := _panel_with(layout, x_axis):
+        return str(panel["title"])
     left, right = layout.get(x_axis, {}).get("domain", (0, 1))
     _, top = layout.get(y_axis, {}).get("domain", (0, 1))
     top_middle = ((left + right) / 2, top)

@@ -45,6 +45,7 @@ _BAR_HEIGHT, _CELL_HEIGHT = 12, 22
 """Height of a horizontal bar and its gap, and of a cell of a heat map."""
 _HEADING_LIFT = 3
 """How far a heading is raised, so that it passes above the highest label of the next panel."""
+_COLUMN_TITLE = "title of a column"
 _TICK_DISTANCE_MIN = 18
 _UPRIGHT_LABEL_LENGTH = 90
 """Length of a line of a label that is turned because it is wider than its bars."""
@@ -119,7 +120,15 @@ def arrange(figure: go.Figure, width: float) -> None:
     # A note that is anchored at its left end is the heading of a whole row.
     for row_heading in figure.select_annotations({"xanchor": "left"}):
         row_heading.text = wrap(row_heading.text, widths.full_row, SMALL_TEXT)
+    _lift_column_titles(figure, panels[0])
     _place_panels(figure, head, panels, widths, height_max)
+
+
+def _lift_column_titles(figure: go.Figure, first: _Panel) -> None:
+    """Raise the titles that `_fit_y_titles` has moved above the headings of the first row."""
+    headings = [note for note in _notes_of(figure, first, "bottom") if note.name != _COLUMN_TITLE]
+    height = max((height_of(note.text, SMALL_TEXT) for note in headings), default=0)
+    figure.update_annotations(yshift=height + 2 * _HEADING_LIFT, selector={"name": _COLUMN_TITLE})
 
 
 def _row_count(panels: Sequence[_Panel]) -> int:
@@ -164,7 +173,11 @@ def _place_panels(
         space_above.append(max(_height_of_notes(figure, panel, "bottom") for panel in in_row))
         space_below.append(max(_space_below(figure, panel) for panel in in_row))
     panel_height = _panel_height(panels[0], widths.column, height_max)
-    height = head.height + sum(space_above) + sum(space_below) + rows * panel_height
+    texts_height = head.height + sum(space_above) + sum(space_below)
+    if height_max < _PANEL_HEIGHT_MIN:  # The page is full, so long headings make the panels lower.
+        fitting_height = (PAGE_HEIGHT + 2 * _HEADING_HEIGHT - texts_height) / rows
+        panel_height = min(panel_height, max(fitting_height, _PANEL_HEIGHT_MIN / 2))
+    height = texts_height + rows * panel_height
 
     # Plotly takes places as shares of the figure, and counts y from the bottom.
     for panel in panels:
@@ -256,11 +269,7 @@ def _fit_y_titles(figure: go.Figure, panels: Sequence[_Panel], height: float) ->
         for title in (panel.y.title for panel in in_column):
             title.text = "" if is_moved else wrap(title.text or "", line_length, TEXT)
         if is_moved:
-            look = {
-                "font_size": SMALL_TEXT,
-                "showarrow": False,
-                "yshift": _HEADING_HEIGHT / 2 + _HEADING_LIFT,
-            }
+            look = {"font_size": SMALL_TEXT, "showarrow": False, "name": _COLUMN_TITLE}
             place = {**in_column[0].top, "xanchor": "center", "yanchor": "bottom"}
             figure.add_annotation(text=plain_text(text), **look, **place)
 

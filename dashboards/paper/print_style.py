@@ -11,6 +11,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
+from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.style import theme
 
 _PIXELS_PER_POINT = 96 / 72
@@ -80,9 +81,10 @@ def _is_in_legend(traces: Sequence[Any]) -> bool:
 
 
 def _shows_measurements(trace: go.Scatter) -> bool:
-    """Return whether a trace is part of a curve, and not text, a pale highlight or a grey aid."""
+    """Return whether a trace is part of a curve, and not text, a highlight, an aid or a limit."""
     is_grey = theme.MUTED in {str(trace.marker.color), trace.line.color}
-    return not (trace.mode == "text" or trace.marker.opacity or is_grey)
+    is_limit = trace.meta == CAPACITY_LABEL
+    return not (trace.mode == "text" or trace.marker.opacity or is_grey or is_limit)
 
 
 def _distinguish_curves(entries: Sequence[_LegendEntry]) -> None:

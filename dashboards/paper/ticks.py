@@ -40,15 +40,18 @@ class Scale:
 
     @classmethod
     def of(cls, axis: Any, values: NDArray[np.float64]) -> Self:
-        """Return the range that a Plotly axis has set, or else one around some values."""
+        """Return the range for some values on a Plotly axis, with room for their markers."""
         is_log = axis.type == "log"
-        if axis.range:
-            return cls(axis.range[0], axis.range[1], is_log)
         places = np.log10(values[values > 0]) if is_log else values
         places = places[np.isfinite(places)]
-        if not places.size:
-            return cls(0, 1, is_log)
+        if not places.size or (axis.range and not is_log):
+            start, end = axis.range or (0, 1)
+            return cls(start, end, is_log)
         low, high = float(places.min()), float(places.max())
+        if axis.range:  # It ends at round numbers, on which a marker may lie.
+            start, end = axis.range
+            padding = _PADDING_SHARE * (end - start)
+            return cls(min(start, low - padding), max(end, high + padding), is_log)
         if axis.rangemode == "tozero" and not is_log and low >= 0:
             return cls(0, (1 + _PADDING_SHARE) * high or 1, is_log)
         padding = _PADDING_SHARE * (high - low) or (0.3 if is_log else abs(high) / 2 or 1)
@@ -81,8 +84,10 @@ class Scale:
     def _candidates(self, axis: Any) -> Iterator[tuple[list[float], list[str]]]:
         """Yield ticks with their labels, from many to few."""
         if axis.ticktext:  # Each value of a setting keeps its tick, even without a label.
-            for stride in range(1, len(axis.ticktext) + 1):
-                labels = [text if at % stride == 0 else "" for at, text in enumerate(axis.ticktext)]
+            yield list(axis.tickvals), list(axis.ticktext)
+            short = [*map(_shortened, axis.tickvals, axis.ticktext)]
+            for stride in range(1, len(short) + 1):
+                labels = [text if at % stride == 0 else "" for at, text in enumerate(short)]
                 yield list(axis.tickvals), labels
             return
         low, high = (10**self.low, 10**self.high) if self.is_log else (self.low, self.high)
@@ -132,6 +137,11 @@ def _steps(low: float, high: float) -> Iterator[list[float]]:
                 return
             multiples = range(math.ceil(low / step - 1e-9), math.floor(high / step + 1e-9) + 1)
             yield [multiple * step for multiple in multiples]
+
+
+def _shortened(value: float, label: str) -> str:
+    """Return a label such as 2,400 as 2.4k, if that is shorter."""
+    return min(label, _label(value, theme.SI_TICKS), key=len) if "," in label else label
 
 
 def _label(value: float, tick_format: str) -> str:

@@ -30,7 +30,8 @@ from tests.dashboards.result_set import runs_of
 
 # Makes a change and returns the milliseconds until the figure is painted again.
 _REDRAWN = """
-([choice, value]) => new Promise(resolve => {
+([choice, value]) => new Promise((resolve, reject) => {
+    setTimeout(() => reject(new Error(`${choice} has not changed the figure`)), 60000);
     const from = performance.now();
     document.querySelector('.js-plotly-plot').once('plotly_afterplot', () =>
         requestAnimationFrame(() => setTimeout(() => resolve(performance.now() - from))));
@@ -71,7 +72,7 @@ def measure(root: Path, kinds: Iterable[str], rounds: int) -> None:
             with chromium() as browser:
                 page = browser.new_page(viewport=VIEWPORT)
                 page.set_default_timeout(120_000)
-                page.goto(f"{address}runs")
+                page.goto(f"{address}runs?figure=throughput_by_clients")
                 page.locator(TRACES).first.wait_for(state="attached")
                 page.locator(".ag-row").first.wait_for()
                 took: dict[str, list[tuple[float, float, float]]] = defaultdict(list)

@@ -21,6 +21,7 @@ from dashboards.plots.tuning import ablation, throughput_by_batch_and_window
 from dashboards.style import theme
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.app.browsing import open_site
+from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.result_set import counters_of, runs_of
 
 CODE = "print('drawn')"
@@ -144,6 +145,15 @@ def test_panels_have_names_and_inner_axes_use_the_outer_titles(
     assert (x, y) == ("Clients (count)", latency)
     assert list(table["panel"].unique()) == ["p50", "p95", "p99", "p99.9"]
     assert table.notna().all(axis=None)
+
+
+def test_a_grid_with_own_scales_is_exported_with_the_settings_of_every_point() -> None:
+    points = aggregate_repeats(grid_runs(request_bytes=(20, 200), window=(2, 5, 8)))
+    table = figure_to_table(throughput_by_clients(points).to_dict())
+    assert list(table)[:5] == [
+        "window", "panel", "trace", "Clients (count)", "Throughput (requests/s)"
+    ]  # fmt: skip
+    assert len(table.dropna().drop_duplicates(list(table)[:4])) == len(points) / 3
 
 
 def test_bars_are_exported_with_the_names_of_their_groups() -> None:

@@ -9,6 +9,7 @@ import plotly.graph_objects as go
 import pytest
 
 from dashboards.paper import images
+from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.plots.grid import facts_of
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput
 from dashboards.plots.scatter import custom
@@ -76,6 +77,13 @@ def test_each_panel_has_labels_on_its_scales_or_beside_a_neighbour(width_cm: flo
                 (labelled if axis.showticklabels else hidden).add((scale, axis.domain))
                 assert sum(map(bool, axis.ticktext)) >= 2
             assert hidden <= labelled
+
+
+def test_a_computed_limit_does_not_get_the_symbol_of_a_measurement() -> None:
+    points = aggregate_repeats(runs_of(clients=(10,)).assign(capacity_rps=2e4))
+    printed = images.for_paper(throughput_by_clients(points), 8.4)
+    limits = {trace.marker.symbol for trace in printed.select_traces({"meta": CAPACITY_LABEL})}
+    assert limits == {"line-ew-open"}
 
 
 def test_too_many_panels_for_a_page_are_reported() -> None:

@@ -171,6 +171,14 @@ def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
     assert_is_legible(page, drawn)
 
 
+def test_long_headings_of_runs_with_faults_leave_the_titles_of_columns_free(page: Page) -> None:
+    runs, *tables = results_with_faults(*list(SCENARIOS)[:4])
+    longer = runs.assign(suspect_timeout_ms=300.0 + runs.index)
+    drawn = images.for_paper(runs_with_faults(longer, *tables), 8.4)
+    assert_is_legible(page, drawn)
+    assert not images.height_problem(drawn)
+
+
 def test_the_legend_takes_less_than_a_sixth_of_the_height(page: Page) -> None:
     points = aggregate_repeats(runs_of(("jpaxos", "spaxos", "multipaxos")).assign(capacity_rps=2e6))
     for plot in (throughput_by_clients, latency_by_clients, latency_by_throughput):
