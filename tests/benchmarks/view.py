@@ -40,6 +40,8 @@ _REDRAWN = """
 })
 """
 
+_IDLE_CHECK_MS, _IDLE_CPU_MS, _IDLE_CHECKS_MAX = 700, 30, 20
+
 _MANY_CLIENTS = {"clients": {"filterType": "number", "type": "greaterThan", "filter": 10}}
 
 CHANGES: dict[str, tuple[str, list[object]]] = {
@@ -97,10 +99,19 @@ def _change(page: Page, server: psutil.Process, kind: str) -> Iterator[tuple[flo
     choice, values = CHANGES[kind]
     browser = [p for p in psutil.Process().children(recursive=True) if "chrom" in p.name()]
     for value in values:
-        page.wait_for_load_state("networkidle")
+        _wait_until_idle(page, [server, *browser])
         server_ms, browser_ms = _cpu_ms([server]), _cpu_ms(browser)
         drawn_ms = float(page.evaluate(_REDRAWN, [choice, value]))
         yield drawn_ms, _cpu_ms([server]) - server_ms, _cpu_ms(browser) - browser_ms
+
+
+def _wait_until_idle(page: Page, processes: list[psutil.Process]) -> None:
+    """Wait for what follows a change, such as the resizing of the figure, which paints it again."""
+    for _ in range(_IDLE_CHECKS_MAX):
+        before_ms = _cpu_ms(processes)
+        page.wait_for_timeout(_IDLE_CHECK_MS)
+        if _cpu_ms(processes) - before_ms <= _IDLE_CPU_MS:
+            return
 
 
 def _cpu_ms(processes: Iterable[psutil.Process]) -> float:
