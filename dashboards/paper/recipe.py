@@ -14,6 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.paper import captions
 from dashboards.plots.catalogue import CATALOGUE, current_name
+from dashboards.plots.grid import facts_of
 from dashboards.plots.scatter import custom, label_by_folder
 from dashboards.plots.view import View
 from dashboards.report import figures
@@ -58,6 +59,8 @@ class Recipe:
     def caption(self, figure: go.Figure) -> str:
         """Return the caption of the figure that `draw` has returned."""
         plot = CATALOGUE[current_name(self.name, CATALOGUE)].plot
+        if not facts_of(figure) and plot.caption == f"{plot.title}.":
+            return plot.caption  # It may show only some of the runs, and does not record which.
         runs = self.runs[View(where=self.options.get("where", {})).is_shown(self.runs)]
         has_own_axes = plot is custom or not {"x", "percentile"}.isdisjoint(self.options)
         return captions.of_figure(plot, figure, runs, has_own_axes=has_own_axes)

@@ -3,6 +3,7 @@
 import shlex
 from pathlib import Path
 
+import plotly.graph_objects as go
 import pytest
 
 from dashboards.paper.recipe import Recipe, folder_names, parse_runs, parse_where
@@ -49,6 +50,10 @@ def test_the_caption_names_the_chosen_axes_and_only_the_drawn_values(folder: Pat
     assert caption.startswith("Throughput against request size.")
     assert "Setup: 5 " in caption
     assert "; 10 or 100 closed-loop" in caption
+
+
+def test_the_caption_of_a_figure_of_one_run_has_no_setup_of_all_runs(folder: Path) -> None:
+    assert "Setup" not in Recipe([folder], "run_over_time").caption(go.Figure())
 
 
 def test_folders_with_equal_names_are_told_apart_by_their_parents() -> None:
