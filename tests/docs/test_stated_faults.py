@@ -28,7 +28,7 @@ def design_of(protocol, groups, group_replicas):
 
 @pytest.fixture(scope="module")
 def prices(tmp_path_factory):
-    """The points of the suite `design_prices` that need no search, by condition and design."""
+    """Return the points of `design_prices` that need no search, by condition and design."""
     cases = {each.case for each in load_suite("design_prices").points()}
     chosen = sorted(case for case in cases if not case.startswith("hot key"))
     out = tmp_path_factory.mktemp("prices")
