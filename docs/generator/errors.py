@@ -8,10 +8,14 @@ from experiments.results.model_errors import (
     CLOSE_SHARE,
     UNCOUNTED,
     Errors,
+    FaultCost,
+    FaultMeasure,
     Latency,
     Point,
     Statistic,
     Study,
+    Validation,
+    format_error,
     shipped_validation,
 )
 
@@ -49,11 +53,41 @@ def page() -> Iterator[str]:
         ),
     )
     yield "![The model's mean latencies against the measured ones](../images/errors-of-latency.png)"
+    yield from _faults(scorecard)
     yield "## By study"
     yield table(
         ["study", "peak", *(f"{statistic.value} latency" for statistic in Statistic)],
-        map(_study_row, scorecard.studies),
+        (_study_row(study) for study in scorecard.studies if not study.faults),
     )
+
+
+def _faults(scorecard: Validation) -> Iterator[str]:
+    yield "## Faults"
+    yield table(
+        ["measure", "counts as right", "right", "errors"],
+        (
+            [measure.value, f"within {measure.close_share:.0%}", *_cells(errors)]
+            for measure, errors in scorecard.fault_errors().items()
+        ),
+    )
+    yield (
+        "Each cell has the measured value, in requests/s or in seconds, and the error of the "
+        "model. Misses are bold.\n[The scorecard](../internals/scorecard.md#faults-on-real-links) "
+        "discusses them."
+    )
+    yield table(
+        ["fault", *(measure.name.lower() for measure in FaultMeasure)],
+        (
+            [name, *map(_fault_cell, costs)]
+            for study in scorecard.studies
+            for name, costs in study.faults_by_name.items()
+        ),
+    )
+
+
+def _fault_cell(cost: FaultCost) -> str:
+    error = format_error(cost.error)
+    return f"{cost.measured:,g} (**{error}**)" if cost.is_miss else f"{cost.measured:,g} ({error})"
 
 
 def _cells(errors: Errors) -> list[str]:

@@ -21,7 +21,13 @@ from experiments.reproduction.groups import Group
 from experiments.reproduction.reproduce import Reproduction
 from experiments.results.calibration_file import ADVICE_FOLDER, Calibration
 from experiments.results.estimate import format_significant
-from experiments.results.model_errors import Point, Statistic, Validation, format_error
+from experiments.results.model_errors import (
+    FaultMeasure,
+    Point,
+    Statistic,
+    Validation,
+    format_error,
+)
 from experiments.results.reproduction_files import VERDICT_COLOURS, Score
 from experiments.terminal import Terminal, numbers, titled_table, visible
 
@@ -56,6 +62,7 @@ def show_validation(validation: Validation, console: Terminal) -> None:
             peaks.add_row(f"  {name}", *cells)
     console.print(peaks)
     console.print(_latencies_table(validation))
+    console.print(_faults_table(validation))
     conclude(console, validation.sentence, validation.details)
     write_report(Path(validation.folder))
 
@@ -76,6 +83,20 @@ def _latencies_table(validation: Validation) -> Table:
                 Text(format_error(mean.error), "red" if mean.is_miss else ""),
                 mean.role,
             )
+    return table
+
+
+def _faults_table(validation: Validation) -> Table:
+    """Return the errors for each fault. The report has the values, too."""
+    columns = numbers(*(measure.name.lower() for measure in FaultMeasure))
+    title = "Errors of the throughput around a fault, and of the longest wait"
+    table = titled_table(title, "fault", *columns, padding=(0, 1, 0, 0))
+    for study in validation.studies:
+        for name, costs in study.faults_by_name.items():
+            errors = (
+                Text(format_error(cost.error), "red" if cost.is_miss else "") for cost in costs
+            )
+            table.add_row(name, *errors)
     return table
 
 

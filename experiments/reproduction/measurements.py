@@ -1,8 +1,8 @@
 """Reads `validation.toml`, which has the measurements of real systems that test the model.
 
 They are grouped into studies on equal hosts, a `Source` for each. A study may have peaks, latencies
-under a given load, and the CPU time of a request. Those that are marked as `fitted` give the model
-its costs, and the others test it.
+under a given load, the CPU time of a request, and the costs of faults. Those that are marked as
+`fitted` give the model its costs, and the others test it.
 """
 
 import tomllib
@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 
 from experiments.calibration.fit import Usage
-from experiments.results.model_errors import Situation, Statistic
+from experiments.results.model_errors import FaultMeasure, Situation, Statistic
 from experiments.suite.run_config import Value
 
 
@@ -64,6 +64,24 @@ class MeasuredUsage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     fitted: bool = False
 
 
+class MeasuredFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What a fault has cost on real hosts, as `fault_phases` reads it from a case of a suite."""
+
+    protocol: str
+    case: str
+    before_rps: float
+    during_rps: float
+    after_rps: float
+    wait_s: float
+    cause: str = ""
+    """Why the model misses any of these, as far as known."""
+
+    @property
+    def by_measure(self) -> dict[FaultMeasure, float]:
+        """The values that were measured."""
+        return {measure: getattr(self, measure.key) for measure in FaultMeasure}
+
+
 class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Measurements on equal hosts, where they are published, and how we model them."""
 
@@ -83,6 +101,9 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     latency_settings: dict[str, Value] = {}
     """Further settings of all `latencies`, such as batches, which a search for a peak chooses."""
     usages: list[MeasuredUsage] = []
+    faults: list[MeasuredFault] = []
+    fault_suite: str = ""
+    """The shipped suite that has measured the `faults`. The model runs it with `settings`."""
 
     @property
     def has_fit(self) -> bool:

@@ -3,7 +3,7 @@
 The module `measurements` has them, grouped into studies on equal hosts. The shipped measurement of
 our own protocols is one more study. If some measurements of a study are marked as `fitted`, the
 model's costs are fitted to these as `paxoscope calibrate` does, and the others are held out to test
-the fit. Peaks and latencies are then simulated, and CPU times are computed from the costs.
+the fit. Peaks, latencies and faults are then simulated, and CPU times are computed from the costs.
 """
 
 from collections.abc import Iterator, Mapping
@@ -21,10 +21,12 @@ from experiments.calibration.prediction import (
     simulate_loads,
     simulate_peaks,
 )
+from experiments.reproduction.fault_phases import Costs, costs_by_point
 from experiments.reproduction.measurements import Source, sources
 from experiments.reproduction.real_hosts import prediction
 from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.reproduction.study_fit import fitted_settings
+from experiments.results import presentations
 from experiments.results.atomic_files import replace_file
 from experiments.results.model_errors import (
     FITTED,
@@ -33,12 +35,15 @@ from experiments.results.model_errors import (
     POST_HOC,
     VALIDATION_FILE,
     CpuTime,
+    FaultCost,
     Latency,
     Point,
     Study,
     Validation,
 )
 from experiments.results.rows import Run, cell
+from experiments.runner.suite_run import run_suite
+from experiments.suite import load_suite
 from experiments.terminal import Terminal
 
 
@@ -59,6 +64,11 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
     }
     peaks = simulate_peaks(peak_cases, folder, console, address) if peak_cases else {}
     runs = simulate_loads(load_cases, folder, console, address) if load_cases else {}
+    faults = {
+        study.name: simulate_faults(study, models[study.name], folder, console, address)
+        for study in studies
+        if study.faults
+    }
     compared = [
         Study(
             study.name,
@@ -67,6 +77,7 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
             points=list(_compare_peaks(study, peaks)),
             latencies=list(_compare_latencies(study, runs)),
             cpu_times=list(_compare_cpu_times(study, models[study.name])),
+            faults=list(_compare_faults(study, faults.get(study.name, {}))),
         )
         for study in studies
     ]
@@ -78,6 +89,15 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
 def all_studies() -> list[Source]:
     """Return the measurements of other systems, and the shipped one of our own protocols."""
     return [*sources(), prediction.study(shipped_measurement().points)]
+
+
+def simulate_faults(
+    study: Source, model: Settings, folder: Path, console: Terminal, address: str | None
+) -> dict[tuple[str, str], Costs]:
+    """Return what the faults of a study cost in the model, by protocol and case."""
+    suite = load_suite(study.fault_suite, {**model, "backend": "simulation"})
+    finished = run_suite(suite, folder / suite.name, console, address=address)
+    return costs_by_point(finished.folder, list(finished.rows.values()))
 
 
 def _case_name(study: Source, measurement: str) -> str:
@@ -128,6 +148,15 @@ def _compare_latencies(study: Source, runs: Mapping[str, Run]) -> Iterator[Laten
                 measured_ms=measured_ms,
                 cause=measured.cause,
             )
+
+
+def _compare_faults(study: Source, costs: Mapping[tuple[str, str], Costs]) -> Iterator[FaultCost]:
+    """Yield each measured cost of a fault with the simulated one."""
+    for fault in study.faults:
+        name = f"{presentations.find(fault.protocol).label}, {fault.case}"
+        for measure, measured in fault.by_measure.items():
+            model = round(costs[fault.protocol, fault.case][measure], 3)
+            yield FaultCost(name, measure, model, measured, fault.cause)
 
 
 def _compare_cpu_times(study: Source, model: Settings) -> Iterator[CpuTime]:

@@ -3,7 +3,8 @@
 A `Point` holds both peak throughputs of one configuration, a `Latency` both values of one statistic
 of the latency, and a `CpuTime` both costs of a request. Their *role* says whether the model was
 fitted to them, because only other values test the model. A calibration stores points for a user's
-system. The `Validation` stores all three for several sources of measurements, a `Study` for each.
+system. The `Validation` stores all three for several sources of measurements, a `Study` for each,
+and the `FaultCost`s, to which nothing is fitted.
 
 How far the model errs depends on the `Situation`, so errors are summed up for each one.
 """
@@ -11,6 +12,8 @@ How far the model errs depends on the `Situation`, so errors are summed up for e
 from collections.abc import Sequence
 from enum import Enum
 from functools import cache
+from itertools import groupby
+from operator import attrgetter
 from pathlib import Path
 from typing import NamedTuple, TypeVar, assert_never
 
@@ -48,7 +51,7 @@ CLOSE_SHARE = 0.15
 """The error up to which the model counts as right."""
 
 CLOSE_P99_SHARE = 0.3
-"""Replaces `CLOSE_SHARE` for the 99th percentile of the latency."""
+"""Replaces `CLOSE_SHARE` for the 99th percentile of the latency, and for the longest wait."""
 
 
 class Situation(Enum):
@@ -111,6 +114,26 @@ class Statistic(Enum):
                 return "latency_ms_p99"
             case _:
                 assert_never(self)
+
+
+class FaultMeasure(Enum):
+    """What is compared of a run with a fault."""
+
+    BEFORE = "throughput before the fault"
+    DURING = "throughput during the fault"
+    AFTER = "throughput after the fault"
+    WAIT = "longest wait"
+
+    @property
+    def key(self) -> str:
+        """Its name in `validation.toml`, with its unit."""
+        unit = "s" if self is FaultMeasure.WAIT else "rps"
+        return f"{self.name.lower()}_{unit}"
+
+    @property
+    def close_share(self) -> float:
+        """The error up to which the model counts as right."""
+        return CLOSE_P99_SHARE if self is FaultMeasure.WAIT else CLOSE_SHARE
 
 
 class Point(msgspec.Struct, frozen=True):
@@ -187,6 +210,27 @@ class CpuTime(msgspec.Struct, frozen=True):
         return abs(self.error) > CLOSE_SHARE
 
 
+class FaultCost(msgspec.Struct, frozen=True):
+    """One measure of a fault, in the model and on real hosts; in requests/s or in seconds."""
+
+    name: str
+    measure: FaultMeasure
+    model: float
+    measured: float
+    cause: str = ""
+    """Why the model misses this value, as far as known."""
+
+    @property
+    def error(self) -> float:
+        """By which share of the measured value the model is too high."""
+        return self.model / self.measured - 1
+
+    @property
+    def is_miss(self) -> bool:
+        """Whether the error is more than the `close_share` of its measure."""
+        return abs(self.error) > self.measure.close_share
+
+
 class Study(msgspec.Struct, frozen=True):
     """The comparisons with one source."""
 
@@ -196,6 +240,12 @@ class Study(msgspec.Struct, frozen=True):
     points: list[Point]
     latencies: list[Latency] = []
     cpu_times: list[CpuTime] = []
+    faults: list[FaultCost] = []
+
+    @property
+    def faults_by_name(self) -> dict[str, list[FaultCost]]:
+        """The measures of each fault, in the order of `FaultMeasure`."""
+        return {name: list(costs) for name, costs in groupby(self.faults, attrgetter("name"))}
 
 
 class Errors(NamedTuple):
@@ -208,8 +258,8 @@ class Errors(NamedTuple):
     highest: float
 
     @classmethod
-    def of(cls, compared: Sequence[Point] | Sequence[Latency]) -> "Errors":
-        """Return the errors of some peaks or latencies."""
+    def of(cls, compared: Sequence[Point | Latency | FaultCost]) -> "Errors":
+        """Return the errors of some peaks, latencies or costs of faults."""
         errors = [value.error for value in compared]
         return cls(
             values=len(errors),
@@ -242,7 +292,7 @@ class Validation(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """The errors of the peaks in each situation, and then those of the mean latency."""
+        """The errors of the peaks and the mean latencies in each situation, and those of faults."""
         of_peaks = [
             f"Where {situation.in_words}, it errs by {errors.span}."
             for situation, errors in self.peak_errors().items()
@@ -251,7 +301,11 @@ class Validation(msgspec.Struct, frozen=True):
             f"Where {situation.in_words}, its mean latency errs by {errors.span}."
             for situation, errors in self.latency_errors(Statistic.MEAN).items()
         ]
-        return of_peaks + of_latencies
+        of_faults = [
+            f"Its {measure.value} errs by {errors.span}."
+            for measure, errors in self.fault_errors().items()
+        ]
+        return of_peaks + of_latencies + of_faults
 
     def peaks_by_situation(self) -> dict[Situation, list[Point]]:
         """Return the peaks that test the model, for each situation that has any."""
@@ -281,6 +335,14 @@ class Validation(msgspec.Struct, frozen=True):
         """Return the errors of one statistic in each situation that has been tested."""
         latencies = self.latencies_by_situation(statistic)
         return {situation: Errors.of(values) for situation, values in latencies.items()}
+
+    def fault_errors(self) -> dict[FaultMeasure, Errors]:
+        """Return the errors of each measure of faults, if any fault has been compared."""
+        costs = [cost for study in self.studies for cost in study.faults]
+        return {
+            measure: Errors.of([cost for cost in costs if cost.measure is measure])
+            for measure in (FaultMeasure if costs else ())
+        }
 
     @property
     def _test_points(self) -> list[Point]:

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from experiments.results.model_errors import Situation, Statistic, shipped_validation
+from experiments.results.model_errors import FaultMeasure, Situation, Statistic, shipped_validation
 from tests.docs.pages import ROOT
 
 SPAN = re.compile(r"[+-]\d+%(?: to [+-]\d+%)?")
@@ -12,6 +12,7 @@ COUNT = re.compile(r"\d+ of \d+ measured peaks")
 
 PEAKS = shipped_validation().peak_errors()
 MEANS = shipped_validation().latency_errors(Statistic.MEAN)
+FAULTS = shipped_validation().fault_errors()
 
 STATED = {
     "README.md": [
@@ -35,6 +36,8 @@ STATED = {
         MEANS[Situation.LINK],
         MEANS[Situation.DISTANCE],
         MEANS[Situation.LAN],
+        FAULTS[FaultMeasure.AFTER],
+        FAULTS[FaultMeasure.DURING],
         MEANS[Situation.QUEUE],
         MEANS[Situation.DISK],
     ],

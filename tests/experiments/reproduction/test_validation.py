@@ -1,4 +1,5 @@
 import json
+from collections import defaultdict
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ from experiments.results.model_errors import (
     HELD_OUT,
     POST_HOC,
     VALIDATION_FILE,
+    FaultMeasure,
     Latency,
     Point,
     Situation,
@@ -35,7 +37,7 @@ SHIPPED = {study.name: study for study in shipped_validation().studies}
 
 def test_every_miss_has_a_cause() -> None:
     for study in SHIPPED.values():
-        for compared in (*study.points, *study.latencies):
+        for compared in (*study.points, *study.latencies, *study.faults):
             assert compared.cause or not compared.is_miss, f"{study.name}: {compared.name}"
 
 
@@ -47,6 +49,9 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
     ], "run `make scorecard`"
     assert [latency.measured_ms for latency in shipped.latencies] == [
         ms for latency in study.latencies for ms in latency.by_statistic_ms.values()
+    ], "run `make scorecard`"
+    assert [(cost.measured, cost.cause) for cost in shipped.faults] == [
+        (value, fault.cause) for fault in study.faults for value in fault.by_measure.values()
     ], "run `make scorecard`"
 
 
@@ -70,7 +75,8 @@ def test_the_shipped_scorecard_is_what_the_validation_computes(
 
 
 def _errors_of(study: Study) -> list[float]:
-    return [compared.error for compared in (*study.points, *study.latencies, *study.cpu_times)]
+    compared = *study.points, *study.latencies, *study.cpu_times, *study.faults
+    return [value.error for value in compared]
 
 
 def test_the_profile_java17_is_the_fit_to_the_stored_measurements() -> None:
@@ -125,6 +131,8 @@ def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
     monkeypatch.setattr(
         validation, "simulate_loads", lambda cases, *_: dict.fromkeys(cases, latencies)
     )
+    costs = defaultdict(lambda: dict.fromkeys(FaultMeasure, 1.0))
+    monkeypatch.setattr(validation, "simulate_faults", lambda *_: costs)
     scorecard = validation.validate(tmp_path, Terminal(quiet=True))
     roles = [each.role for study in scorecard.studies for each in study.points]
     assert roles.count(POST_HOC) == 4
