@@ -87,12 +87,14 @@ class Entry(NamedTuple):
     """The names of its optional arguments."""
     suits_suite: theme.Suits | None = None
     """For a figure that only the reproduction can use: the test that replaces `plot.suits`."""
+    also_suits: theme.Suits | None = None
+    """Further points for which a user can choose the figure, although reports do not."""
 
     def suits(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
         if self.suits_suite:
             return self.suits_suite(points)
-        return self.plot.suits(points)
+        return self.plot.suits(points) or bool(self.also_suits and self.also_suits(points))
 
     @property
     def takes_points(self) -> bool:
@@ -278,7 +280,7 @@ _ENTRIES = (
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
         shown=_with_faults,
     ),
-    Entry(latency.latency_by_region, read=read_by_region),
+    Entry(latency.latency_by_region, read=read_by_region, also_suits=latency.are_in_regions),
     Entry(latency.latency_map, read=read_by_region, shown=latency.with_most_hosts),
     Entry(transport_costs, read=_read_transport_costs),
     Entry(model_validation.capacity_and_throughput),

@@ -38,6 +38,10 @@ _READABLE_SHARE = 1 / 3
 _READABLE_DECADES = 2
 """They also share a logarithmic axis that spans no more powers of ten than this."""
 
+_COVERING_SHARE = 0.02
+"""A marker covers another if both of their values differ by less than this."""
+_MARKER_SIZE_MAX = 16
+
 _TICK_CHARACTERS = 110
 """The characters of names that fit side by side below all panels."""
 
@@ -115,8 +119,10 @@ def lines(
         y = each.shown.y.column
         curves = [c for c in each.panel.curves if len(_numbers(c.rows, [y]))]
         drawn = [draw(curve, x.column, y) for curve in curves]
+        markers = [traces[0] for traces in drawn]
+        if not has_names:
+            _uncover(markers)
         if not is_against_setting:
-            markers = [traces[0] for traces in drawn]
             label_markers(layout, curves, markers, x_axis, y_axis)
         if has_capacity and y == THROUGHPUT:
             limited = [c for c in each.panel.curves if len(_numbers(c.rows, ["capacity_rps"]))]
@@ -239,7 +245,6 @@ def _y_values(each: _Cell, *, has_capacity: bool) -> Any:
 
 def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[tuple[Json, str]]:
     """Return the y axis of each cell, and the name of its scale."""
-    is_low = cells[-1].row > 1
     axes: dict[int, tuple[Json, str]] = {}
     for y in {each.shown.y.title: each.shown.y for each in cells}.values():
         indices = [index for index, each in enumerate(cells) if each.shown.y.title == y.title]
@@ -247,9 +252,7 @@ def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[t
         axes |= dict(
             zip(
                 indices,
-                _scales(
-                    y.in_two_lines if is_low else y, [cells[index] for index in indices], values
-                ),
+                _scales(y, [cells[index] for index in indices], values),
                 strict=True,
             )
         )
@@ -320,6 +323,21 @@ def _gaps(layout: Layout, x: Axis, measures: Sequence[Shown]) -> Iterator[str]:
 
 
 # --- Traces -------------------------------------------------------------------------------------
+
+
+def _uncover(traces: Sequence[Json]) -> None:
+    """Enlarge the markers of each trace that a later one covers, so that they show around it."""
+    places = [np.array([trace["x"], trace["y"]], float).T for trace in traces]
+    for index in reversed(range(len(traces))):
+        own, marker = places[index], traces[index]["marker"]
+        for later, trace in zip(places[index + 1 :], traces[index + 1 :], strict=True):
+            is_covered = (
+                np.isclose(own[:, None], later, rtol=_COVERING_SHARE).all(axis=2).any(axis=1)
+            )
+            if 2 * is_covered.sum() >= len(own):
+                marker["size"] = min(
+                    max(marker["size"], trace["marker"]["size"] + 4), _MARKER_SIZE_MAX
+                )
 
 
 def _is_opaque(trace: Json) -> bool:

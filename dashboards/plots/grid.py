@@ -94,6 +94,8 @@ def draw_grid(
         suffix = _suffix(index)
         left = subplot.column * (width + column_gap)
         top = 1 - subplot.row * (panel_height + row_gap) / inner_height
+        if panel_height <= _LOW_PANEL_HEIGHT and "<br>" not in _title_of(y):
+            y["title"] = {"text": _title_of(y).replace(" (", "<br>(")}
         x |= {"anchor": f"y{suffix}", "domain": [left, min(1, left + width)]}
         y |= {"anchor": f"x{suffix}", "domain": [max(0, top - panel_height / inner_height), top]}
         options |= {f"xaxis{suffix}": x, f"yaxis{suffix}": y}

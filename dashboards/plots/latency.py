@@ -27,6 +27,7 @@ from dashboards.plots.curves import (
     PERCENTILES,
     Curve,
     has_closed_loads,
+    has_curves_by_clients,
     varies,
 )
 from dashboards.plots.distribution import (  # Released programs import it from here.
@@ -242,9 +243,9 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
 )
 def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a bar for each point with faults or, if there are none, for each point."""
-    faulty = points[points["faults"] != ""]
-    points = faulty if len(faulty) else points
-    measures = sorted({delay_measure_for(faults) for faults in points["faults"]})
+    if faults := sorted(set(points["faults"]) - {""}):
+        view = replace(view, where={"faults": faults, **view.where})
+    measures = sorted({*map(delay_measure_for, points["faults"][view.is_shown(points)])})
     directions: list[Direction] = ["columns", "rows"] if len(measures) == 1 else ["columns"]
     layout = place_settings(points, view, directions=directions)
     return bars(delays.title, layout, [Shown(Axis.of(measure)) for measure in measures])
@@ -283,6 +284,8 @@ def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
     times_of_valid_trials = {key: trials[key].where(is_valid(trials)) for key in _FAILOVER_TIMES}
     trials = trials.assign(**times_of_valid_trials)
     measures = [key for key in _FAILOVER_TIMES if trials[key].notna().any()]
+    # Runs without faults are not among the trials, so the faults are printed even if all are equal.
+    view = replace(view, where={"faults": trials["faults"].unique(), **view.where})
     layout = place_settings(trials, view, x="", directions=["rows"])
     share_axis = {"title": {"text": "Share of trials (%)"}, "tickformat": ".0%"}
     times = {
@@ -323,15 +326,26 @@ _MARKS = {"p50": {"type": "bar"}, "p99": {"type": "scatter", "mode": "markers"}}
 _REGION_PANEL_PIXELS = 220
 
 
+def are_in_regions(points: pd.DataFrame) -> bool:
+    """Return whether all points have regions."""
+    return bool((points["regions"] != "").all())
+
+
 def has_regions(points: pd.DataFrame) -> bool:
-    """Return whether there is a point for each protocol and number of hosts, all with regions."""
-    is_repeated = with_variants(points).duplicated(["protocol", "replicas"])
-    return not is_repeated.any() and bool((points["regions"] != "").all())
+    """Return whether all points have regions. Reports leave it out if the load varies, too."""
+    return are_in_regions(points) and not (
+        has_curves_by_clients(points) or has_offered_loads(points)
+    )
 
 
 def has_map(points: pd.DataFrame) -> bool:
-    """Return whether the places of all regions are known."""
-    return has_regions(points) and region_names(points) <= world_map.PLACES.keys()
+    """Return whether only protocols and hosts vary, and the places of all regions are known."""
+    is_repeated = with_variants(points).duplicated(["protocol", "replicas"]).any()
+    return (
+        are_in_regions(points)
+        and not is_repeated
+        and region_names(points) <= world_map.PLACES.keys()
+    )
 
 
 @theme.plot(
@@ -345,7 +359,7 @@ def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
     """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
     layout = place_settings(regions.set_index("run"), view, x="", directions=["rows"])
-    x_axis = theme.categories(regions["group"])
+    x_axis = theme.categories(layout.points["group"])
     y = Axis("latency_ms_p99", "Latency (ms)", theme.PLAIN_TICKS, is_log=bool(view.log_y))
     highest = [panel.points[y.column].dropna().to_numpy(float) for panel in layout.panels]
     y_axis, y_scale = y.layout(layout.points), "latency" if can_share(highest) else ""

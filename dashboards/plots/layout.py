@@ -42,7 +42,6 @@ from dashboards.plots.dimensions import (
 from dashboards.plots.view import View as View  # noqa: PLC0414 # Callers need both names.
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
-from dashboards.style.phrases import READS
 from experiments.errors import InputError
 from experiments.results.peaks import BELOW, CHOSEN, as_asked, has_peaks, without_lower_loads
 from experiments.results.variants import with_variants
@@ -439,8 +438,6 @@ def _spelled(value: Any) -> Any:
 
 def _in_order(value: Any) -> tuple[Any, ...]:
     """Return a sort key by which "5 ms" comes before "10 ms", and a peak after all other loads."""
-    if value in READS:  # From the slowest path to the fastest.
-        return ["", list(READS).index(value)], value
     if isinstance(value, str):
         parts = re.split(r"(\d+(?:\.\d+)?)", re.sub(r"(?<=\d),(?=\d{3})", "", value))
         return [float(part) if index % 2 else part for index, part in enumerate(parts)], value

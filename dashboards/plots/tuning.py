@@ -26,6 +26,7 @@ from dashboards.plots.layout import AUTOMATIC, Layout, Panel, View, place_settin
 from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import plain_text
+from dashboards.style.phrases import READS
 from experiments.results.estimate import is_at_most
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
 from experiments.results.points import varying_settings
@@ -257,8 +258,10 @@ def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         Shown(Axis.of(THROUGHPUT), busy.note),
         Shown(Axis.of(_MEDIAN), idle.note, layout=idle),
     ]
+    by_path = busy.points.sort_values("reads_from", key=lambda paths: paths.map(list(READS).index))
     # The printed values differ between the panels, so they stand in their titles.
-    return bars(readers.title, replace(busy, printed=[], tuning=""), measures)
+    layout = replace(busy, printed=[], tuning="", x_labels=list(by_path["x_label"].unique()))
+    return bars(readers.title, layout, measures)
 
 
 @theme.plot(

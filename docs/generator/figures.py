@@ -18,6 +18,30 @@ lists those that apply to some results, and `results.figure(name, **options)` re
 is a protocol with one combination of all settings but `clients`. The names of release 0.1.0 still
 work in commands and links."""
 
+_PLACES = """\
+Every setting that varies gets a place, so the picture alone tells the settings of each marker.
+A line joins only points that differ in its own setting.
+
+| place | for | choose it with |
+|---|---|---|
+| the x axis | the load, or the setting that the figure is about | `x` |
+| the colour | the protocol | |
+| a column, and a row of panels | the next two settings | `columns`, `rows` |
+| one value, printed above the panels | any further setting | `where` |
+
+For example, `results.figure("throughput_by_replicas", columns="request_bytes", where={"clients":
+24}, log_y=True)`. `where` also takes a list of values. `log_x` and `percentile` are further
+choices.
+
+- A case or a profile has one place for all that it sets. Cases with one protocol each are lines of
+  the same panel.
+- A figure with panels for several measures has room for one setting less. A setting with too many
+  values for panels is printed, unless you choose it. The printed value is the one with the most
+  points: of equal ones the first, or the highest load.
+- Where both axes show measures, numbers beside the markers give the load.
+- Panels share an axis if the values of each fill at least a third of it.
+- A figure whose *view* is fixed takes only `where`."""
+
 _OWN_TABLES = """\
 Each figure is a function from tables to a Plotly figure, in a module of `dashboards.plots`.
 
@@ -33,10 +57,13 @@ def page() -> Iterator[str]:
     """Yield what each figure shows and when it applies, and the functions that draw them."""
     yield "# Figures"
     yield _INTRODUCTION
+    yield "## The places of settings"
+    yield _PLACES
     for name, entry in sorted(CATALOGUE.items()):
         yield f"## `{name}`"
         yield f"**{entry.plot.title}.** {prose(entry.plot.description)}"
-        yield facts(applies=_condition(name, entry), options=code(*entry.options))
+        view = "" if entry.takes_view else "fixed"
+        yield facts(applies=_condition(name, entry), options=code(*entry.options), view=view)
     yield "## Draw your own tables"
     yield _OWN_TABLES
     yield table(("function", "arguments", "purpose"), _functions())
@@ -48,7 +75,7 @@ def _condition(name: str, entry: Entry) -> str:
     if entry.suits_suite:
         return f"to the suites of its reproduction: {code(*OF_REPRODUCTION[name].suites)}"
     if entry.plot.__module__.endswith(".headline"):
-        return "if the main finding is about throughput"
+        return "if the main finding has no other figure"
     assert entry.plot.suits.__doc__, f"the condition of {name} needs a docstring"
     return _summary(entry.plot.suits).replace("Return whether", "if").removesuffix(".")
 

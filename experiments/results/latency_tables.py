@@ -15,14 +15,15 @@ import pandas as pd
 
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
+from experiments.results import variants
 from experiments.results.measurement_window import (
     BINS_PER_S,
     in_window,
     measured_window,
     replies_by_bin,
 )
-from experiments.results.points import medians
-from experiments.results.rows import runs_in
+from experiments.results.points import POINT, medians, varying_settings
+from experiments.results.rows import cell, runs_in
 from experiments.results.window_latency import (
     PERCENTILES,
     percentiles_ms,
@@ -110,9 +111,14 @@ def latency_by_region(
 ) -> pd.DataFrame:
     """Return the latency percentiles of the clients in each region, in ms.
 
-    Columns: region, protocol, replicas, whether it `has_host`, the `medians` of `PERCENTILES` over
-    repeats, and `run`, the row name of the first repeat. `runs` are valid runs.
+    Columns: region, protocol, replicas, other settings that vary, whether it `has_host`, the
+    `medians` of `PERCENTILES` over repeats, and `run`, the row name of the first repeat. `runs` are
+    valid runs.
     """
+    unnamed = [key for key in POINT if key in runs and key not in variants.SETTINGS]
+    searched = ["clients", "tuned", "peak_role"] if "tuned" in runs and runs["tuned"].any() else []
+    settings = ["protocol", "replicas", *varying_settings(runs, unnamed), *searched]
+    settings = list(dict.fromkeys(settings))
     # With these columns, `medians` marks latencies that have no steady value or are only bounds.
     caveats = ["overloaded", "lower_bound_percentile"]
     rows = []
@@ -129,16 +135,15 @@ def latency_by_region(
             rows.append(
                 {
                     "region": region,
-                    "protocol": run["protocol"],
-                    "replicas": run["replicas"],
+                    **{key: cell(run, key) for key in settings},
                     "has_host": region in host_regions,
                     "precision": run.get("precision", 0.0),
                     **{key: run.get(key, math.nan) for key in caveats},
                     **percentiles(region_window, region_histograms, start_s + length_s),
                 }
             )
-    keys = ["region", "protocol", "replicas", "has_host"]
+    keys = ["region", *settings, "has_host"]
     table = pd.DataFrame(rows, columns=[*keys, "precision", *caveats, *PERCENTILES])
     table = medians(table, keys, PERCENTILES)
-    first_run = runs.assign(run=runs.index).groupby(["protocol", "replicas"])["run"].first()
-    return table.join(first_run, on=["protocol", "replicas"])
+    first_run = runs.assign(run=runs.index).groupby(settings)["run"].first()
+    return table.join(first_run, on=settings)

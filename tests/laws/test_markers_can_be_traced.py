@@ -36,7 +36,7 @@ AXES: dict[str, list[Any]] = {
     "batch_delay_ms": [0.25, 0.75],
     "egress_mbit_s": [60.0, 600.0],
     "crash_model": ["epoch", "full"],
-    "faults": ["5 kill host leader", "6 pause host follower"],
+    "faults": ["", "5 kill host leader", "6 pause host follower"],
     "case": ["near", "far", "remote"],
 }
 """No value is a word of another, so a text that names one is about its setting."""
@@ -110,6 +110,7 @@ def text_around(figure: go.Figure, trace: Any) -> str:
 
 def named_values(text: str, key: str) -> set[Any]:
     spellings = {value: value if isinstance(value, str) else f"{value:g}" for value in AXES[key]}
+    spellings = {value: word or "no faults" for value, word in spellings.items()}
     return {
         value
         for value, word in spellings.items()

@@ -47,3 +47,9 @@ def test_points_without_a_marker_are_counted_in_the_picture() -> None:
     points.loc[0, ["latency_ms_p50", "overloaded"]] = np.nan, 1
     notes = facts_of(latency_by_throughput(points))["notes"]
     assert any("1 of 4" in note and "overloaded" in note for note in notes)
+
+
+def test_a_protocol_is_not_hidden_by_another_with_the_same_results() -> None:
+    alone = aggregate_repeats(runs_of(("jpaxos",), clients=(10, 100), repeats=1))
+    below, above = throughput_by_clients(pd.concat([alone, alone.assign(protocol="raft")])).data
+    assert below.marker.size > above.marker.size

@@ -6,6 +6,7 @@ from hypothesis import strategies as st
 
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.latency import (
+    delays,
     knee,
     latency_by_clients,
     latency_by_region,
@@ -16,11 +17,19 @@ from dashboards.plots.latency import (
     waits_after_faults,
 )
 from dashboards.style import theme
+from experiments.results import latency_tables
 from experiments.results.latency_tables import percentiles
 from experiments.results.measurement_window import in_window
 from experiments.results.points import aggregate_repeats
 from experiments.results.window_latency import PERCENTILES
-from tests.dashboards.result_set import failed, legend_of, results_with_faults, runs_of, with_data
+from tests.dashboards.result_set import (
+    failed,
+    legend_of,
+    results_in_regions,
+    results_with_faults,
+    runs_of,
+    with_data,
+)
 
 pytestmark = pytest.mark.slow
 
@@ -310,3 +319,16 @@ def test_the_distributions_of_trials_end_at_the_share_that_did_not_fail() -> Non
 def test_without_a_view_change_only_the_waits_are_shown() -> None:
     runs = results_with_faults("2 kill host leader").runs.assign(leaderless_s=np.nan)
     assert {trace.xaxis for trace in waits_after_faults(runs).data} == {"x"}
+
+
+def test_regions_have_a_panel_for_each_value_of_another_setting() -> None:
+    runs, tables = results_in_regions()
+    runs = runs.assign(window=1 + runs["repeat"] % 2)
+    regions = latency_tables.latency_by_region(runs, tables["timeline"], tables["latency"])
+    panels = latency_by_region(regions).layout.meta["panels"]
+    assert [panel["title"] for panel in panels] == ["window = 1", "window = 2"]
+
+
+def test_delays_name_the_only_fault_of_a_sweep() -> None:
+    points = aggregate_repeats(results_with_faults("", "2 kill host leader").runs)
+    assert "2 kill host leader" in delays(points).layout.meta["notes"][0]

@@ -134,7 +134,8 @@ def test_reads_are_shown_with_the_most_and_with_the_fewest_clients() -> None:
     assert not has_readers(points.assign(window=range(len(points))))
     above, below = (trace for trace in readers(points).data if trace.type == "bar")
     assert list(above.x) == list(below.x)
-    assert [plain_text(name) for name in above.x] == [f"reads {path}" for path in READS.values()]
+    names = readers(points).layout.xaxis.categoryarray
+    assert [plain_text(name) for name in names] == [f"reads {path}" for path in READS.values()]
     assert {points.loc[name, "clients"] for name in above.customdata} == {1000}
     assert {points.loc[name, "clients"] for name in below.customdata} == {10}
 

@@ -11,6 +11,7 @@ import pytest
 from dashboards.plots import headline
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import figures, suite_report
+from experiments.errors import InputError
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -109,3 +110,14 @@ def test_programs_of_the_first_release_import_draw_from_the_report(tmp_path: Pat
     write_results(tmp_path, runs)
     draw = vars(suite_report)["draw"]
     assert isinstance(draw(throughput_by_clients, tmp_path, runs), go.Figure)
+
+
+@pytest.mark.parametrize("name", ["throughput", "host_usage", "latency_by_throughput"])
+def test_a_figure_prints_the_value_that_a_filter_leaves(root: Path, name: str) -> None:
+    drawn = figures.figure(root / "before", name, where={"clients": 10})
+    assert "10 clients" in str(drawn.layout.annotations) + str(drawn.layout.xaxis)
+
+
+def test_a_figure_with_fixed_panels_refuses_others(root: Path) -> None:
+    with pytest.raises(InputError, match="where"):
+        figures.figure(root / "before", "run_over_time", rows="clients")
