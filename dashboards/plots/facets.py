@@ -106,7 +106,7 @@ def lines(
 
     y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=has_capacity))
     if has_names:
-        x_axes = [(_axis_of_names(ticks), "x")] * len(cells)
+        x_axes = [(_axis_of_names(layout, ticks), "x")] * len(cells)
     elif is_against_setting:
         x_axes = [(x.fitted(_numbers(layout.points, [x.column]), is_setting=True), "x")] * len(
             cells
@@ -183,7 +183,7 @@ def bars(
         ]
         axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (tops[y_scale] or 1.0)]}
         place = each.row, each.column, each.labels
-        subplots.append(Subplot(*place, traces, _axis_of_names(ticks), axis, "x", y_scale))
+        subplots.append(Subplot(*place, traces, _axis_of_names(layout, ticks), axis, "x", y_scale))
     options |= {"barmode": "group", "scattermode": "group"}
     return draw_grid(title, layout, subplots, **options)
 
@@ -298,11 +298,23 @@ def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
     columns = max(each.column for each in cells) + 1
     length = max(12, _TICK_CHARACTERS // (columns * len(layout.x_labels)))
     labels = [*layout.x_labels, *(x for each in cells for x in each.panel.points["x_label"])]
-    return {label: wrapped(label, length) or " " for label in labels}
+    name = _common_name(layout)
+    return {label: wrapped(label.removeprefix(name), length) or " " for label in labels}
 
 
-def _axis_of_names(ticks: Mapping[str, str]) -> Json:
-    return theme.categories(pd.Series(list(ticks.values()))) | {"range": [-0.5, len(ticks) - 0.5]}
+def _common_name(layout: Layout) -> str:
+    """Return what begins all labels of `layout.x` if they only give its value, as "window = "."""
+    name, equals, _ = layout.x_labels[0].partition(" = ")
+    is_common = all(
+        each.startswith(name + equals) and each.count(" = ") == 1 for each in layout.x_labels
+    )
+    return name + equals if is_common and layout.x not in ("case", "folder") else ""
+
+
+def _axis_of_names(layout: Layout, ticks: Mapping[str, str]) -> Json:
+    """Return an axis with the `ticks`. Its title names the setting, unless they do."""
+    axis = theme.categories(pd.Series(list(ticks.values()))) | {"range": [-0.5, len(ticks) - 0.5]}
+    return axis | {"title": {"text": _common_name(layout).removesuffix(" = ")}}
 
 
 def _gaps(layout: Layout, x: Axis, measures: Sequence[Shown]) -> Iterator[str]:
@@ -334,7 +346,7 @@ def _uncover(traces: Sequence[Json]) -> None:
             is_covered = (
                 np.isclose(own[:, None], later, rtol=_COVERING_SHARE).all(axis=2).any(axis=1)
             )
-            if 2 * is_covered.sum() >= len(own):
+            if is_covered.all():
                 marker["size"] = min(
                     max(marker["size"], trace["marker"]["size"] + 4), _MARKER_SIZE_MAX
                 )

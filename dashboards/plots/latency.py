@@ -373,6 +373,7 @@ def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
         layout,
         subplots,
         legend=[legend_entry("p99", marker={"size": 6})],
+        notes=["Bars: median."],
         panel_height=_REGION_PANEL_PIXELS,
         barmode="group",
         scattermode="group",
