@@ -89,8 +89,9 @@ class Axis:
             axis = theme.log_axis(self.title, positive, self.ticks)
         else:
             axis = theme.padded_log_axis(self.title, positive, self.ticks)
+        axis["tickangle"] = 0  # Pages leave out level ticks that would overprint.
         distinct = np.unique(positive if is_log else values)
-        if is_setting and _are_apart(np.log(distinct) if is_log else distinct):
+        if is_setting and are_apart(np.log(distinct) if is_log else distinct):
             axis |= {"tickvals": distinct.tolist(), "ticktext": [f"{v:,.12g}" for v in distinct]}
             axis.pop("rangemode", None)  # The axis need not start at zero.
         return axis
@@ -111,7 +112,7 @@ class Axis:
             yield f"{self.title}: the logarithmic axis cannot show {hidden_count:,} of the points."
 
 
-def _are_apart(places: NDArray[np.float64]) -> bool:
+def are_apart(places: NDArray[np.float64]) -> bool:
     """Return whether ticks at these ascending places leave room for their labels."""
     return len(places) < 2 or bool(np.diff(places).min() >= np.ptp(places) / _TICKS_MAX)
 

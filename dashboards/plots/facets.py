@@ -14,7 +14,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import ROOM_FOR_LABELS, bar_labels, measured_bars
-from dashboards.plots.builders import CAPACITY_LABEL, Axis
+from dashboards.plots.builders import CAPACITY_LABEL, Axis, are_apart
 from dashboards.plots.curves import Curve, size_name
 from dashboards.plots.grid import Json, Subplot, draw_grid, wrapped
 from dashboards.plots.guides import legend_entry
@@ -37,6 +37,9 @@ _READABLE_SHARE = 1 / 3
 """Panels share an axis if the values of each reach over at least this much of it."""
 _READABLE_DECADES = 2
 """They also share a logarithmic axis that spans no more powers of ten than this."""
+
+_LOG_SPAN = 30
+"""The axis of a setting is logarithmic if its values differ by this factor."""
 
 _COVERING_SHARE = 0.02
 """A marker covers another if both of their values differ by less than this."""
@@ -144,7 +147,7 @@ def lines(
     if has_names:
         options |= {"scattermode": "group", "scattergap": 0.6}
     legend = [entry for entry, _ in explained]
-    sentences = [sentence for _, sentence in explained if sentence]
+    sentences = [sentence for _, sentence in explained]
     return draw_grid(
         title, layout, subplots, legend=legend, notes=notes, marks=sentences, **options
     )
@@ -189,13 +192,17 @@ def bars(
 
 
 def setting_axis(layout: Layout) -> Axis:
-    """Return the axis of the setting `layout.x`. It is logarithmic if its values span decades."""
+    """Return the axis of the setting `layout.x`."""
     if layout.x == "request_bytes":
         return Axis.of(layout.x, f"{size_name(layout.points)} (bytes)")
     if not layout.is_x_numeric:
         return Axis(layout.x, layout.x) if layout.x == "folder" else Axis.of(layout.x)
-    values = layout.points[layout.x]
-    return Axis.of(layout.x, is_log=values.min() > 0 and values.max() >= 30 * values.min())
+    values = np.unique(layout.points[layout.x].to_numpy(float))
+    if values[0] <= 0:
+        return Axis.of(layout.x)
+    # Values that grow by factors, such as 1, 2, 4, 8 and 16, crowd the start of a linear axis.
+    grows_by_factors = are_apart(np.log(values)) and not are_apart(values)
+    return Axis.of(layout.x, is_log=grows_by_factors or values[-1] >= _LOG_SPAN * values[0])
 
 
 def title_against(layout: Layout, usual_x: str, usual_title: str, measure: str) -> str:

@@ -106,7 +106,11 @@ def latency_by_throughput(
     percentiles = list(dict.fromkeys([_KNEE_PERCENTILE, percentile]))  # They may be the same.
     layout = place_settings(points, view, x=usual_load(points))
     has_knees = layout.x in LOADS and layout.is_x_numeric
-    marks = {name: (legend_entry(name, **_look(name)), "") for name in percentiles}
+    meanings = {
+        percentile: f"Small markers on dotted lines show the {percentile} latency.",
+        _KNEE_PERCENTILE: "Large markers show the median latency.",
+    }
+    marks = {name: (legend_entry(name, **_look(name)), meanings[name]) for name in percentiles}
     marks[_KNEE] = halo(None, None, theme.MUTED, _KNEE), _KNEE_MEANING
     return lines(
         latency_by_throughput.title,

@@ -60,7 +60,7 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
 
 
 @theme.plot(
-    "Highest throughput within a latency bound",
+    "Highest throughput at each latency",
     "Each marker is one combination of settings: point at it to see them. The line is the Pareto "
     "frontier: no other settings of the protocol reach more throughput at this latency or a lower "
     "one.",
