@@ -11,7 +11,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import number_duplicates, split_into_curves
+from dashboards.plots.curves import number_duplicates
 from dashboards.plots.hover import hover_text, marker_attributes
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
@@ -32,15 +32,6 @@ def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
     distinct = names.unique()
     labels = [figure_text(shorten(name, _GROUP_NAME_MAX)) or "none" for name in distinct]
     return names.map(dict(zip(distinct, number_duplicates(labels), strict=True)))
-
-
-def in_groups(points: pd.DataFrame) -> pd.DataFrame:
-    """Return points with the column `group`: the settings that distinguish them, as HTML."""
-    tables = []
-    for curve in sorted(split_into_curves(points, "protocol"), key=lambda curve: curve.rank):
-        one_setting_per_line = curve.settings.replace(", ", "<br>")
-        tables.append(curve.rows.assign(group=one_setting_per_line or " "))
-    return pd.concat(tables)
 
 
 def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatter]:

@@ -81,8 +81,6 @@ class Entry(NamedTuple):
     read: Read = _read_points
     shown: Callable[[pd.DataFrame], pd.DataFrame] = _all_runs
     """Selects the valid runs that the figure shows. Its caption describes only these."""
-    along: str = ""
-    """The setting that varies along its lines, or "" if it does not have a line per curve."""
     options: Sequence[str] = ()
     """The names of its optional arguments."""
     suits_suite: theme.Suits | None = None
@@ -291,20 +289,17 @@ _ENTRIES = (
     Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients),
     Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
     Entry(latency.delays, shown=_with_faults_if_any),
-    Entry(throughput.throughput_by_clients, along="clients"),
-    Entry(latency.latency_by_clients, along="clients"),
-    Entry(latency.latency_by_throughput, along="clients", options=("percentile",)),
-    Entry(throughput.throughput_by_replicas, along="replicas"),
-    Entry(throughput.throughput_by_request_size, along="request_bytes"),
+    Entry(throughput.throughput_by_clients),
+    Entry(latency.latency_by_clients),
+    Entry(latency.latency_by_throughput, options=("percentile",)),
+    Entry(throughput.throughput_by_replicas),
+    Entry(throughput.throughput_by_request_size),
     Entry(tuning.best_settings, options=("p99_ms_max",)),
-    Entry(
-        usage_of_hosts, read=_reader_of_runs(busiest, "counters"), shown=busiest, along="clients"
-    ),
+    Entry(usage_of_hosts, read=_reader_of_runs(busiest, "counters"), shown=busiest),
     Entry(
         latency_cdf,
         read=_reader_of_runs(at_highest_load, "timeline", "latency"),
         shown=at_highest_load,
-        along="clients",
     ),
     # These suit no points by themselves. A page or a user asks for them by name.
     Entry(custom, options=("x", "y", "percentile", "facet")),

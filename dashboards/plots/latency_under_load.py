@@ -14,7 +14,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import Curve, points_with, split_into_curves
+from dashboards.plots.curves import Curve, points_with
 from dashboards.plots.facets import Shown, lines
 from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import AUTOMATIC, View, place_settings, usual_load
@@ -75,11 +75,6 @@ def latency_under_load(
         draw=_line,
         panel_height=_SINGLE_PANEL_PIXELS if len(layout.panels) == 1 else 0,
     )
-
-
-def curves_along_load(points: pd.DataFrame) -> list[Curve]:
-    """Split points into curves along the setting of the load that varies."""
-    return split_into_curves(points, usual_load(points))
 
 
 def percentile_of_runs(runs: pd.DataFrame, latency: pd.DataFrame, percent: float) -> list[float]:

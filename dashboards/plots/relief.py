@@ -27,8 +27,8 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results import presentations
 from experiments.results.estimate import format_ratio, marked
-from experiments.results.gains import Gain, Peak, compare_peaks
-from experiments.results.limits import Limit, is_peak
+from experiments.results.gains import Gain, Peak, compare_peaks, is_held_back
+from experiments.results.limits import Cause, Limit, is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import has_peaks, with_most_clients
 from experiments.results.rows import Point, cell, points_in
@@ -121,7 +121,8 @@ def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Peak]:
     name = max(curve, key=lambda each: curve[each][THROUGHPUT])
     # If that point saturates no resource, a limit shows best under the highest load.
     limiting = curve[name] if is_peak(curve[name]) else list(curve.values())[-1]
-    return name, Peak.of(curve[name])._replace(limit=Limit.of(limiting))
+    limit = Limit(Cause.CLIENTS) if is_held_back(limiting) else Limit.of(limiting)
+    return name, Peak.of(curve[name])._replace(limit=limit)
 
 
 def low_load_layout(points: pd.DataFrame) -> Layout:

@@ -85,11 +85,6 @@ def latency_axis(percentile: str) -> Axis:
     return Axis.of(LATENCIES[percentile], f"Latency, {percentile} (ms)")
 
 
-def usual_x(points: pd.DataFrame) -> str:
-    """Return the setting that `custom` puts on the x axis by default."""
-    return place_settings(points).x
-
-
 def label_by_folder(points: pd.DataFrame) -> pd.DataFrame:
     """Add the folder to the `case` of points or runs if there are several folders.
 

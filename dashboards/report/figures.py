@@ -8,7 +8,7 @@ headline, is the one sentence that sums up its runs, and has one or two figures.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import fields
+from dataclasses import fields, replace
 from functools import partial
 from pathlib import Path
 
@@ -28,6 +28,7 @@ from dashboards.plots.catalogue import (
 )
 from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.report.failures import Failure, attempt
+from dashboards.report.illustrations import main_figure
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results import store
@@ -46,7 +47,10 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     """
     if runs is None:
         runs = store.runs(folder)
-    return list(_suitable_figures(folder, runs))
+    points = aggregate_repeats(runs)
+    if points.empty:
+        return []
+    return list(_suitable_figures(folder, runs, points, find(runs, points, folder)))
 
 
 def figure(
@@ -63,7 +67,7 @@ def figure(
     """
     if runs is None:
         runs = store.runs(folder)
-    name, runs = _choose(folder, name, runs)
+    name, runs, usual_x = _choose(folder, name, runs)
     entry = CATALOGUE[name]
     if view is None:
         # The option `x` of the figure with custom axes may also be a measure.
@@ -74,40 +78,41 @@ def figure(
         if key not in entry.options:
             known = dict.fromkeys([*entry.options, *(each.name for each in fields(View))])
             raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, known)}")
+    if not view.x and usual_x not in (view.rows, view.columns, *view.where):
+        view = replace(view, x=usual_x)
     return entry.draw(folder, runs, view, **options)
 
 
-def _choose(folder: Path, name: str, runs: pd.DataFrame) -> tuple[str, pd.DataFrame]:
-    """Return today's name of a figure, and the runs to draw it from."""
+def _choose(folder: Path, name: str, runs: pd.DataFrame) -> tuple[str, pd.DataFrame, str]:
+    """Return today's name of a figure, the runs to draw, and any x that the finding gives it."""
     if not is_valid(runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
-    # This saves finding the headline, and testing all other figures.
-    if name in BY_NAME_ONLY or (
-        name in CATALOGUE and CATALOGUE[name].suits(aggregate_repeats(runs))
-    ):
-        return name, runs
-    suitable = _suitable_figures(folder, runs)
+    if name in BY_NAME_ONLY:
+        return name, runs, ""
+    points = aggregate_repeats(runs)
+    if name in CATALOGUE and CATALOGUE[name].suits(points):  # This saves finding the headline.
+        return name, runs, ""
+    findings = find(runs, points, folder)
+    suitable = _suitable_figures(folder, runs, points, findings)
     name = current_name(name, suitable) or next(iter(suitable))  # It may be of an earlier release.
     if name not in suitable:
         raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
-    return name, suitable[name][1]
+    main = main_figure(findings, points)
+    options = main.options if main and main.plot.__name__ == name else {}
+    return name, suitable[name], options.get("x", "")
 
 
 def _suitable_figures(
-    folder: Path, runs: pd.DataFrame
-) -> Mapping[str, tuple[theme.Plot[...], pd.DataFrame]]:
-    """Return the plot of each suitable figure and the runs to draw it from, by its name."""
-    points = aggregate_repeats(runs)
-    if points.empty:
-        return {}
-    findings = find(runs, points, folder)
+    folder: Path, runs: pd.DataFrame, points: pd.DataFrame, findings: Findings
+) -> Mapping[str, pd.DataFrame]:
+    """Return the runs to draw each suitable figure from, by its name."""
     compared = runs if findings.runs is None else findings.runs
     other_plots = [
         *of_report(points, accepted_p99_ms(folder)),
         *(entry.plot for entry in CATALOGUE.values() if entry.suits(points)),
     ]
-    main_figures = {plot.__name__: (plot, compared) for plot in _plots_of_finding(findings)}
-    other_figures = {plot.__name__: (plot, runs) for plot in other_plots}
+    main_figures = {plot.__name__: compared for plot in _plots_of_finding(findings)}
+    other_figures = {plot.__name__: runs for plot in other_plots}
     return main_figures | other_figures
 
 

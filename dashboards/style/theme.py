@@ -261,16 +261,12 @@ class Plot(Generic[P]):
         self.suits = suits
         """Returns whether the figure applies to a table of points, which is never empty."""
 
-    def describe(self, figure: go.Figure | None = None, *, has_intervals: bool = False) -> str:
-        """Return the description, with a sentence for each kind of mark that a figure has drawn.
-
-        Without the figure, `has_intervals` says whether it has error bars.
-        """
-        marks = []
-        if figure is not None:
-            marks = list((figure.layout.meta or {}).get("marks", ()))
-            has_intervals = has_error_bars(figure)
-        return " ".join([self.description, *marks, *([ERROR_BARS] if has_intervals else [])])
+    def describe(self, figure: go.Figure) -> str:
+        """Return the description, with a sentence for each kind of mark that a figure has drawn."""
+        marks = (figure.layout.meta or {}).get("marks", ())
+        return " ".join(
+            [self.description, *marks, *([ERROR_BARS] if has_error_bars(figure) else [])]
+        )
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> go.Figure:
         """Draw the figure."""

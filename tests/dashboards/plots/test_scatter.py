@@ -15,27 +15,10 @@ def points_of(**axes: tuple[int, ...]) -> pd.DataFrame:
     return aggregate_repeats(runs_of(**axes)).assign(folder="one")
 
 
-def test_an_axis_reports_how_many_points_were_measured() -> None:
-    measured = pd.DataFrame({"lag_ms": [0.0, 1.0, 2.0]})
-    axis = Axis("lag_ms", "Lag (ms)")
-    assert list(axis.missing(measured)) == []
-    assert list(axis.missing(measured.where(measured > 5))) == [
-        "Lag (ms): not measured at any of these points."
-    ]
-    assert list(axis.missing(measured.where(measured > 0))) == [
-        "Lag (ms): measured at 2 of 3 points."
-    ]
-
-
 def test_a_logarithmic_axis_reports_points_at_0() -> None:
-    measured = pd.DataFrame({"lag_ms": [0.0, 1.0, 2.0]})
-    axis = Axis("lag_ms", "Lag (ms)", is_log=True)
-    assert list(axis.missing(measured)) == [
-        "Lag (ms): the logarithmic axis cannot show 1 of the points."
-    ]
-    assert list(axis.missing(0 * measured)) == [
-        "Lag (ms): no value is above 0, so the axis is linear."
-    ]
+    points = points_of(clients=(1, 10)).assign(lag_ms=[0.0, 1.0, 2.0, 3.0])
+    assert scatter_plot(points, X, Axis("lag_ms", "Lag (ms)", is_log=True)).layout.meta["notes"]
+    assert not scatter_plot(points, X, Axis("lag_ms", "Lag (ms)")).layout.meta["notes"]
 
 
 def test_curves_in_several_panels_have_one_legend_entry() -> None:

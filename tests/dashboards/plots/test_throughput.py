@@ -95,7 +95,7 @@ def test_each_number_of_clients_has_its_own_panel() -> None:
     points: pd.DataFrame = aggregate_repeats(
         runs_of(("jpaxos",), replicas=(3, 5), clients=(1, 4_000))
     )
-    titles = [note.text for note in throughput_by_replicas(points).layout.annotations]
+    titles = [panel["title"] for panel in throughput_by_replicas(points).layout.meta["panels"]]
     assert titles == ["1 client", "4,000 clients"]
 
 

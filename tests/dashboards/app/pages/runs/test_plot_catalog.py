@@ -26,7 +26,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.paper import images
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.grid import facts_of
-from dashboards.plots.scatter import usual_x
+from dashboards.plots.layout import place_settings
 from experiments.cli.app import app
 from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.plots.test_relief import relieved_runs
@@ -167,7 +167,7 @@ def test_the_swept_setting_is_the_default_x_axis(results: ResultIndex) -> None:
         "sizes": "request_bytes",
         "offered": "arrival_rate_rps",
     }
-    assert {name: usual_x(results.points([name])) for name in swept} == swept
+    assert {name: place_settings(results.points([name])).x for name in swept} == swept
 
 
 VIEWS = {
