@@ -153,11 +153,6 @@ def _is_overview(name: str) -> bool:
     return entry.takes_points and not is_aside
 
 
-def limit_lines(chosen: Selection, _figure: str) -> tuple[Selection, str]:
-    """Return the selection as it is, since the layout of a figure decides which lines it has."""
-    return chosen, ""
-
-
 def takes_percentile(name: str, state: RunsState) -> bool:
     """Return whether the percentile makes a difference to a figure."""
     if name == CUSTOM:
