@@ -87,14 +87,14 @@ def test_the_main_figure_and_the_contents_come_first_and_the_rest_is_folded(page
     main, other = (FIGURES[each].title for each in SHARED_FIGURES)
     folded = [SUMMARY, "The main finding in detail", other, *PROVENANCE]
     assert Page(page).headings == [main, "Contents", *folded]
-    unfolded = re.sub(r"<details>.*?</details>", "", page, flags=re.DOTALL)
+    unfolded = re.sub(r"<details.*?</details>", "", page, flags=re.DOTALL)
     assert Page(unfolded).headings == [main, "Contents"]
     assert unfolded.count("plotly-graph-div") == 1
 
 
 def test_the_contents_lead_to_each_claim_and_each_folded_section(page: str) -> None:
     contents = page[page.index("<nav") : page.index("</nav>")]
-    targets = re.findall(r'<(?:summary><h2|article class="claim") id="([^"]+)"', page)
+    targets = re.findall(r'<(?:details|article class="claim") id="([^"]+)"', page)
     assert sorted(re.findall(r'href="#([^"]+)"', contents)) == sorted(targets)
 
 
@@ -107,8 +107,8 @@ def test_a_link_opens_its_section_with_figures_of_the_full_width(
     report.write_text(reproduction_report.render(folder, figures), "utf-8")
     with browser.new_page(viewport={"width": 1000, "height": 800}) as tab:
         tab.goto(report.as_uri())
-        drawing = tab.locator("details:has(#latency_by_clients) .main-svg").first
-        expect(drawing).to_be_hidden()
+        drawing = tab.locator("#latency_by_clients .main-svg").first
+        expect(drawing).to_have_count(0)
         tab.get_by_role("link", name=figures[1].title).click()
         expect(drawing).to_be_in_viewport()
         expect(drawing).to_have_attribute("width", "936")
