@@ -14,7 +14,8 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
   different client actors (`client_pieces`). They yield to messages between hosts (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
-- Frames for a host that has fallen behind may wait for the uplink in `backlogs`.
+- Frames for a host that has fallen behind may wait for the uplink in `backlogs`. After a pause,
+  even heartbeats do.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
 - Headers and the costs of a real system are added if the host has any (`overheads`).
@@ -146,6 +147,7 @@ class ActorLimits:
     def send(
         self,
         now: float,
+        to: NodeId,
         sizes: Sequence[int],
         requests: Sequence[int] = (),
         *,
@@ -162,6 +164,7 @@ class ActorLimits:
             if ack_bytes:
                 self._reserve_receive(now, ack_bytes)
             self._bytes_out += wire_bytes
+            self.backlogs.count(to, wire_bytes)
             left_at = self._resources.reserve_send(
                 now, self._charge_cpu(cpu_s), wire_bytes, is_urgent=is_urgent
             )

@@ -8,7 +8,8 @@ paused, cut off or down breaks that, so from then on its frames pass through a *
   neither its backlog nor its catch-up starves the hosts that form the quorum.
 - Its frames take the uplink piece by piece, so a vote for another host does not wait behind them.
 
-A backlog keeps its order, heartbeats included. Beyond `queue_bytes_max`, it drops frames.
+Heartbeats wait behind a backlog that a pause has caused, and overtake any other. Beyond
+`queue_bytes_max`, a backlog drops frames.
 
 The shares are those of self-clocked fair queueing. Each connection counts its bytes, and one with a
 backlog may send until its count has reached `HostResources.fair_share_bytes`.
@@ -43,6 +44,8 @@ class _Backlog:
     size: float = 0.0
     room_bytes: float = math.inf
     """What the socket buffer of the peer still takes; infinite unless it is paused."""
+    holds_heartbeats: bool = False
+    """Set from a pause until the backlog is empty."""
     has_timer: bool = False
 
 
@@ -76,9 +79,11 @@ class Backlogs:
     # --- Frames ---
 
     def applies_to(self, peer: NodeId, *, is_urgent: bool) -> bool:
-        """Return whether a frame must pass through a backlog. A heartbeat skips an empty one."""
+        """Return whether a frame must pass through a backlog."""
         backlog = self._by_peer.get(peer)
-        return backlog is not None and (bool(backlog.chunks) or not is_urgent)
+        if backlog is None:
+            return False
+        return not is_urgent or (backlog.holds_heartbeats and bool(backlog.chunks))
 
     def is_full(self, peer: NodeId) -> bool:
         """Return whether the backlog of a peer drops further frames."""
@@ -114,6 +119,7 @@ class Backlogs:
         self.on_behind(peer)
         if backlog := self._by_peer.get(peer):
             backlog.room_bytes = min(backlog.room_bytes, SOCKET_BUFFER_BYTES)
+            backlog.holds_heartbeats = True
 
     def resume(self, peer: NodeId) -> None:
         """Note that a peer reads again."""
@@ -153,6 +159,8 @@ class Backlogs:
             if not chunk.size:
                 backlog.chunks.popleft()
                 chunk.on_left(left_at)
+        if not backlog.chunks and backlog.room_bytes == math.inf:
+            backlog.holds_heartbeats = False
         self._plan_release(peer, backlog)
 
     def _allowed_bytes(self, peer: NodeId, backlog: _Backlog) -> float:

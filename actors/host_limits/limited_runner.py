@@ -2,8 +2,8 @@
 
 `ActorLimits` computes when the host could have sent or received a message. `LimitedNodeRunner`
 keeps the message in a `DelayQueue` until then, and only then passes it to the real transport or to
-the node. Heartbeats are *urgent*: they overtake other messages, and are never dropped for lack of
-room. Messages that the transport would drop at once cost nothing.
+the node. Heartbeats are *urgent*: except after a pause of their receiver, they overtake other
+messages and are never dropped for lack of room. What the transport would drop at once is free.
 
 A *node* is a state machine without I/O, such as a replica. The base class `NodeRunner` connects it
 to a transport, and calls `send`, `received` and `disconnected`. A *client actor* is a process that
@@ -115,7 +115,6 @@ class LimitedNodeRunner(NodeRunner):
         if not is_urgent and self._leaving_bytes[is_reply] > self.transport.queue_bytes_max:
             self._dropped += len(encoded)
             return
-        backlogs.count(to, sum(sizes))
         self._leaving_bytes[is_reply] += sum(sizes)
 
         def pass_to_transport(part: slice) -> None:
@@ -128,11 +127,13 @@ class LimitedNodeRunner(NodeRunner):
             self._leaving_for_clients.put(due_at, 0, partial(pass_to_transport, part))
 
         if is_reply:  # The model queues replies, and calls back when it knows their time.
+            backlogs.count(to, sum(sizes))
             replies = list(map(_REPLY_DECODER.decode, encoded))
             self.limits.to_clients.add(now, replies, sizes, on_replies_left)
             return
         queue = self._urgent_leaving if is_urgent else self._leaving_for_hosts
-        for chunk in self.limits.send(now, sizes, self._requests_in(encoded), is_urgent=is_urgent):
+        requests = self._requests_in(encoded)
+        for chunk in self.limits.send(now, to, sizes, requests, is_urgent=is_urgent):
             queue.put(chunk.at + self.limits.delay_s, 0, partial(pass_to_transport, chunk.part))
 
     def _send_through_backlog(self, to: NodeId, encoded: Sequence[bytes], apart: bool) -> None:

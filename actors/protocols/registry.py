@@ -190,7 +190,12 @@ class Protocol(NamedTuple):
     disseminates: bool | None = None
     """Whether hosts disseminate batches and the log orders their ids, as in S-Paxos."""
     syncs: int = 1
-    """For how many syncs in turn a lone request waits with `crash_model = "full"`."""
+    """For how many syncs in turn the log makes a lone request wait with `crash_model = "full"`."""
+
+    @property
+    def syncs_of_a_request(self) -> int:
+        """The `syncs` of the log, and one for a batch that is disseminated before it is ordered."""
+        return self.syncs + 1 if self.orders_ids else self.syncs
 
     @property
     def clients_go_to(self) -> Clients:

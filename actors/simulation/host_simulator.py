@@ -423,8 +423,6 @@ class HostSimulator(Simulator):
             port.frames_dropped += len(sizes) if one_frame_each else 1
             return
         port.bytes_leaving[to_clients] += sum(sizes)
-        if limits and not is_local:
-            limits.backlogs.count(to, sum(sizes))
 
         def on_left(part: slice, left_at: float, *_: object) -> None:
             """Send on `messages[part]`, which have passed the sender's host at `left_at`."""
@@ -441,12 +439,13 @@ class HostSimulator(Simulator):
         if limits is None or is_local:
             on_left(_ALL, limits.send_locally(self.now) if limits else self.now)
         elif to_clients:
+            limits.backlogs.count(to, sum(sizes))
             limits.to_clients.add(self.now, [record.message for record in messages], sizes, on_left)
         elif limits.is_unlimited:  # A short cut: `limits.send` would not delay them either.
             on_left(_ALL, self.now)
         else:
             requests = _requests_in(messages) if limits.has_overheads else ()
-            for chunk in limits.send(self.now, sizes, requests, is_urgent=is_urgent):
+            for chunk in limits.send(self.now, to, sizes, requests, is_urgent=is_urgent):
                 on_left(chunk.part, chunk.at)
 
     def _plan_crossing(self, at: float, bundle: _Bundle) -> None:

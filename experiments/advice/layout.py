@@ -61,7 +61,7 @@ def _syncs_ms(config: RunConfig) -> float:
     """Return how long a lone request waits for disks."""
     if not config.disk_sync_ms or bypasses_log(config):
         return 0.0
-    return PROTOCOLS.find(config.protocol).syncs * config.disk_sync_ms
+    return PROTOCOLS.find(config.protocol).syncs_of_a_request * config.disk_sync_ms
 
 
 class Layout(NamedTuple):

@@ -39,8 +39,6 @@ class MeasuredLatency(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     mean_ms: float
     median_ms: float | None = None
     p99_ms: float | None = None
-    fitted: bool = False
-    """Whether the time of a sync is fitted to this mean, which must be that of a single client."""
     cause: str = ""
     """Why the model misses this latency, as far as known."""
 
@@ -108,10 +106,8 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     @property
     def has_fit(self) -> bool:
         """Whether the model is fitted to any of these measurements."""
-        return (
-            any(peak.fitted for peak in self.measurements)
-            or any(latency.fitted for latency in self.latencies)
-            or any(usage.fitted for usage in self.usages)
+        return any(peak.fitted for peak in self.measurements) or any(
+            usage.fitted for usage in self.usages
         )
 
 

@@ -1,6 +1,5 @@
 """Fits the costs of the model to those measurements of a study that are marked as `fitted`."""
 
-from experiments.calibration.disk import solve_sync_ms
 from experiments.calibration.fit import Observation, Usage, fit, values_of, with_cores
 from experiments.calibration.prediction import config_with
 from experiments.reproduction.measurements import Measurement, Source
@@ -20,13 +19,7 @@ def fitted_settings(study: Source) -> dict[str, Value]:
         if measured.fitted
     ]
     costs = values_of(fit(at_peaks + below_peaks))
-    settings = study.settings | with_cores(costs, study.cores)
-    for latency in study.latencies:
-        if latency.fitted:
-            lone_client = config_with(settings | latency.settings)
-            sync_ms, _ = solve_sync_ms(lone_client, latency.mean_ms)
-            settings["disk_sync_ms"] = round(sync_ms, 3)
-    return settings
+    return study.settings | with_cores(costs, study.cores)
 
 
 def _usage_at(peak: Measurement, cores: float) -> Usage:

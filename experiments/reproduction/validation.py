@@ -141,7 +141,7 @@ def _compare_latencies(study: Source, runs: Mapping[str, Run]) -> Iterator[Laten
         for statistic, measured_ms in measured.by_statistic_ms.items():
             yield Latency(
                 measured.name,
-                _role_in_fit(study, is_fitted=measured.fitted),
+                _role_in_fit(study, is_fitted=False),
                 measured.situation,
                 statistic,
                 model_ms=round(float(cell(run, statistic.column)), 4),

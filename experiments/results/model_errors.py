@@ -88,7 +88,7 @@ _SITUATION_WORDS = {
     Situation.NOT_MODELLED: "the real limit is not modelled",
     Situation.QUEUE: "requests queue for a link below its peak",
     Situation.DISTANCE: "the distance dominates",
-    Situation.DISK: "hosts sync a disk and share two cores",
+    Situation.DISK: "a slow disk dominates",
     Situation.LAN: "a LAN is lightly loaded",
     Situation.LINK_OF_MODEL: "a link limits the model",
     Situation.CPU_OF_MODEL: "a CPU limits the model",

@@ -38,8 +38,8 @@ STATED = {
         MEANS[Situation.LAN],
         FAULTS[FaultMeasure.AFTER],
         FAULTS[FaultMeasure.DURING],
-        MEANS[Situation.QUEUE],
         MEANS[Situation.DISK],
+        MEANS[Situation.QUEUE],
     ],
 }
 """The errors that each page states, in its order."""

@@ -40,3 +40,11 @@ def test_a_leader_spends_its_uplink_only_on_the_follower_that_reads(fault: str) 
     load = {"clients": 20, "request_bytes": 1000, "warmup_s": 1, "duration_s": 2}
     timeouts = {"suspect_timeout_ms": 400, "client_timeout_ms": 400}
     assert rate_after(f"0 {fault}", hosts | load | timeouts) == pytest.approx(200, rel=0.1)
+
+
+def test_a_short_pause_changes_nothing_afterwards_even_if_headers_are_half_of_the_bytes() -> None:
+    hosts = {"protocol": "multipaxos", "profile": "tcp-10mbit", "egress_mbit_s": 1}
+    load = {"clients": 30, "window": 30, "request_bytes": 100, "warmup_s": 0.5, "duration_s": 1}
+    settings = hosts | load | {"suspect_timeout_ms": 400, "client_timeout_ms": 300}
+    after_rps = rate_after("0 pause host 2; +0.02 resume it", settings)
+    assert after_rps == pytest.approx(rate(settings), rel=0.05)

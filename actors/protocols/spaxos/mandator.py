@@ -210,7 +210,6 @@ PROTOCOL = Protocol(
     crash_models=("crash_stop", "full"),
     reads_from=("log", "any_replica"),
     cost=_cost,
-    syncs=2,
     # The messages that one request takes with n replicas if nothing is batched. The key is the
     # setting `accept_to`: whether the votes of Paxos go to all replicas, or only to the leader.
     formulas={

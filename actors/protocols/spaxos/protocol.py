@@ -57,7 +57,6 @@ PROTOCOL = Protocol(
     messages=MESSAGES,
     reads_from=("log", "any_replica"),
     cost=cost,
-    syncs=2,
     formulas={
         "all": Formula("2n² + 2n + 2", lambda n: 2 * n**2 + 2 * n + 2),
         "leader": Formula("n² + 4n + 2", lambda n: n**2 + 4 * n + 2),

@@ -38,8 +38,7 @@ class Sender:
 
         now, sizes = self.clock.now(), [FRAME_BYTES - FRAME_BYTES_MIN]
         if not self.backlogs.applies_to(to, is_urgent=False):
-            self.backlogs.count(to, FRAME_BYTES)
-            (chunk,) = self.limits.send(now, sizes)
+            (chunk,) = self.limits.send(now, to, sizes)
             on_left(chunk.part, chunk.at)
         elif self.backlogs.is_full(to):
             return False
@@ -67,6 +66,17 @@ def test_a_sender_stops_at_the_socket_buffer_of_a_paused_peer() -> None:
     sender.run(10.0)
     assert len(sender.left_at[PAUSED]) == 8
     assert sender.backlogs.size == 12 * FRAME_BYTES
+
+
+def test_heartbeats_wait_only_behind_the_backlog_of_a_pause() -> None:
+    sender = Sender()
+    sender.send(PAUSED, 20)
+    sender.backlogs.resume(PAUSED)
+    assert sender.backlogs.applies_to(PAUSED, is_urgent=True)
+    sender.run(10.0)
+    sender.send(PAUSED, 20)
+    assert sender.backlogs.size
+    assert not sender.backlogs.applies_to(PAUSED, is_urgent=True)
 
 
 def test_a_backlog_leaves_in_order_at_the_full_rate_of_an_idle_uplink() -> None:

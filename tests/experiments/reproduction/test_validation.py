@@ -58,7 +58,7 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
 @pytest.mark.parametrize(
     "names",
     [
-        pytest.param(["etcd with syncs", "LogCabin"], marks=pytest.mark.slow, id="two studies"),
+        pytest.param(["etcd on a slow disk", "LogCabin"], marks=pytest.mark.slow, id="two studies"),
         # Alone, these take most of the usual limit. Other tests share the cores with them.
         pytest.param(
             [*STUDIES], marks=[pytest.mark.long, pytest.mark.timeout(1800)], id="all studies"
@@ -106,7 +106,7 @@ def test_a_99th_percentile_may_err_twice_as_much_as_a_mean() -> None:
 def test_points_that_are_held_out_do_not_change_the_fit(study: Source) -> None:
     wrong = [e if e.fitted else replace(e, peak_rps=1.0, usage=None) for e in study.measurements]
     usages = [e if e.fitted else replace(e, usage=Usage(cpu_us=(1.0,))) for e in study.usages]
-    latencies = [e if e.fitted else replace(e, mean_ms=1.0) for e in study.latencies]
+    latencies = [replace(e, mean_ms=1.0) for e in study.latencies]
     changed = replace(study, measurements=wrong, usages=usages, latencies=latencies)
     assert fitted_settings(changed) == fitted_settings(study)
 

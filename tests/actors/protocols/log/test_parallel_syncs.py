@@ -34,7 +34,7 @@ def test_a_lone_request_waits_for_the_syncs_that_its_protocol_declares(protocol)
     )
     result = simulate(config)
     latency_ms = run_metrics(result.measured_config(config), result.tables)["latency_ms_p50"]
-    assert latency_ms // SYNC_MS == declared.syncs
+    assert latency_ms // SYNC_MS == declared.syncs_of_a_request
 
 
 def started(me):
