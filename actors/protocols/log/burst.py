@@ -10,7 +10,8 @@ transfer goes in *bursts*, whose length follows the link:
 - Other traffic makes responses take longer, and so shortens the bursts. On a near link they are one
   or two responses, behind which the requests of clients hardly wait.
 - A burst is never empty, so a transfer always gets a share of the link.
-- After a loss, the next burst is a single response again.
+- After a loss, the next burst is a single response again. Its time is not measured, because the
+  answer to the earlier request may end it (Karn's rule).
 """
 
 from collections import deque
@@ -50,9 +51,9 @@ class Burst:
         self._singles_s: deque[float] = deque(maxlen=SINGLES_KEPT)
         self._began_at: float | None = None
 
-    def begin(self, now: float) -> None:
+    def begin(self, now: float, *, is_repeated: bool = False) -> None:
         """Record that a burst was requested or sent."""
-        self._began_at = now
+        self._began_at = None if is_repeated else now
 
     def end(self, now: float) -> None:
         """Record that the burst has arrived, and choose the length of the next one."""

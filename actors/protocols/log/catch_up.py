@@ -97,10 +97,10 @@ class CatchUp(Part):
     def _request(self, holders: list[ReplicaId], now: float) -> None:
         """Request a burst of the missing decisions from one of the `holders`."""
         self._progress_mark = self._log.first_undecided
+        self._burst.begin(now, is_repeated=self._queries.is_queried(CATCH_UP))
         receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
         end = self._peers[receiver.number].undecided
         self._early.clear()
-        self._burst.begin(now)
         self._out.send(receiver, CatchUpQuery(self._progress_mark, end, self._burst.responses))
 
     def request_now(self, replica: ReplicaId, now: float) -> None:

@@ -248,7 +248,7 @@ class SnapshotTransfer:
 
     def _request_burst(self, source: ReplicaId, now: float) -> None:
         self._queried.add(source)
-        self._burst.begin(now)
+        self._burst.begin(now, is_repeated=self._queries.is_queried(SNAPSHOT))
         self._awaited_parts = len(self._parts) + self._burst.responses
         query = SnapshotQuery(self._incoming_id, self._received_bytes, self._burst.responses)
         self._out.send(self._queries.choose_receiver(SNAPSHOT, [source], now), query)

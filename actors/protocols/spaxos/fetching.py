@@ -168,13 +168,14 @@ class Fetcher:
             key=lambda replica: replica != first,
         )
         holders = [replica for replica in others if held[replica] >= start] or others
+        burst = self._bursts[origin]
+        burst.begin(now, is_repeated=self._queries.is_queried(origin))
         receiver = self._queries.choose_receiver(origin, holders, now)
         batches_fitting = self._response_bytes_max // self._payloads.last_bytes
         per_query = max(1, min(batches_fitting, FETCH_BATCHES_MAX))
         # If the receiver is not known to store even the first batch, ask it for all of them.
         receiver_holds = held[receiver.number]
         available = min(wanted, receiver_holds) if receiver_holds >= start else wanted
-        burst = self._bursts[origin]
         end = min(available, start + burst.responses * per_query - 1)
         sequences = [
             sequence
@@ -184,7 +185,6 @@ class Fetcher:
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
         self.fetched += len(sequences)
-        burst.begin(now)
         for offset in range(0, len(sequences), per_query):
             self._out.send(receiver, BatchQuery(origin, sequences[offset : offset + per_query]))
 

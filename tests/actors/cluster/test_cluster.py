@@ -159,6 +159,15 @@ def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: Ray
     assert modelled.sum() == pytest.approx(leader["network_bytes_out"].sum(), rel=0.05)
 
 
+def test_a_run_waits_for_a_replica_that_needs_several_timeouts_to_catch_up(
+    live: RayBackend, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The link needs about 3 s for what the pause has held back."""
+    monkeypatch.setattr("actors.cluster.cluster.SETTLE_TIMEOUT_S", 1.0)
+    settings = {"egress_mbit_s": 8.0, "request_bytes": 2000, "suspect_timeout_ms": 30_000.0}
+    _run("0.1 pause host 1; +3 resume it", 3.5, protocol="jpaxos", **settings)  # Checks safety.
+
+
 @pytest.mark.long
 def test_link_faults_and_restarts_work_with_the_ray_transport(live: RayBackend) -> None:
     run = _run(

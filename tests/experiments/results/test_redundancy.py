@@ -88,7 +88,8 @@ def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
 ) -> None:
     timing = catch_up.measure(protocol, needs_snapshot=needs_snapshot)
     assert timing.snapshots == needs_snapshot
-    assert round(timing.catch_up_s, 1) <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S
+    catch_up_s = round(timing.catch_up_s, 6)  # A sum of bins, which may be exactly the bound.
+    assert catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S
 
 
 @pytest.mark.sampled(every=3)

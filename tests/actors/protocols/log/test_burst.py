@@ -48,3 +48,15 @@ def test_a_round_trip_that_seemed_too_short_expires() -> None:
         burst.begin(0.0)
         burst.end(0.1 + burst.responses * 0.01)
     assert burst.responses == 30
+
+
+def test_the_early_answer_to_a_repeated_request_is_no_round_trip() -> None:
+    burst = Burst(Config())
+    burst.begin(0.0, is_repeated=True)
+    burst.end(0.004)
+    now = 1.0
+    for _ in range(6):
+        burst.begin(now)
+        now += 0.1 + 0.004 * burst.responses
+        burst.end(now)
+    assert burst.responses == 75
