@@ -53,8 +53,8 @@ _FAULT_NOUNS = {
 _MEDIAN_LATENCY = "latency_ms_p50"
 
 _PARTS_OF_WAIT = (
-    Quantity("leaderless_s", "time until a new leader takes over"),
-    Quantity("retry_wait_s", "further time until the client retries"),
+    Quantity("leaderless_s", "time until a new leader takes over", "for"),
+    Quantity("retry_wait_s", "further time until the client retries", "for"),
 )
 
 
@@ -69,7 +69,7 @@ def after_faults(study: Study) -> Findings:
     sweep = Sweep.of(points, EACH_POINT)
     findings = of_values(sweep, quantity, _fault_title(points))
     reason, facts = findings.reason, list(findings.facts)
-    for part in _parts_of_wait(points):
+    for part in _parts_of_wait(sweep):
         if len(sweep.combinations) == 1:
             reason = sentences(reason, part.text)
         else:
@@ -105,14 +105,14 @@ def _fault_title(points: pd.DataFrame) -> str:
     return f"After a {fault} ({case})" if case else f"After a {fault}"
 
 
-def _parts_of_wait(points: pd.DataFrame) -> Iterator[Fact]:
+def _parts_of_wait(sweep: Sweep) -> Iterator[Fact]:
     """Yield the two parts of the wait, for the points whose leader was replaced."""
     for part in _PARTS_OF_WAIT:
-        known = points[points[part.measure].notna()]
-        if len(known):
+        known = sweep.with_value(part.measure)
+        if known.combinations:
             title = part.name.removeprefix("further ").capitalize()
-            scope = "" if len(known) == len(points) else ", where the leader was replaced"
-            yield from as_fact(title + scope, Sweep.of(known, EACH_POINT), part)
+            scope = "" if len(known.curves) == len(sweep.curves) else " (if the leader is replaced)"
+            yield from as_fact(title + scope, known, part)
 
 
 def below_the_peak(study: Study) -> Findings | None:

@@ -18,7 +18,7 @@ from dashboards.findings.trends import is_flat, trends
 from dashboards.findings.words import SAME, UNCLEAR, names_of, other_options, values_of
 from dashboards.style.theme import protocol_name
 from experiments.analysis.wording import sentences
-from experiments.results.estimate import format_ratio
+from experiments.results.estimate import format_ratio, judge
 from experiments.results.gains import Gain
 from experiments.results.measures import THROUGHPUT
 from experiments.results.word_lists import listed
@@ -101,8 +101,6 @@ def _all_combinations(sweep: Sweep, known: Sequence[GainSpread], words: SweepWor
     is_constant = all(_is_constant(spread) for spread in known)
     if is_constant and len(places) == len(sweep.combinations):
         scope = f"almost regardless of {words.nouns(sweep.varied)}"
-    elif is_constant:
-        scope = f"wherever a sweep of {words.nouns(sweep.varied)} shows their peaks"
     else:
         scope = words.scope()
     return f"{words.opening(words.shared())}{claim}, {scope}{noise}."
@@ -141,9 +139,11 @@ def _extremes(spread: GainSpread, words: SweepWords, *, is_alone: bool) -> str:
     smallest, largest = (words.place(spread.known[end].combination.settings) for end in (0, -1))
     is_exact = all(at.gain.bound == "exact" for at in spread.gains)
     subject = "The gain" if is_exact else "The measured gain"
+    ratio = spread.known[-1].gain.times.over(spread.known[0].gain.times)
+    noise = ", but that may be noise" if judge(ratio) == "unclear" else ""
     if not is_alone:
         subject += f" of {protocol_name(spread.protocol)}"
-    return f"{subject} is largest {largest}, and smallest {smallest}."
+    return f"{subject} is largest {largest}, and smallest {smallest}{noise}."
 
 
 def _trend(sweep: Sweep, spread: GainSpread, words: SweepWords) -> str:

@@ -54,6 +54,7 @@ from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.peaks import BELOW, has_peaks
 from experiments.results.points import is_valid
 from experiments.results.rows import Point, cell
+from experiments.results.word_lists import listed
 
 
 def of_throughput(study: Study) -> Findings:
@@ -196,7 +197,7 @@ def _of_comparison(comparisons: Sequence[Comparison], study: Study) -> Findings:
     between = [compared_point(curve, main.along) for curve in reversed(main.curves[1:-1])]
     between_sentence = ""
     if between:
-        rates = values_of(between, THROUGHPUT)
+        rates = listed(values_of([point], THROUGHPUT) for point in between)
         between_sentence = f"In between, the highest throughput is {rates}. {what_limited(between)}"
     other_cases = [
         Fact(

@@ -83,6 +83,15 @@ class Sweep(NamedTuple):
                 keys = fewer
         return keys, sorted({values(settings, keys) for settings in some})
 
+    def with_value(self, measure: str) -> Self:
+        """Return the sweep of the curves that have a value of a measure."""
+        combinations = []
+        for settings, curves in self.combinations:
+            known = {name: c for name, c in curves.items() if c.rows[measure].notna().any()}
+            if known:
+                combinations.append(Combination(settings, known))
+        return self.only(combinations)
+
     def only(self, combinations: Sequence[Combination]) -> Self:
         """Return the sweep of some combinations, whose settings still tell them from the rest."""
         return self._replace(combinations=combinations)

@@ -44,6 +44,7 @@ _PHRASES = {
     "ingress_mbit_s": "downlinks of {value} Mbit/s",
     "faults": 'the fault "{value}"',
     "regions": 'the regions "{value}"',
+    "protocol_options": 'the options "{value}"',
     "case": 'the case "{value}"',
 }
 """The words for a setting with its value, to follow "with". The others read "key = value"."""
@@ -120,6 +121,9 @@ class SweepWords:
             return ", or ".join(
                 self.where(dict(zip(keys, each, strict=True))) for each in selection
             )
+        rest = [each.settings for each in self._sweep.combinations if each.settings not in some]
+        if len(rest) == 1:
+            return f"{everywhere}, except {self.place(rest[0])}"
         return f"in {len(some)} of {total} combinations, such as {self.place(some[0])}"
 
     def trends(self, by_setting: Mapping[str, Trend]) -> str:

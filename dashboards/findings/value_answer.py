@@ -36,6 +36,8 @@ class Quantity(NamedTuple):
 
     measure: str
     name: str
+    link: str = "of"
+    """The word between the name and a protocol."""
 
     @classmethod
     def of(cls, measure: str) -> "Quantity":
@@ -56,10 +58,11 @@ def of_values(sweep: Sweep, quantity: Quantity, condition: str = "") -> Findings
     words = SweepWords(sweep)
     by_protocol = _values_by_protocol(sweep, quantity.measure)
     opening = upper_first(f"{condition} {words.where(words.shared())}".strip())
-    claim = f"the {quantity.name} {_predicate(sweep, by_protocol, quantity.measure, words)}"
+    claim = f"the {quantity.name} {_predicate(sweep, by_protocol, quantity, words)}"
     sentence = f"{opening}, {claim}." if opening else f"{upper_first(claim)}."
-    details = []
-    if len(sweep.combinations) > 1:
+    if len(sweep.combinations) == 1:
+        details = [_values_in_between(sweep, quantity.measure)]
+    else:
         details = [
             _further_values(sweep, by_protocol, quantity.measure),
             _extremes(by_protocol, words),
@@ -78,7 +81,7 @@ def as_fact(title: str, sweep: Sweep, quantity: Quantity) -> Iterator[Fact]:
     if not by_protocol:
         return
     words = SweepWords(sweep)
-    values = _predicate(sweep, by_protocol, quantity.measure, words)
+    values = _predicate(sweep, by_protocol, quantity, words)
     points = [value.point for values in by_protocol.values() for value in values]
     if len(sweep.combinations) == 1 and len(points) > 1:
         value = _verdict(points, quantity.measure)
@@ -88,7 +91,7 @@ def as_fact(title: str, sweep: Sweep, quantity: Quantity) -> Iterator[Fact]:
         value = _span(next(iter(by_protocol.values())), quantity.measure)
     text = sentences(f"The {quantity.name} {values}.", _without_value(sweep, quantity, words))
     shared = words.shared()
-    yield Fact(f"{title} {words.where(shared)}".strip(), value, text, shared)
+    yield Fact(", ".join(filter(None, [title, words.where(shared)])), value, text, shared)
 
 
 def points_of(sweep: Sweep, combination: Combination) -> list[Point]:
@@ -116,18 +119,21 @@ def _values_by_protocol(sweep: Sweep, measure: str) -> dict[str, list[_Value]]:
 
 
 def _predicate(
-    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str, words: SweepWords
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], quantity: Quantity, words: SweepWords
 ) -> str:
     """Return what follows the name of the quantity in the main sentence."""
+    measure, _, link = quantity
     if len(sweep.combinations) == 1:
-        return f"is {range_of(points_of(sweep, sweep.combinations[0]), measure)}"
+        ordered = ranked(points_of(sweep, sweep.combinations[0]), measure)
+        in_words_of = values_of if len(ordered) <= _IN_SENTENCE_MAX else range_of
+        return f"is {in_words_of(ordered, measure)}"
     if not by_protocol:
         names = listed(map(protocol_name, sweep.protocols))
-        return f"of {names} has no steady value, regardless of {words.nouns(sweep.varied)}"
+        return f"{link} {names} has no steady value, regardless of {words.nouns(sweep.varied)}"
     points = [(each, point) for each in sweep.combinations for point in points_of(sweep, each)]
     if len(points) <= NAMED_MAX and len(sweep.protocols) == 1:
         values = [f"{in_words(point, measure)} {words.place(at.settings)}" for at, point in points]
-        return f"of {name_of(points[0][1])} is {', and '.join(values)}"
+        return f"{link} {name_of(points[0][1])} is {', and '.join(values)}"
     is_constant = all(is_flat([*map(_bounded, values)]) for values in by_protocol.values())
     is_complete = sum(map(len, by_protocol.values())) == len(points) > len(by_protocol)
     scope = words.scope()
@@ -136,7 +142,7 @@ def _predicate(
     if len(sweep.protocols) == 1:
         ((protocol, only),) = by_protocol.items()
         unless = _unless_overloaded(sweep, protocol, measure)
-        return f"of {protocol_name(protocol)} is {_span(only, measure)}{unless}, {scope}"
+        return f"{link} {protocol_name(protocol)} is {_span(only, measure)}{unless}, {scope}"
     return f"is {_spans(sweep, by_protocol, _in_sentence(by_protocol), measure)}, {scope}"
 
 
@@ -176,6 +182,14 @@ def _bounded(value: _Value) -> Bounded:
     return Bounded.of(Interval(estimate.value, estimate.low, estimate.high), estimate.bounded.bound)
 
 
+def _values_in_between(sweep: Sweep, measure: str) -> str:
+    """Return the values of a single combination for which the main sentence has no room."""
+    ordered = ranked(points_of(sweep, sweep.combinations[0]), measure)
+    if len(ordered) <= _IN_SENTENCE_MAX:
+        return ""
+    return f"In between, it is {listed(values_of([point], measure) for point in ordered[1:-1])}."
+
+
 def _further_values(sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str) -> str:
     further = [name for name in by_protocol if name not in _in_sentence(by_protocol)]
     return f"It is {_spans(sweep, by_protocol, further, measure)}." if further else ""
@@ -196,7 +210,9 @@ def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords) ->
         return f"{name}{words.places(ties, everywhere='throughout')}"
 
     highest, lowest = where(ordered[-1]), where(ordered[0])
-    return f"It is highest {highest}, and lowest {lowest}."
+    low, high = _bounded(ordered[0]), _bounded(ordered[-1])
+    noise = ", but that may be noise" if low.interval.high >= high.interval.low else ""
+    return f"It is highest {highest}, and lowest {lowest}{noise}."
 
 
 def _trends(
@@ -256,9 +272,9 @@ def _overall_verdict(sweep: Sweep, quantity: Quantity) -> str:
     if len(places) > 1:
         return "Which protocol is ahead depends on the settings"
     ((name, some),) = places.items()
-    if len(some) == contests:
+    if len(some) == len(sweep.combinations):
         return f"{best} with {name} in every combination"
-    return f"Clearly {best.lower()} with {name} in {len(some)} of {contests} combinations"
+    return f"Clearly {best.lower()} with {name} in {len(some)} of {contests} comparisons"
 
 
 def _overloads(sweep: Sweep, measure: str) -> dict[str, list[Settings]]:
@@ -286,20 +302,24 @@ def _facts(
     if len(sweep.combinations) == 1 or not by_protocol:
         return
     titled = [(upper_first(words.where(each.settings)), each) for each in sweep.combinations]
-    if len(titled) > _FACTS_MAX:
+    are_extremes = len(titled) > _FACTS_MAX
+    if are_extremes:
         titled = [
             (f"{title}, {words.where(combination.settings)}", combination)
             for title, combination in _extreme_combinations(sweep, by_protocol, quantity).items()
         ]
     for title, combination in titled:
-        points = points_of(sweep, combination)
-        values = values_of(ranked(points, quantity.measure), quantity.measure)
+        points = ranked(points_of(sweep, combination), quantity.measure)
+        pair = ""
         if len(points) > 1:
-            value, text = _verdict(points, quantity.measure), f"The {quantity.name} is {values}."
+            value = _verdict([points[0], points[-1]] if are_extremes else points, quantity.measure)
+            if are_extremes and len(points) > 2:
+                pair = f", between {name_of(points[0])} and {name_of(points[-1])}"
+            text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
         else:
             value = upper_first(in_words(points[0], quantity.measure))
-            text = f"This is the {quantity.name} of {name_of(points[0])}."
-        yield Fact(title, value, text, combination.settings)
+            text = f"This is the {quantity.name} {quantity.link} {name_of(points[0])}."
+        yield Fact(title + pair, value, text, combination.settings)
 
 
 def _extreme_combinations(

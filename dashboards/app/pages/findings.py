@@ -205,7 +205,7 @@ def _claims_card(results: ResultIndex) -> Any | None:
 def _link_button(text: str, href: str, variant: str = "filled") -> Any:
     """Return a link that looks like a button. The keyboard stops only at the link."""
     label = {"whiteSpace": "normal", "lineHeight": 1.2}  # On a phone, long texts need two lines.
-    wrapping_props: Any = {"h": "auto", "mih": 32, "py": 6, "styles": {"label": label}}
+    wrapping_props: Any = {"h": "auto", "mih": 36, "py": 6, "styles": {"label": label}}
     return dcc.Link(dmc.Button(text, variant=variant, tabIndex=-1, **wrapping_props), href=href)
 
 

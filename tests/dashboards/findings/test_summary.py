@@ -369,7 +369,7 @@ def test_the_waits_of_many_protocols_are_given_as_a_range() -> None:
     runs = [one.assign(protocol=name, unavailability_s=wait_s) for name, wait_s in waits_s.items()]
     found = findings_of(pd.concat(runs, ignore_index=True))
     assert facts(found.sentence) == ["0.300", "S-Paxos", "0.600", "Raft"]
-    assert facts(found.reason) == ["0.200"]
+    assert facts(found.reason) == ["0.400", "PigPaxos", "0.500", "JPaxos", "0.200"]
 
 
 def test_waits_after_faults_name_what_differs_between_them() -> None:
