@@ -17,8 +17,8 @@ from dashboards.app.result_index import ResultIndex
 CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
 TRACES = ".scatterlayer .trace"
 """Selects the drawn lines of figures."""
-POINTS = f"{TRACES} .point"
-"""Selects the points of all figures."""
+POINTS = f"{TRACES} .point[d$=Z]"
+"""Selects the points of all figures. They are closed paths, unlike the mark of a limit."""
 
 VIEWPORT: ViewportSize = {"width": 1280, "height": 900}
 FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-background-networking"]
