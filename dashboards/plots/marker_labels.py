@@ -45,7 +45,7 @@ def label_markers(
 ) -> None:
     """Add labels to the trace of each curve of a panel.
 
-    A label that would overprint another is left out if it can be counted along its line.
+    A label that would overprint something is left out if it can be counted along its line.
     """
     if len(layout.x_labels) == 1 or not traces:
         return
@@ -59,6 +59,7 @@ def label_markers(
         trace["textposition"] = ["top left"] * count
         trace["textfont"] = {"size": 11, "color": theme.colour(curve.protocol)}
     taken: list[_Box] = []
+    markers = [place for line in zip(across, up, strict=True) for place in zip(*line, strict=True)]
     for number, index in _ends_first(curves):
         x, y = across[number][index], up[number][index]
         if not (math.isfinite(x) and math.isfinite(y)):
@@ -71,6 +72,8 @@ def label_markers(
             if x + right * width >= 0 and 0 <= y + above * height <= 1
         }
         free = [side for side, box in boxes.items() if not any(_overlap(box, b) for b in taken)]
+        others = [place for place in markers if place != (x, y)]
+        free = [side for side in free if not any(_covers(boxes[side], each) for each in others)]
         if free or not layout.is_x_numeric or len(curves[number].records) == 1:
             side = next(iter(free or boxes), "top right")
             taken.append(boxes.get(side, (x, y, width, height)))
@@ -103,6 +106,11 @@ def _shares(coordinates: Sequence[Sequence[float]], axis: Json) -> list[list[flo
     finite = [value for each in arrays for value in each if math.isfinite(value)] or [0.0]
     low, high = axis.get("range") or (min(finite) if is_log else 0.0, max(finite))
     return [((each - low) / (high - low or 1.0)).tolist() for each in arrays]
+
+
+def _covers(box: _Box, marker: tuple[float, float]) -> bool:
+    x, y, width, height = box
+    return abs(marker[0] - x) < width / 2 and abs(marker[1] - y) < height / 2
 
 
 def _overlap(one: _Box, other: _Box) -> bool:
