@@ -42,6 +42,7 @@ MOVED = {
     "dashboards.app.simulation": "dashboards.app.background",
     "dashboards.app.site": "dashboards.playground.site",
     "dashboards.bottleneck": "dashboards.findings.bottleneck",
+    "dashboards.findings.relief": "dashboards.findings.headline",
     "dashboards.lessons": "dashboards.playground.lessons",
     "dashboards.markup": "dashboards.style.markup",
     "dashboards.report.player": "dashboards.playground.player",
