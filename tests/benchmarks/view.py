@@ -13,7 +13,6 @@ import statistics
 import subprocess
 import sys
 import tempfile
-from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import islice
@@ -40,7 +39,7 @@ _REDRAWN = """
 })
 """
 
-_IDLE_CHECK_MS, _IDLE_CPU_MS, _IDLE_CHECKS_MAX = 700, 30, 20
+_IDLE_CHECK_MS, _IDLE_CPU_MS, _IDLE_CHECKS_MAX = 500, 70, 6
 
 _MANY_CLIENTS = {"clients": {"filterType": "number", "type": "greaterThan", "filter": 10}}
 
@@ -77,21 +76,23 @@ def measure(root: Path, kinds: Iterable[str], rounds: int) -> None:
                 page.goto(f"{address}runs?figure=throughput_by_clients")
                 page.locator(TRACES).first.wait_for(state="attached")
                 page.locator(".ag-row").first.wait_for()
-                took: dict[str, list[tuple[float, float, float]]] = defaultdict(list)
-                for _ in range(rounds):
-                    for kind in kinds:
-                        took[kind] += _change(page, psutil.Process(server.pid), kind)
+                print(f"{'changed':20} until drawn   at most  server CPU  browser CPU")
+                for kind in kinds:
+                    process = psutil.Process(server.pid)
+                    _print(
+                        kind, [row for _ in range(rounds) for row in _change(page, process, kind)]
+                    )
         finally:
             server.terminate()
+
+
+def _print(kind: str, times: list[tuple[float, float, float]]) -> None:
+    drawn_ms, server_ms, browser_ms = map(statistics.median, zip(*times, strict=True))
     print(
-        f"{'changed':20} {'until drawn':>12} {'at most':>9} {'server CPU':>11} {'browser CPU':>12}"
+        f"{kind:20} {drawn_ms:8,.0f} ms {max(times)[0]:6,.0f} ms "
+        f"{server_ms:8,.0f} ms {browser_ms:9,.0f} ms",
+        flush=True,
     )
-    for kind, times in took.items():
-        drawn_ms, server_ms, browser_ms = map(statistics.median, zip(*times, strict=True))
-        print(
-            f"{kind:20} {drawn_ms:9,.0f} ms {max(times)[0]:6,.0f} ms "
-            f"{server_ms:8,.0f} ms {browser_ms:9,.0f} ms"
-        )
 
 
 def _change(page: Page, server: psutil.Process, kind: str) -> Iterator[tuple[float, float, float]]:
