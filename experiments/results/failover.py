@@ -126,6 +126,9 @@ def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0)
     last bin with a significant deficit before the next fault. From there on, the run has recovered
     at the first bin that has a tolerable deficit and at least half of the usual replies.
 
+    A higher throughput after a short outage can make up for its deficit. So a bin without replies
+    in the second after a fault also counts as low, unless chance may explain it.
+
     `faults_s` are the `disturbances_s`, in seconds since the first bin of `replies` began. Those in
     the last second of `replies` are ignored. The result is nan if no fault is left, if nothing was
     completed before the first one, or if the run never recovered from one.
@@ -140,6 +143,8 @@ def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0)
     tolerated = _tolerated_deficit(before_faults, arrival_rate_rps)
     is_recovered = (deficits <= tolerated) & (replies[: len(deficits)] >= 0.5 * usual)
     recovered_bins = np.append(np.flatnonzero(is_recovered), math.inf)
+    is_outage = _is_outage(replies, before_faults, arrival_rate_rps)
+    is_outage[np.flatnonzero(is_recovered).max(initial=0) :] = False  # Too late to be judged.
     longest_s = 0.0
     for fault_s, fault_bin in zip(faults_s, fault_bins, strict=True):
         # Faults within a second cannot be distinguished.
@@ -147,10 +152,22 @@ def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0)
         after_fault = deficits[fault_bin : next_fault_bin - BINS_PER_S + 1]
         # A deficit below half of the largest one counts as noise.
         is_significant = (after_fault > tolerated) & (after_fault >= 0.5 * after_fault.max())
-        last_low_bin = fault_bin + np.flatnonzero(is_significant).max(initial=0)
+        silent = np.flatnonzero(is_outage[fault_bin : fault_bin + BINS_PER_S])
+        last_low_bin = fault_bin + np.append(np.flatnonzero(is_significant), silent).max(initial=0)
         recovery_bin = recovered_bins[np.searchsorted(recovered_bins, last_low_bin)]
         longest_s = max(longest_s, recovery_bin / BINS_PER_S - fault_s)
     return longest_s if longest_s < math.inf else math.nan
+
+
+def _is_outage(
+    replies: Floats, before_faults: Floats, arrival_rate_rps: float
+) -> NDArray[np.bool_]:
+    """Return which bins have no replies, if neither the usual gaps nor arrivals explain that."""
+    may_lack_arrivals = 0 < arrival_rate_rps * BIN_S < NOISE_SIGMAS**2
+    if may_lack_arrivals or not before_faults.all():
+        return np.zeros(len(replies), bool)
+    is_silent: NDArray[np.bool_] = replies == 0
+    return is_silent
 
 
 def _bins(times_s: Floats) -> NDArray[np.int64]:

@@ -368,6 +368,11 @@ def test_noise_does_not_change_the_recovery(seed: int) -> None:
     assert failover.recovery_s(noisy, np.array([2.0])) == pytest.approx(4.0)
 
 
+def test_a_higher_throughput_after_a_short_outage_does_not_hide_it() -> None:
+    replies = np.array([6.0, 6, 8] * 4 + [4, 0, 4] + [8, 9, 8] * 10)
+    assert failover.recovery_s(replies, np.array([1.2])) == pytest.approx(0.2)
+
+
 def test_drops_like_those_before_the_fault_are_no_effect_of_it() -> None:
     """Once a second, all clients wait for 0.2 s."""
     stalling = np.array(([100.0] * 11 + [0.0] * 2) * 8)
