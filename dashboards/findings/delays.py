@@ -10,7 +10,7 @@ from pathlib import Path
 import pandas as pd
 
 from dashboards.findings.comparison import limiting_point
-from dashboards.findings.measured_conditions import conditions_of
+from dashboards.findings.measured_conditions import conditions_of, where_clients_were
 from dashboards.findings.study import Fact, Findings, Study
 from dashboards.findings.sweep import EACH_POINT, Sweep
 from dashboards.findings.sweep_words import SweepWords
@@ -36,6 +36,7 @@ from experiments.results.estimate import leading, ranked
 from experiments.results.latency_tables import latency_by_region
 from experiments.results.limits import is_peak
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
+from experiments.results.offered_load import sustained_load
 from experiments.results.points import is_valid
 from experiments.results.rows import Point, points_in
 from experiments.results.variants import with_variants
@@ -127,6 +128,13 @@ def below_the_peak(study: Study) -> Findings | None:
     loads = {with_value(point, study.sweep.along) for point in points}
     has_one_kind_of_load = study.points["arrival_rate_rps"].gt(0).nunique() == 1
     condition = f"With {loads.pop()}" if len(loads) == 1 and has_one_kind_of_load else ""
+    if place := where_clients_were(points):
+        is_about_clients = condition and study.sweep.along == "clients"
+        condition = (
+            f"{condition} {place}"
+            if is_about_clients
+            else f"For clients {place} {condition.lower()}".strip()
+        )
     # The figure of several offered loads shows percentiles, and the others show the mean.
     measure = _MEDIAN_LATENCY if has_offered_loads(study.points) else MEAN_LATENCY
     findings = of_values(sweep, Quantity.of(measure), condition)
@@ -142,14 +150,18 @@ def below_the_peak(study: Study) -> Findings | None:
 
 
 def _asks_for_latency(study: Study) -> bool:
-    """Return whether the load is light, or is an offered rate or in regions and shows few peaks."""
+    """Return whether the load is light, or is an offered rate or in regions.
+
+    A single offered rate and regions ask for the throughput if they show peaks.
+    """
     sweep = study.sweep
     has_peak = [
         any(is_peak(limiting_point(curve, sweep.along)) for curve in combination.curves.values())
         for combination in sweep.combinations
     ]
     if sweep.along == "arrival_rate_rps":
-        return not all(has_peak)
+        has_latencies = has_offered_loads(study.points) and sustained_load(study.points).any()
+        return bool(has_latencies) or not all(has_peak)
     is_in_regions = bool(study.points["regions"].any()) and not any(has_peak)
     return is_in_regions or is_about_latency(study.points)
 
@@ -179,7 +191,7 @@ def by_region(study: Study) -> Findings | None:
             for place, points in by_place.items()
             if len(points) > 1
         ]
-    overall = of_values(sweep, Quantity.of(_MEDIAN_LATENCY), "Over all regions").sentence
+    overall = of_values(sweep, Quantity.of(_MEDIAN_LATENCY), "Over all clients").sentence
     reason = sentences(*statements[1:], overall, SweepWords(sweep).own_settings())
     return Findings(statements[0], reason, facts, regions=regions, varied=sweep.varied)
 

@@ -3,6 +3,7 @@
 `gain_spread` has decided which gains are known. This module only puts them into words.
 """
 
+from collections import defaultdict
 from collections.abc import Sequence
 from itertools import islice
 from pathlib import Path
@@ -14,7 +15,7 @@ from dashboards.findings.peaks import NO_PEAK, missed_peaks, peaks_fact, saturat
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.sweep import Sweep
 from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
-from dashboards.findings.trends import is_flat, trends
+from dashboards.findings.trends import are_close, is_flat, trends
 from dashboards.findings.words import SAME, UNCLEAR, names_of, other_options, values_of
 from dashboards.style.theme import protocol_name
 from experiments.analysis.wording import sentences
@@ -29,6 +30,9 @@ _IN_SENTENCE_MAX = 3
 _FACTS_MAX = 3
 """Up to so many combinations get a fact each. Of more, only the extremes do."""
 
+_TIE_SHARE = 0.025
+"""Gains that are this close to the largest or the smallest one are named with it."""
+
 
 def of_gains(sweep: Sweep, spreads: Sequence[GainSpread], folder: Path | None) -> Findings:
     """Report the gains over a baseline. The first of `spreads` must have a known one."""
@@ -40,7 +44,7 @@ def of_gains(sweep: Sweep, spreads: Sequence[GainSpread], folder: Path | None) -
         sentence = sentences(*(_one_combination(at, words) for at in by_weight))
         details = []
     else:
-        sentence = _all_combinations(sweep, known, words)
+        sentence = sentences(_all_combinations(sweep, spreads, words), _left_out(spreads, words))
         details = [_extremes(main, words, is_alone=len(spreads) == 1), _trend(sweep, main, words)]
         details += [_further_gains(known), _reversal(main, words)]
     losses = [_loss(spread, words) for spread in known]
@@ -83,8 +87,9 @@ def _one_combination(at: GainAt, words: SweepWords) -> str:
     return f"{words.opening(at.combination.settings)}{clause}."
 
 
-def _all_combinations(sweep: Sweep, known: Sequence[GainSpread], words: SweepWords) -> str:
+def _all_combinations(sweep: Sweep, spreads: Sequence[GainSpread], words: SweepWords) -> str:
     """Return the range of the gains of the first protocols, and what was varied."""
+    known = [spread for spread in spreads if spread.known]
     main, *others = known[:_IN_SENTENCE_MAX]
     name, baseline = protocol_name(main.protocol), protocol_name(main.baseline)
     clauses = [f"{name} reaches {_range(main)} the peak throughput of {baseline}"]
@@ -98,12 +103,32 @@ def _all_combinations(sweep: Sweep, known: Sequence[GainSpread], words: SweepWor
     places = {tuple(at.combination.settings.values()) for at in all_known}
     if len(places) == 1:
         return f"{words.opening(main.known[0].combination.settings)}{claim}{noise}."
-    is_constant = all(_is_constant(spread) for spread in known)
-    if is_constant and len(places) == len(sweep.combinations):
+    is_complete = all(len(spread.known) == len(sweep.combinations) for spread in known)
+    if is_complete and all(map(_is_constant, known)):
         scope = f"almost regardless of {words.nouns(sweep.varied)}"
     else:
         scope = words.scope()
+    if any(spread.unknown for spread in known):
+        claim = f"{'where' if words.shared() else 'Where'} the peaks can be compared, {claim}"
     return f"{words.opening(words.shared())}{claim}, {scope}{noise}."
+
+
+def _left_out(spreads: Sequence[GainSpread], words: SweepWords) -> str:
+    """Return where gains are unknown, so that the main sentence does not hold there; or ""."""
+    names_by_place = defaultdict(list)
+    for spread in spreads:
+        if spread.unknown:
+            where = words.places(spread.unknown, everywhere="in every combination")
+            names_by_place[where].append(protocol_name(spread.protocol))
+    clauses = [
+        where if len(spreads) == 1 else f"for {listed(names)} {where}"
+        for where, names in names_by_place.items()
+    ]
+    return f"The gain is unknown {'; and '.join(clauses)}." if clauses else ""
+
+
+def _can_be_ranked(spread: GainSpread) -> bool:
+    return not are_close([at.gain.times.value for at in spread.known])
 
 
 def _is_constant(spread: GainSpread) -> bool:
@@ -118,9 +143,16 @@ def _noise(gains: Sequence[GainAt]) -> str:
 
 def _range(spread: GainSpread) -> str:
     """Return the known gains, such as "1.80 to at least 5.1 times"."""
-    smallest, largest = spread.known[0].gain, spread.known[-1].gain
+    smallest, largest = spread.ends
+    if len(spread.known) == 1:
+        return largest.in_words
     if _number(smallest) == _number(largest):
-        return largest.in_words if smallest is largest else f"{_number(largest)} times"
+        return f"{_number(largest)} times"
+    if not _can_be_ranked(spread) and not spread.are_exact:
+        # Bounds are rounded outwards, so that the ends of a narrow range might change places.
+        if any(at.gain.bound == "at least" for at in spread.known):
+            return smallest._replace(bound="at least").in_words
+        return largest._replace(bound="at most").in_words
     opening = "" if smallest.bound == "exact" else "from "
     return f"{opening}{_number(smallest)} to {_number(largest)} times"
 
@@ -134,23 +166,32 @@ def _number(gain: Gain) -> str:
 
 def _extremes(spread: GainSpread, words: SweepWords, *, is_alone: bool) -> str:
     """Return where a gain is largest and smallest; "" if it hardly varies."""
-    if len(spread.known) < 2 or _is_constant(spread):
+    if not _can_be_ranked(spread):
         return ""
-    smallest, largest = (words.place(spread.known[end].combination.settings) for end in (0, -1))
-    is_exact = all(at.gain.bound == "exact" for at in spread.gains)
-    subject = "The gain" if is_exact else "The measured gain"
+
+    def where(end: GainAt) -> str:
+        ties = [
+            at.combination.settings
+            for at in spread.known
+            if abs(at.gain.times.value / end.gain.times.value - 1) <= _TIE_SHARE
+        ]
+        return words.places(ties, everywhere="in every combination")
+
+    smallest, largest = where(spread.known[0]), where(spread.known[-1])
+    subject = "the gain" if spread.are_exact else "the measured gain"
     ratio = spread.known[-1].gain.times.over(spread.known[0].gain.times)
     noise = ", but that may be noise" if judge(ratio) == "unclear" else ""
     if not is_alone:
         subject += f" of {protocol_name(spread.protocol)}"
-    return f"{subject} is largest {largest}, and smallest {smallest}{noise}."
+    claim = f"{subject} is largest {largest}, and smallest {smallest}{noise}."
+    return f"Where it is known, {claim}" if spread.unknown else upper_first(claim)
 
 
 def _trend(sweep: Sweep, spread: GainSpread, words: SweepWords) -> str:
     # With a single setting, the extremes already show the direction.
-    if len(sweep.varied) < 2 or len(spread.known) < 2 or _is_constant(spread):
+    if len(sweep.varied) < 2 or not _can_be_ranked(spread):
         return ""
-    predicate = words.trends(trends(spread.readings, sweep.varied))
+    predicate = words.trends(trends(spread.readings, sweep))
     return f"It {predicate}." if predicate else ""
 
 
@@ -185,7 +226,10 @@ def _shown(spread: GainSpread, words: SweepWords) -> dict[str, GainAt]:
     if len(spread.gains) <= _FACTS_MAX:
         return {upper_first(words.where(at.pair.settings)): at for at in spread.gains}
     largest, smallest = spread.known[-1], spread.known[0]
-    extremes = {"Largest gain": largest, "Smallest gain": smallest}
+    gain = "gain" if spread.are_exact else "measured gain"
+    if spread.unknown:
+        gain = "known gain"
+    extremes = {f"Largest {gain}": largest, f"Smallest {gain}": smallest}
     if largest is smallest:
         extremes = {"Only known gain": largest}
     return {f"{title}, {words.where(at.pair.settings)}": at for title, at in extremes.items()}
@@ -213,4 +257,6 @@ def _protocol_fact(spread: GainSpread, words: SweepWords) -> Fact:
     text = _extremes(spread, words, is_alone=True)
     if len(spread.known) == 1:
         text = f"The gain is known only {words.place(spread.known[0].combination.settings)}."
+    elif spread.unknown:
+        text = sentences(text, _left_out([spread], words))
     return Fact(title, f"{upper_first(_range(spread))} the peak throughput", text, {})

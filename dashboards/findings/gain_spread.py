@@ -15,7 +15,7 @@ from dashboards.findings.comparison import (
     peak_of,
     throughput_of,
 )
-from dashboards.findings.sweep import Combination, Sweep
+from dashboards.findings.sweep import Combination, Settings, Sweep
 from dashboards.findings.trends import Reading
 from experiments.results.bounds import Bounded
 from experiments.results.gains import Gain, compare_peaks
@@ -48,6 +48,27 @@ class GainSpread:
     def known(self) -> list[GainAt]:
         """The gains that are known, the smallest first."""
         return sorted((at for at in self.gains if at.is_known), key=lambda at: at.gain.times.value)
+
+    @property
+    def unknown(self) -> list[Settings]:
+        """Where a missed peak leaves open which of the two protocols has the higher one."""
+        return [at.combination.settings for at in self.gains if not at.is_known]
+
+    @property
+    def are_exact(self) -> bool:
+        """Whether none of the known gains is a bound."""
+        return all(at.gain.bound == "exact" for at in self.known)
+
+    @property
+    def ends(self) -> tuple[Gain, Gain]:
+        """The smallest and the largest known gain. A bound between them makes an end a bound."""
+        smallest, largest = self.known[0].gain, self.known[-1].gain
+        bounds = {at.gain.bound for at in self.known[1:-1]}
+        if "at most" in bounds:
+            smallest = smallest._replace(bound="at most")
+        if "at least" in bounds:
+            largest = largest._replace(bound="at least")
+        return smallest, largest
 
     @property
     def readings(self) -> list[Reading]:

@@ -132,10 +132,7 @@ def _of_combinations(sweep: Sweep, study: Study) -> Findings:
     further = list(_latency_at_lowest_load(sweep))
     if main := findings.comparison:
         own = facts.of_comparison(main, has_least_load=not further)
-        if len(sweep.protocols) > 2:
-            further += as_fact(
-                "Highest throughput", sweep, Quantity(THROUGHPUT, "highest throughput")
-            )
+        further += as_fact("Highest throughput", sweep, Quantity(THROUGHPUT, "highest throughput"))
         further += _with_place(own, main.settings, SweepWords(sweep))
     return findings._replace(
         facts=[*findings.facts, *further],

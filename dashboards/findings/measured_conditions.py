@@ -12,8 +12,10 @@ import pandas as pd
 
 from dashboards.findings.words import with_value
 from dashboards.plots.curves import varying_settings
+from dashboards.plots.world_map import place_name
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import only_slows
+from experiments.analysis.placement import Placement, placement
 from experiments.analysis.wording import sentences
 from experiments.results.host_resources import has_real_hosts, own_capacities
 from experiments.results.host_usage import has_single_leader
@@ -26,9 +28,8 @@ _UNITS = {
     "link": "{} Mbit/s",
     "uplink": "{} Mbit/s up",
     "downlink": "{} Mbit/s down",
-    "disk": "a disk of {} MB/s",
 }
-"""How the amount of each resource other than the cores is written."""
+"""How the amount of each resource other than the cores and the disk is written."""
 
 
 def conditions(points: pd.DataFrame) -> str:
@@ -48,8 +49,50 @@ def conditions_of(points: Sequence[Point], about: str = "") -> str:
         about = f", with {sizes.pop()}"
     hosts = f"Measured on {hosts_of(*points)}{about}."
     return sentences(
-        hosts, _machines_sentence(points), _timeouts_sentence(points), _repeats_sentence(points)
+        hosts,
+        _regions_sentence(points),
+        _machines_sentence(points),
+        _timeouts_sentence(points),
+        _repeats_sentence(points),
     )
+
+
+def where_clients_were(points: Sequence[RunOrPoint]) -> str:
+    """Return a phrase such as "in Ireland"; "" unless all points have the same such phrase."""
+    deployments = {(point["regions"], point["client_actors"]) for point in points}
+    hosts = max(point["replicas"] for point in points)
+    phrases = {
+        regions_of_clients(placement(regions, hosts, client_actors)) if regions else ""
+        for regions, client_actors in deployments
+    }
+    return phrases.pop() if len(phrases) == 1 else ""
+
+
+def regions_of_clients(places: Placement) -> str:
+    """Return a phrase such as "in Ireland" or "spread evenly over all 5 regions"."""
+    actors_by_region = pd.Series(places.client_actors).value_counts(sort=False)
+    region_names = listed(map(place_name, actors_by_region.index))
+    if len(actors_by_region) <= 1:
+        return f"in {region_names}"
+    if set(places.hosts) == set(places.client_actors):
+        region_names = f"all {len(actors_by_region)} regions"
+    if actors_by_region.nunique() == 1:
+        return f"spread evenly over {region_names}"
+    return f"spread over {region_names}"
+
+
+def _regions_sentence(points: Sequence[Point]) -> str:
+    """Return a sentence on where hosts and clients were; "" without regions."""
+    in_regions = [point for point in points if point["regions"]]
+    if not in_regions:
+        return ""
+    opening = "The hosts" if len(in_regions) == len(points) else "In runs with regions, the hosts"
+    clients = where_clients_were(in_regions)
+    if not clients:
+        return f"{opening} were in several regions, and the places of the clients varied."
+    has_one_place = all(point["client_actors"] == 1 for point in in_regions)
+    beside = ", beside host 0" if has_one_place else ""
+    return f"{opening} were in several regions, and the clients were {clients}{beside}."
 
 
 def _is_modelled_on_ray(point: RunOrPoint) -> bool:
@@ -128,6 +171,24 @@ def _limits_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
         else:
             text = _UNITS[resource].format(values(limited))
         yield text if len(limited) == len(amounts) else f"{text} or no limit"
+    yield from _disks_in_words(points)
+
+
+def _disks_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
+    """Yield a text such as "a disk of 125 MB/s with syncs of 1 ms", if any point models a disk."""
+    with_disk = [
+        point
+        for point in points
+        if point["crash_model"] == "full" and (point["disk_mb_s"] or point["disk_sync_ms"])
+    ]
+    if not with_disk:
+        return
+    text = "a disk" if len(with_disk) == len(points) else "in some runs a disk"
+    if rates := [point["disk_mb_s"] for point in with_disk if point["disk_mb_s"]]:
+        text += f" of {values(rates)} MB/s"
+    if any(syncs_ms := [point["disk_sync_ms"] for point in with_disk]):
+        text += f" with syncs of {values(syncs_ms)} ms"
+    yield text
 
 
 def _resources_of(point: RunOrPoint) -> dict[str, float]:
@@ -135,7 +196,4 @@ def _resources_of(point: RunOrPoint) -> dict[str, float]:
     cores, uplink, downlink = own_capacities(point).values()
     if math.isfinite(cores) and has_real_hosts(point):
         cores = point["host_cores"]  # All cores of a real host, including those that Ray uses.
-    disk_mb_s = math.inf
-    if point["crash_model"] == "full" and point["disk_mb_s"]:
-        disk_mb_s = point["disk_mb_s"]
-    return {"cores": cores, "uplink": uplink, "downlink": downlink, "disk": disk_mb_s}
+    return {"cores": cores, "uplink": uplink, "downlink": downlink}

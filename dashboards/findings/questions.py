@@ -62,6 +62,18 @@ def _after_faults(study: Study) -> Findings:
     return findings._replace(facts=[fact, *findings.facts])
 
 
+def _below_the_peak(study: Study) -> Findings | None:
+    """Report the latencies, and then the peaks that offered loads have shown, if any."""
+    findings = delays.below_the_peak(study)
+    if findings is None or not open_loop.has_offered_loads(study.points):
+        return findings
+    if not any(comparison.gain.is_over_a_peak for comparison in study.comparisons):
+        return findings
+    other = headline.of_throughput(study)
+    fact = Fact("Peak throughput", other.sentence.removesuffix("."), other.reason, {})
+    return findings._replace(facts=[*findings.facts, fact])
+
+
 QUESTIONS = (
     Question(
         "Which way to offload a leader is best, and what does it give up?",
@@ -80,7 +92,7 @@ QUESTIONS = (
     ),
     Question(
         "What is the latency under a load that does not saturate the hosts?",
-        answer=delays.below_the_peak,
+        answer=_below_the_peak,
         figures=[open_loop.latency_at_equal_load],
         asides=[latency.delays],
         is_always_asked=True,  # The answer itself tests whether the load is that low.

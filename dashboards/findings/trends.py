@@ -3,16 +3,19 @@
 from collections import defaultdict
 from collections.abc import Sequence
 from enum import Enum
-from itertools import pairwise
+from itertools import accumulate
 from numbers import Real
 from typing import Any, NamedTuple
 
-from dashboards.findings.sweep import Settings
+from dashboards.findings.sweep import Settings, Sweep
 from experiments.results.bounds import Bounded
 from experiments.results.estimate import SAME_SHARE, judge
 
 _ZERO_IS_AN_AMOUNT = ("_ms", "_fraction", "_skew", "_request", "_message", "_byte")
 """The endings of settings for which 0 is the least value. For others, it may mean "no limit"."""
+
+_SPLIT_MAX = 2
+"""A trend is split by a setting with up to so many values."""
 
 
 class Trend(Enum):
@@ -30,26 +33,53 @@ class Reading(NamedTuple):
     result: Bounded
 
 
-def trends(readings: Sequence[Reading], keys: Sequence[str]) -> dict[str, Trend]:
-    """Return the trend of each of these settings that has the same one on all of its lines."""
+def trends(readings: Sequence[Reading], sweep: Sweep) -> dict[str, Trend]:
+    """Return the trend of each varied setting that has the same one on all of its lines.
+
+    Nothing is flat if a combination has no reading, as the result may differ just there.
+    """
+    is_complete = len(readings) == len(sweep.combinations)
     found = {}
-    for key in keys:
+    for key in sweep.varied:
         lines = _lines(readings, key)
         if 2 * sum(len(line) > 1 for line in lines) < len(lines):  # Most lines show nothing.
             continue
         is_ordered = _is_ordered(key, [reading.settings[key] for reading in readings])
         of_lines = {_trend(line) for line in lines if len(line) > 1}
         trend = of_lines.pop() if len(of_lines) == 1 else None
-        if trend is Trend.FLAT or (trend and is_ordered):
+        if trend and (is_complete if trend is Trend.FLAT else is_ordered):
             found[key] = trend
     return found
+
+
+def split_trends(
+    readings: Sequence[Reading], sweep: Sweep, key: str
+) -> list[tuple[Settings, Trend]]:
+    """Return the trend of a setting for each value of another one, if that explains all lines."""
+    for other in sweep.varied:
+        values = dict.fromkeys(each.settings[other] for each in sweep.combinations)
+        if other == key or len(values) > _SPLIT_MAX:
+            continue
+        found: list[tuple[Settings, Trend]] = []
+        for value in values:
+            part = sweep.only([at for at in sweep.combinations if at.settings[other] == value])
+            own = [reading for reading in readings if reading.settings[other] == value]
+            if own and (trend := trends(own, part).get(key)):
+                found.append(({other: value}, trend))
+        if len(found) == len(values):
+            return found
+    return []
 
 
 def is_flat(results: Sequence[Bounded]) -> bool:
     """Return whether results are no bounds, and differ too little to count."""
     values = [result.value for result in results]
-    are_exact = all(result.bound == "exact" for result in results)
-    return are_exact and max(values) <= (1 + SAME_SHARE) * min(values)
+    return all(result.bound == "exact" for result in results) and are_close(values)
+
+
+def are_close(values: Sequence[float]) -> bool:
+    """Return whether numbers differ too little to be ranked."""
+    return max(values) <= (1 + SAME_SHARE) * min(values)
 
 
 def _lines(readings: Sequence[Reading], key: str) -> list[list[Bounded]]:
@@ -77,10 +107,11 @@ def _trend(line: Sequence[Bounded]) -> Trend | None:
 
 
 def _rises(line: Sequence[Bounded]) -> bool:
-    """Return whether the last result is clearly above the first, and no step clearly leads down."""
+    """Return whether the last result is clearly above the first, and none falls clearly back."""
     if not all(result.value > 0 for result in line):
         return False
     overall = line[-1].over(line[0])
     is_clear = judge(overall.interval) == "ahead" and not overall.may_be_lower
-    steps = [after.value / before.value for before, after in pairwise(line)]
-    return is_clear and overall.value > 1 and min(steps) > 1 - SAME_SHARE / 2
+    values = [result.value for result in line]
+    shares = [value / top for value, top in zip(values, accumulate(values, max), strict=True)]
+    return is_clear and overall.value > 1 and min(shares) > 1 - SAME_SHARE / 2

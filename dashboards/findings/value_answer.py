@@ -7,14 +7,23 @@ highest throughput over the load, or with its only point if the load is among th
 import math
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 from typing import NamedTuple
 
 from dashboards.findings.comparison import compared_point
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.sweep import Combination, Settings, Sweep
 from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
-from dashboards.findings.trends import Reading, is_flat, trends
-from dashboards.findings.words import best_in_words, lowest_in_words, name_of, range_of, values_of
+from dashboards.findings.trends import Reading, Trend, is_flat, split_trends, trends
+from dashboards.findings.words import (
+    all_have_prefix,
+    behind,
+    best_in_words,
+    lowest_in_words,
+    name_of,
+    range_of,
+    values_of,
+)
 from dashboards.style.theme import protocol_name
 from experiments.analysis.wording import sentences
 from experiments.results.bounds import Bounded
@@ -29,6 +38,14 @@ _IN_SENTENCE_MAX = 3
 
 _FACTS_MAX = 4
 """Up to so many combinations get a fact each. Of more, only the extremes do."""
+
+_TRENDS_MAX = 4
+"""Trends that only some protocols have are left out if they need more sentences than these."""
+
+_NOTABLE_LEAD_TIMES = 1.25
+"""A smaller lead is named only if a protocol has it in at least half of the combinations."""
+
+_RATE = "arrival_rate_rps"
 
 
 class Quantity(NamedTuple):
@@ -63,12 +80,13 @@ def of_values(sweep: Sweep, quantity: Quantity, condition: str = "") -> Findings
     if len(sweep.combinations) == 1:
         details = [_values_in_between(sweep, quantity.measure)]
     else:
+        # The range of a protocol lacks its overloads, and may so look better than that of another.
+        sentence = sentences(sentence, _without_value(sweep, quantity, words))
         details = [
             _further_values(sweep, by_protocol, quantity.measure),
-            _extremes(by_protocol, words),
-            *_trends(sweep, by_protocol, words),
+            _extremes(by_protocol, words, opening=_apart_from_overloads(sweep, quantity.measure)),
+            *_trends(sweep, by_protocol, quantity.measure, words),
             _winners(sweep, quantity, words),
-            _without_value(sweep, quantity, words),
             words.gaps(),
         ]
     reason = sentences(*details, words.own_settings())
@@ -167,9 +185,10 @@ def _unless_overloaded(sweep: Sweep, protocol: str, measure: str) -> str:
 
 def _span(values: Sequence[_Value], measure: str) -> str:
     """Return the range of ascending values without their intervals, such as "2.00 to 4.10 ms"."""
+    has_prefix = all_have_prefix([value.point for value in values], measure)
     lowest, highest = (
         end.estimate._replace(low=end.estimate.value, high=end.estimate.value).text(
-            has_prefix=measure == THROUGHPUT
+            has_prefix=has_prefix
         )
         for end in (values[0], values[-1])
     )
@@ -195,7 +214,12 @@ def _further_values(sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], m
     return f"It is {_spans(sweep, by_protocol, further, measure)}." if further else ""
 
 
-def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords) -> str:
+def _apart_from_overloads(sweep: Sweep, measure: str) -> str:
+    """Return the subject of a sentence about only the values that exist."""
+    return "Apart from overloads, it" if _overloads(sweep, measure) else "It"
+
+
+def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords, opening: str) -> str:
     """Return where the quantity is highest and lowest; "" if the main sentence has said so."""
     varying = [values for values in by_protocol.values() if not is_flat([*map(_bounded, values)])]
     everywhere = [value for values in by_protocol.values() for value in values]
@@ -212,29 +236,34 @@ def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords) ->
     highest, lowest = where(ordered[-1]), where(ordered[0])
     low, high = _bounded(ordered[0]), _bounded(ordered[-1])
     noise = ", but that may be noise" if low.interval.high >= high.interval.low else ""
-    return f"It is highest {highest}, and lowest {lowest}{noise}."
+    return f"{opening} is highest {highest}, and lowest {lowest}{noise}."
 
 
 def _trends(
-    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords
+    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str, words: SweepWords
 ) -> Iterator[str]:
-    """Yield the trends that all protocols share, and then those of each of a few protocols."""
+    """Yield the trends that all protocols share, and then those that only some have."""
     if all(is_flat([*map(_bounded, values)]) for values in by_protocol.values()):
         return
-    found = {
-        protocol: trends([Reading(each.settings, _bounded(each)) for each in values], sweep.varied)
-        for protocol, values in by_protocol.items()
-    }
-    first, *others = found.values()
-    shared = {
-        key: trend for key, trend in first.items() if all(o.get(key) is trend for o in others)
-    }
+    names_by_trend: defaultdict[tuple[str, str, Trend], list[str]] = defaultdict(list)
+    for protocol, values in by_protocol.items():
+        readings = [Reading(each.settings, _bounded(each)) for each in values]
+        found = trends(readings, sweep)
+        for key in sweep.varied:
+            parts = [({}, found[key])] if key in found else split_trends(readings, sweep, key)
+            for settings, trend in parts:
+                names_by_trend[words.where(settings), key, trend].append(protocol_name(protocol))
+    by_subject: defaultdict[tuple[str, str], dict[str, Trend]] = defaultdict(dict)
+    for (where, key, trend), names in names_by_trend.items():
+        who = "" if len(names) == len(sweep.protocols) else f"for {listed(names)}"
+        by_subject[who, where][key] = trend
+    shared = by_subject.pop(("", ""), None)
     if shared and len(sweep.combinations) > NAMED_MAX:
-        yield f"It {words.trends(shared)}."
-    if len(found) <= _IN_SENTENCE_MAX:
-        for protocol, of_protocol in found.items():
-            if own := {key: trend for key, trend in of_protocol.items() if key not in shared}:
-                yield f"With {protocol_name(protocol)}, it {words.trends(own)}."
+        yield f"{_apart_from_overloads(sweep, measure)} {words.trends(shared)}."
+    if len(by_subject) <= _TRENDS_MAX:
+        unless = ", apart from overloads" if _overloads(sweep, measure) else ""
+        for subject, own in by_subject.items():
+            yield f"{upper_first(' '.join(subject).strip())}, it {words.trends(own)}{unless}."
 
 
 def _places_by_winner(sweep: Sweep, measure: str) -> tuple[dict[str, list[Settings]], int]:
@@ -249,26 +278,61 @@ def _places_by_winner(sweep: Sweep, measure: str) -> tuple[dict[str, list[Settin
     return dict(sorted(places.items(), key=lambda item: -len(item[1]))), len(contests)
 
 
+def _places_behind_a_tie(sweep: Sweep, measure: str) -> dict[str, list[Settings]]:
+    """Return where each protocol is clearly behind several that tie for the best."""
+    places = defaultdict(list)
+    for combination in sweep.combinations:
+        points = points_of(sweep, combination)
+        if len(leading(points, measure)) > 1:
+            for point in behind(points, measure):
+                places[name_of(point)].append(combination.settings)
+    return dict(sorted(places.items(), key=lambda item: -len(item[1])))
+
+
+def _has_notable_lead(sweep: Sweep, some: Sequence[Settings], measure: str) -> bool:
+    """Return whether the best protocol of some combinations is far ahead in any of them."""
+    for combination in sweep.combinations:
+        if combination.settings in some:
+            best, second, *_ = ranked(points_of(sweep, combination), measure)
+            if not contrast(best, second, measure).times.value < _NOTABLE_LEAD_TIMES:
+                return True
+    return False
+
+
 def _winners(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
-    """Return which protocol is the best where."""
-    places, contests = _places_by_winner(sweep, quantity.measure)
+    """Return which protocol is the best where, and which are behind where the best ones tie."""
+    measure = quantity.measure
+    places, contests = _places_by_winner(sweep, measure)
     if not contests:
         return ""
-    if not places:
+    everywhere = "in every combination"
+    statements = [
+        f"{name} is clearly ahead {words.places(some, everywhere=everywhere)}."
+        for name, some in places.items()
+        # Beside another winner, even a small lead matters: it shows that the order changes.
+        if len(places) > 1 or 2 * len(some) >= contests or _has_notable_lead(sweep, some, measure)
+    ]
+    names_by_place = defaultdict(list)
+    for name, some in _places_behind_a_tie(sweep, measure).items():
+        names_by_place[words.places(some, everywhere=everywhere)].append(name)
+    for where, names in islice(names_by_place.items(), NAMED_MAX):
+        verb = "is" if len(names) == 1 else "are"
+        statements.append(f"{listed(names)} {verb} clearly behind the best {where}.")
+    if not places and not statements:
         return "In no combination is one protocol clearly the best."
-    return sentences(
-        *(
-            f"{name} is clearly ahead {words.places(some, everywhere='in every combination')}."
-            for name, some in places.items()
-        )
-    )
+    return sentences(*statements)
 
 
 def _overall_verdict(sweep: Sweep, quantity: Quantity) -> str:
     places, contests = _places_by_winner(sweep, quantity.measure)
     best = "Highest" if quantity.measure == THROUGHPUT else "Lowest"
     if not places:
-        return "No protocol is clearly ahead"
+        losers = _places_behind_a_tie(sweep, quantity.measure)
+        if not losers:
+            return "No protocol is clearly ahead"
+        most = max(map(len, losers.values()))
+        names = listed(name for name, some in losers.items() if len(some) == most)
+        return f"Clearly behind in {most} of {contests} comparisons: {names}"
     if len(places) > 1:
         return "Which protocol is ahead depends on the settings"
     ((name, some),) = places.items()
@@ -290,9 +354,27 @@ def _overloads(sweep: Sweep, measure: str) -> dict[str, list[Settings]]:
 def _without_value(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
     statements = []
     for protocol, some in _overloads(sweep, quantity.measure).items():
-        where = words.places(some, everywhere="throughout")
+        where = _from_which_load(sweep, some, words) or words.places(some, everywhere="throughout")
         statements.append(f"{protocol_name(protocol)} is overloaded {where}.")
     return sentences(*statements)
+
+
+def _from_which_load(sweep: Sweep, some: Sequence[Settings], words: SweepWords) -> str:
+    """Return the offered load at which overloads begin on each of a few curves; or ""."""
+    if _RATE not in sweep.varied:
+        return ""
+    keys = [key for key in sweep.varied if key != _RATE]
+    first_rps: dict[str, float] = {}
+    for settings, _ in sorted(sweep.combinations, key=lambda each: each.settings[_RATE]):
+        curve = words.where({key: settings[key] for key in keys})
+        if settings in some:
+            first_rps.setdefault(curve, settings[_RATE])
+        elif curve in first_rps:  # A higher load was sustained, or has no result.
+            return ""
+    if len(first_rps) > _IN_SENTENCE_MAX:
+        return ""
+    starts = (f"from {rps:,.10g} requests/s on {curve}".strip() for curve, rps in first_rps.items())
+    return ", and ".join(starts)
 
 
 def _facts(
@@ -344,7 +426,8 @@ def _extreme_combinations(
         key=lambda value: value.estimate.value,
     )
     by_settings = {id(each.settings): each for each in sweep.combinations}
-    ends = {"Highest": values[-1], "Lowest": values[0]}
+    highest = "Highest without overload" if _overloads(sweep, quantity.measure) else "Highest"
+    ends = {highest: values[-1], "Lowest": values[0]}
     return {title: by_settings[id(value.settings)] for title, value in ends.items()}
 
 

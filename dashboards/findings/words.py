@@ -16,9 +16,19 @@ from dashboards.plots.curves import split_into_curves
 from dashboards.style import theme
 from dashboards.style.setting_labels import sized_item
 from experiments.results.bounds import Bounded
-from experiments.results.estimate import SAME_SHARE, contrast, in_words, leading, measured, ranked
+from experiments.results.estimate import (
+    SAME_SHARE,
+    Estimate,
+    contrast,
+    in_words,
+    is_ahead,
+    leading,
+    measured,
+    ranked,
+)
 from experiments.results.gains import Gain
 from experiments.results.limit_detection import better_options
+from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.rows import Point, cell
 from experiments.results.word_lists import listed
 
@@ -79,14 +89,22 @@ def values_of(points: Sequence[Point], measure: str, unit: str = "", link: str =
     `unit` replaces that of the measure, and `link` is the word before each name.
     """
     names_by_value: dict[str, list[str]] = {}
+    is_plain = measure == THROUGHPUT and not all_have_prefix(points, measure)
     for point in points:
         value = measured(point, measure, unit) if unit else in_words(point, measure)
+        if is_plain:
+            value = Estimate.of(point, measure).text(unit or MEASURES[measure].unit)
         names_by_value.setdefault(value, []).append(name_of(point))
     if len(points) > 1 and len(names_by_value) == 1:
         (value,) = names_by_value
         is_by_protocol = len({point["protocol"] for point in points}) == len(points)
         return f"{value} {'with each protocol' if is_by_protocol else 'in each case'}"
     return listed(f"{value} {link} {' or '.join(names)}" for value, names in names_by_value.items())
+
+
+def all_have_prefix(points: Sequence[Point], measure: str) -> bool:
+    """Return whether values that stand beside each other are written with a prefix such as k."""
+    return measure == THROUGHPUT and all(point[THROUGHPUT] >= 1000 for point in points)
 
 
 def range_of(points: Sequence[Point], measure: str, link: str = "with") -> str:
@@ -105,9 +123,19 @@ def best_in_words(points: Sequence[Point], measure: str) -> str:
     if tied and len(points) == 2:
         return UNCLEAR if is_noise else SAME
     within = "within their noise" if is_noise else f"within {SAME_SHARE:.0%}"
+    names = [name_of(point) for point in behind(points, measure)]
+    lead = f", ahead of {listed(names)}" if 0 < len(names) <= 2 else ""
     if len(tied) > 1:
-        return f"{len(tied) + 1} of {len(points)} tie for the best, {within}"
-    return f"{name_of(best)} and {name_of(tied[0])} tie, {within}" if tied else ""
+        return f"{len(tied) + 1} of {len(points)} tie for the best, {within}{lead}"
+    if len(names) > 2:
+        lead = ", ahead of the others"
+    return f"{name_of(best)} and {name_of(tied[0])} tie, {within}{lead}" if tied else ""
+
+
+def behind(points: Sequence[Point], measure: str) -> list[Point]:
+    """Return the points that are clearly behind the best one."""
+    best, *others = ranked(points, measure)
+    return [point for point in others if is_ahead(best, point, measure)]
 
 
 def lowest_in_words(points: Sequence[Point], measure: str) -> str:

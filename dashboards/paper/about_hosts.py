@@ -16,13 +16,14 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from dashboards.findings import listed
+from dashboards.findings.measured_conditions import regions_of_clients
 from dashboards.paper.wording import for_each, protocol_names
 from dashboards.plots.world_map import place_name
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, percent, span, values
 from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
-from experiments.analysis.placement import Placement, placement
+from experiments.analysis.placement import placement
 from experiments.results.host_resources import are_real
 from experiments.results.host_usage import has_single_leader
 from experiments.results.rows import runs_in
@@ -111,23 +112,10 @@ def _regions_clause(runs: pd.DataFrame) -> str:
     are_shipped_protocols = runs["protocol"].isin(theme.PROTOCOLS).all()
     if are_shipped_protocols and have_single_leader(runs).all() and replicas_max > 1:
         hosts += f", with the initial leader in {place_name(places.hosts[0])}"
-    clause = f"the hosts were in {hosts}; the clients were {_where_clients_were(places)}"
+    clause = f"the hosts were in {hosts}; the clients were {regions_of_clients(places)}"
     if places.round_trips_ms:
         clause += f"; round trips between regions took {span(places.round_trips_ms)} ms"
     return clause
-
-
-def _where_clients_were(places: Placement) -> str:
-    """Return a phrase such as "in Ireland" or "spread evenly over all 5 regions"."""
-    actors_by_region = pd.Series(places.client_actors).value_counts(sort=False)
-    region_names = listed(map(place_name, actors_by_region.index))
-    if len(actors_by_region) <= 1:
-        return f"in {region_names}"
-    if set(places.hosts) == set(places.client_actors):
-        region_names = f"all {len(actors_by_region)} regions"
-    if actors_by_region.nunique() == 1:
-        return f"spread evenly over {region_names}"
-    return f"spread over {region_names}"
 
 
 def network(runs: pd.DataFrame) -> Iterator[str]:

@@ -18,16 +18,16 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.measured_conditions import hosts_of
+from dashboards.findings.measured_conditions import hosts_of, where_clients_were
 from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.wording import protocol_names, sentence
 from dashboards.plots.catalogue import entry_of
 from dashboards.plots.curves import KEYS, at_lowest_load, size_name
 from dashboards.plots.grid import facts_of
+from dashboards.plots.latency import delay_measure_for
 from dashboards.plots.relief import baseline_protocol, low_load_points
 from dashboards.plots.time_series.events import select_runs
-from dashboards.plots.time_series.faults import FAULT_LABEL
 from dashboards.plots.view import View
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
@@ -35,7 +35,7 @@ from dashboards.style.setting_labels import noun
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.results.estimate import Estimate
-from experiments.results.measures import in_tables
+from experiments.results.measures import WAIT, in_tables
 from experiments.results.peaks import has_peaks
 from experiments.results.points import aggregate_repeats, is_valid
 from experiments.results.rows import points_in, runs_in
@@ -120,6 +120,15 @@ def _low_load_phrase(runs: pd.DataFrame) -> str:
     return f"{count(idle['clients'], 'client')} and {_workload_phrase(idle)}"
 
 
+def _delays_phrase(runs: pd.DataFrame) -> str:
+    """Name what the bars of delays show for these runs."""
+    measures = set(map(delay_measure_for, runs["faults"]))
+    if WAIT not in measures:
+        return "Mean latency"
+    wait = "Longest wait for a reply after a fault"
+    return wait if len(measures) == 1 else f"{wait}, and mean latency"
+
+
 def _faults_sentence(runs: pd.DataFrame) -> str:
     """Describe the faults of runs. Return "" if they differ: then the methods describe them."""
     schedules = runs["faults"].unique()
@@ -158,6 +167,7 @@ def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
 
 _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "baseline": lambda runs: theme.protocol_name(baseline_protocol(runs)),
+    "delays": _delays_phrase,
     "faults": _faults_sentence,
     "fewest_clients": lambda runs: count(at_lowest_load(runs)["clients"], "client"),
     "hatched": lambda runs: (
@@ -178,7 +188,6 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
 """For each placeholder of a caption, what makes its text from the runs that the figure shows."""
 
 _MARKS = {
-    FAULT_LABEL: "The background is grey while a fault lasts.",
     "bound: ": "The dashed line is the latency bound. Pale discs mark the best settings within it.",
 }
 """The meaning of marks that a figure does not explain, by how their name in the legend begins."""
@@ -205,6 +214,7 @@ def _setup_sentence(runs: pd.DataFrame) -> str:
         hosts_of(*runs_in(runs)),
         _round_trips_phrase(runs),
         _load_phrase(runs),
+        _clients_phrase(runs),
         _workload_phrase(runs),
     )
     return f"Setup: {'; '.join(filter(None, phrases))}."
@@ -216,6 +226,11 @@ def _load_phrase(runs: pd.DataFrame) -> str:
     closed = [count(clients, "closed-loop client")] if len(clients) else []
     offered = [f"an open-loop load of {values(rates)} requests/s"] if len(rates) else []
     return either([*closed, *offered])
+
+
+def _clients_phrase(runs: pd.DataFrame) -> str:
+    place = where_clients_were(runs_in(runs))
+    return f"clients {place}" if place else ""
 
 
 def _workload_phrase(runs: pd.DataFrame) -> str:

@@ -12,7 +12,7 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import accepted_p99_ms
+from dashboards.findings import accepted_p99_ms, find
 from dashboards.findings.questions import of_paper
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
@@ -62,6 +62,9 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     plots = of_paper(points, accepted_p99_ms(folder))
     if not plots:
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
+    of_headline = find(runs, points, folder).plot
+    if of_headline and of_headline not in plots:
+        plots.insert(0, of_headline)
     make_folder(out)
     figure_by_plot = {plot: figures.draw(plot, folder, runs) for plot in plots}
     float_by_name = _save_images(figure_by_plot, out, width_cm)

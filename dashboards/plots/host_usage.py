@@ -40,7 +40,7 @@ _BAR_PIXELS = 26
 
 
 @theme.plot(
-    "CPU and network usage of each host",
+    "Resource usage of each host",
     "Equal bars mean that the load is balanced.",
     caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
     suits=has_points,

@@ -240,9 +240,8 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Delays side by side",
-    "Bars show how long clients waited: on average or, after a fault that stops a host or a link, "
-    "at most.",
-    caption="Mean latency or, after a fault that stops a host or a link, the longest wait.",
+    "Bars show how long clients waited. Lower is better.",
+    caption="{delays}.",
     suits=_has_few_delays,
 )
 def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -354,9 +353,9 @@ def has_map(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Latency by region",
-    "Bars show the median latency of the clients in each region, and dots the 99th percentile.",
-    caption="Median (bars) and 99th percentile (dots) of the latency of the clients in each "
-    "region.",
+    "Bars show the median latency by the region of the clients, and dots the 99th percentile.",
+    caption="Median (bars) and 99th percentile (dots) of the latency, by the region of the "
+    "clients.",
     suits=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -393,7 +392,10 @@ def _region_trace(curve: Curve, percentile: str) -> dict[str, Any]:
     ]
     trace = measured_bars(rows, measure, hovers)
     trace.update(name=name, legendgroup=name, offsetgroup=name, marker_color=theme.colour(protocol))
-    return {**trace.to_plotly_json(), **_MARKS[percentile]}
+    drawn = {**trace.to_plotly_json(), **_MARKS[percentile]}
+    if drawn["type"] == "scatter":  # A dot may lie on its bar, which has the same colour.
+        drawn["marker"] = {**drawn["marker"], "size": 8, "line": {"color": "white", "width": 1.5}}
+    return drawn
 
 
 def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
@@ -407,7 +409,7 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
     "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
     f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. "
     "Filled marks are regions with a host.",
-    caption="The protocol with the lowest median latency for the clients of each region. Protocols "
+    caption="The protocol with the lowest median latency in each region with clients. Protocols "
     f"tie if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. Filled circles "
     "mark regions with a host. {numbers}",
     suits=has_map,

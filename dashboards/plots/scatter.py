@@ -32,7 +32,7 @@ NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
 """The settings that are numbers. Those that are usually varied come first."""
 
 
-@theme.plot("Custom", "Each marker is the median of the repeats of one point.")
+@theme.plot("Custom", "Each marker is one combination of settings.")
 def scatter_plot(
     points: pd.DataFrame, x: Axis, y: Axis, *, along: str = "clients", facet: str = ""
 ) -> go.Figure:

@@ -18,9 +18,11 @@ from dashboards.findings.questions import BY_CLIENTS, of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
+from dashboards.plots import headline
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.need_curves import has_need_curves, need_curves
+from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.failures import Failure, attempt
@@ -54,7 +56,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     points = aggregate_repeats(runs)
     findings = find(runs, points, folder)
     # The figures of a sweep have panels, which need the width of a section.
-    headline = [] if findings.varied else _headline_figures(folder, runs, findings)
+    beside = [] if findings.varied else _headline_figures(folder, runs, findings)
     advice = None  # A recommended design, if the runs were made to choose one.
     description = ""
     read_error = ""
@@ -64,7 +66,7 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
     except ResultsError as error:
         read_error = str(error)
     figures, failures = _draw_figures(folder, runs, points, findings, advice)
-    _summary, introduction = split_description(description)
+    subject, introduction = split_description(description)
     if warnings is None:
         warnings = check_results(runs)
     # Each design of an advice orders the regions in its own way, and is described by itself.
@@ -73,8 +75,9 @@ def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         "suite.html",
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
+        subject=subject,
         found=findings,
-        headline=headline,
+        headline=beside,
         introduction=introduction,
         notes=[*_notes_on_predictions(runs), *notes_on_regions],
         unread=read_error,
@@ -129,7 +132,10 @@ def _draw_figures(
         # Figures along the clients would have a single marker in each panel.
         has_clients = has_curves_by_clients(points)
         plots = [plot for plot in plots if has_clients or plot not in BY_CLIENTS]
-        plots = [plot for plot in plots if plot not in {each.plot for each in of_sweep}]
+        shown = {each.plot for each in of_sweep}
+        if Illustration(headline.throughput, {"x": "clients"}) in of_sweep:
+            shown.add(throughput_by_clients)
+        plots = [plot for plot in plots if plot not in shown]
     drawn += [(plot, attempt(plot, partial(draw, plot, folder, runs, regions))) for plot in plots]
     failures = [figure for _, figure in drawn if isinstance(figure, Failure)]
     return [(plot, figure) for plot, figure in drawn if not isinstance(figure, Failure)], failures

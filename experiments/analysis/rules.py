@@ -205,8 +205,8 @@ _ABOUT_THE_MEASUREMENT = {
         condition="A point has fewer than 3 valid runs. Simulated points in which nothing is "
         "random are exempt, because all their runs would be equal.",
         finds=lambda runs: (runs["repeats"] < 3) & runs["is_random"],
-        words="{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so "
-        "{count:its|their} differences from other points may be noise",
+        words="{points} {count:varies|vary} from run to run and {count:has|have} only {repeats} "
+        "{repeats:repeat|repeats}, so {count:its|their} differences from other points may be noise",
         settings=(AdvisedSetting("repeats", 3, "Use {option}."),),
         severity="note",
         counts_points=True,
@@ -417,6 +417,22 @@ _ABOUT_LIMITS = {
         remedy="Use --peak to tune this setting. If the suite sets it, also add --set NAME=auto.",
         remedy_sets=_SEARCH_THE_LIMIT,
         concerns=("throughput", "latency"),
+    ),
+    "clients-in-one-region": Rule(
+        condition="A run has several hosts in regions and several clients, but one client actor.",
+        finds=lambda runs: (
+            (runs["regions"] != "")
+            & (runs["replicas"] > 1)
+            & (runs["clients"] > 1)
+            & (runs["client_actors"] == 1)
+        ),
+        words="All {clients:,} clients were in the region of host 0, which favours a protocol that "
+        "has its leader there. The latency in other regions was not measured",
+        remedy="To put clients beside each host, use --set client_actors=NUMBER with the number of "
+        "hosts.",
+        remedy_sets={"client_actors": None},
+        concerns=("latency",),
+        scope="latencies",
     ),
     "window-between-regions": Rule(
         condition="In a run with regions, the leader's window of open instances was full for two "

@@ -5,7 +5,8 @@ Wherever a run is accepted, so is a *point*: a row that summarises the repeats o
 
 from typing import assert_never
 
-from experiments.results.limits import Cause, Doubt, Limit, Place
+from experiments.results.limit_detection import SATURATED_SHARE
+from experiments.results.limits import Cause, Doubt, Limit, Place, busiest_resource
 from experiments.results.rows import RunOrPoint, cell
 
 
@@ -34,7 +35,7 @@ def limit_in_words(row: RunOrPoint) -> str:
         case Cause.CLIENTS:
             words = f"the number of clients ({row['clients']:,})"
         case Cause.OFFERED_RATE:
-            words = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
+            words = _offered_rate_in_words(row)
         case Cause.CLIENT_ACTOR:
             words = "the CPU of a client actor"
         case Cause.MACHINE:
@@ -50,6 +51,14 @@ def limit_in_words(row: RunOrPoint) -> str:
         case _:
             assert_never(limit.cause)
     return words
+
+
+def _offered_rate_in_words(row: RunOrPoint) -> str:
+    rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
+    # So close to saturation, a short run cannot tell which of the two is the limit.
+    if row["busiest_share"] >= SATURATED_SHARE:
+        return f"{rate} or the nearly saturated {busiest_resource(row).name}"
+    return rate
 
 
 def doubt_in_words(doubt: Doubt) -> str:

@@ -582,7 +582,8 @@ def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if is_system(config.protocol):
         yield from system_conflicts(config, config.backend, config.faults)
     if config.backend == "simulation" and not config.network_delay_ms:
-        yield "backend", "the simulator needs a profile, or a network_delay_ms such as 0.1"
+        within = " for the delay within a region" if config.regions else ""
+        yield "backend", f"the simulator needs a profile, or a network_delay_ms such as 0.1{within}"
     if config.backend == "simulation" and config.transport == "ray":
         yield "transport", "the simulator has no Ray calls: leave out this setting"
     if config.run_length == "as_needed" and not can_end_early(config):

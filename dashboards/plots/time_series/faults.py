@@ -6,6 +6,7 @@ only the *measurement window* is shown, which lies between the warm-up and the c
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import pandas as pd
@@ -38,6 +39,7 @@ from experiments.results.latency_tables import over_time
 from experiments.results.measurement_window import measured_window
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import runs_in
+from experiments.suite import AUTO
 from experiments.suite.run_config import BIN_S
 
 FAULT_LABEL = "fault"
@@ -59,9 +61,9 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Runs with faults",
-    "Each row is the repeat with the longest wait, in bins of 100 ms from the start of the "
-    "measurement window. All rows have the same axes. The latency has gaps while no client gets a "
-    "reply. Point at a triangle for details.",
+    "Each row is one run, in bins of 100 ms from the start of the measurement window. Of several "
+    "repeats, it is the one with the longest wait. All rows have the same axes. The latency has "
+    "gaps while no client gets a reply. Point at a triangle for details.",
     caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
     "{faults} Vertical lines mark events. {worst_runs}",
     suits=_has_any_fault,
@@ -115,10 +117,22 @@ def runs_with_faults(
 
 
 def _place_in_rows(runs: pd.DataFrame, view: View) -> Layout:
-    """Return a layout whose runs can stand below each other."""
+    """Return a layout whose runs can stand below each other.
+
+    Settings that only have room for a printed value get that of the run with the longest wait.
+    """
     layout = place_settings(runs, view, x="")
     is_too_long = len(layout.points) > MAX_RUNS and layout.rows and layout.columns
-    return place_settings(runs, view, x="", directions=("rows",)) if is_too_long else layout
+    if not is_too_long:
+        return layout
+    layout = place_settings(runs, view, x="", directions=("rows",))
+    if view.where:
+        return layout
+    longest = runs.sort_values("unavailability_s", ascending=False).to_dict("records")[0]
+    where = {
+        each.setting: longest[each.setting] for each in layout.printed if AUTO not in each.values
+    }
+    return place_settings(runs, replace(view, where=where), x="", directions=("rows",))
 
 
 def _named_runs(layout: Layout) -> Iterator[FaultyRun]:

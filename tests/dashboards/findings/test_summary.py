@@ -105,11 +105,9 @@ def test_the_latency_of_overloaded_open_loop_clients_is_not_compared() -> None:
     runs = pd.concat(loads, ignore_index=True)
     offered = runs["arrival_rate_rps"]
     answered = offered.where(runs["protocol"] == "spaxos", offered.clip(upper=70_000))
-    titles = " ".join(
-        fact.title for fact in findings_of(runs.assign(throughput_rps=answered)).facts
-    )
-    assert "20.0" in numbers(titles)
-    assert "70.0" not in numbers(titles)
+    found = findings_of(runs.assign(throughput_rps=answered, overloaded=1.0 * (answered < offered)))
+    assert "JPaxos is overloaded from 75,000" in found.sentence
+    assert ["%" in fact.value for fact in found.facts[1:3]] == [False, False]
 
 
 def test_points_without_replies_are_left_out_of_latencies() -> None:

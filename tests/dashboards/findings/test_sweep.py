@@ -9,7 +9,10 @@ import pandas as pd
 import pytest
 
 from dashboards.findings import Findings, find
+from experiments.analysis.result_checks import check_results
+from experiments.results.limit_words import limit_in_words
 from experiments.results.points import aggregate_repeats
+from experiments.results.rows import runs_in
 from experiments.suite import Suite
 from tests.dashboards.findings.sweeps import sweep_of
 from tests.dashboards.report.test_suite_report import write_results
@@ -49,7 +52,8 @@ def test_a_missed_peak_makes_its_gain_a_bound_and_is_named() -> None:
 def test_a_gain_over_a_missed_peak_is_not_in_the_range() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
     found = findings_of(below_peak(runs, "protocol == 'jpaxos' and replicas == 7"))
-    assert numbers(found.sentence) == ["2.0", "4.0"]
+    assert numbers(found.sentence) == ["2.0", "4.0", "7"]
+    assert re.search("Where the peaks.*unknown with 7 hosts", found.sentence)
     assert "at most 6" in found.facts[2].value
 
 
@@ -122,9 +126,9 @@ def test_an_open_loop_gets_latencies_and_says_where_it_is_overloaded() -> None:
         return sustained | {"overloaded": 0.0, "latency_ms_p50": latency_ms}
 
     found = findings_of(sweep_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]))
-    assert facts(found.sentence) == ["3.00", "6.00", "JPaxos", "3.00", "10.0", "S-Paxos"]
-    assert "overloaded" in found.sentence
-    assert "JPaxos is overloaded with 5 hosts and 200 requests/s" in found.reason
+    assert facts(found.sentence)[:6] == ["3.00", "6.00", "JPaxos", "3.00", "10.0", "S-Paxos"]
+    assert "JPaxos is overloaded from 200 requests/s on with 5 hosts" in found.sentence
+    assert "Apart from overloads, it is highest" in found.reason
 
 
 def test_points_without_faults_are_reported_beside_the_faults() -> None:
@@ -132,3 +136,85 @@ def test_points_without_faults_are_reported_beside_the_faults() -> None:
     found = findings_of(runs)
     assert "0.500" in numbers(found.sentence)
     assert (found.facts[0].settings, numbers(found.facts[0].value)) == ({"faults": ""}, ["2.0"])
+
+
+def test_bounds_that_hardly_differ_are_not_ranked() -> None:
+    def results(protocol: str, window: int) -> dict[str, Any]:
+        return {"throughput_rps": 600.0 if protocol == "jpaxos" else 1000.0 + window}
+
+    runs = sweep_of(results, window=[1, 8, 16])
+    found = findings_of(below_peak(runs, "protocol == 'spaxos' or window == 1"))
+    assert re.search("at least 1.6 times.*unknown with window = 1", found.sentence)
+    assert "largest" not in found.reason
+    assert "1,008 requests/s" in found.facts[1].text, "no prefix beside 600 requests/s"
+
+
+def test_a_bound_within_a_range_makes_its_end_a_bound() -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
+    found = findings_of(below_peak(runs, "protocol == 'spaxos' and replicas == 5"))
+    assert "2.0 to at least 6 times" in found.sentence
+
+
+def failover(timeouts_ms: list[float], faults: list[str]) -> Findings:
+    """Only Raft waits for its timeout after a crash. After a pause, all protocols do."""
+
+    def results(protocol: str, faults: str, suspect_timeout_ms: float) -> dict[str, Any]:
+        wait_s = suspect_timeout_ms / 1e3 if protocol == "raft" or "pause" in faults else 0.2
+        return {"unavailability_s": wait_s, "leaderless_s": wait_s}
+
+    protocols = ["jpaxos", "spaxos", "raft"]
+    schedules = [f"1 {verb} host leader" for verb in faults]
+    return findings_of(
+        sweep_of(results, protocol=protocols, faults=schedules, suspect_timeout_ms=timeouts_ms)
+    )
+
+
+def test_a_trend_that_depends_on_another_setting_is_given_for_each_of_its_values() -> None:
+    reason = failover([300.0, 600.0, 1200.0], ["kill", "pause"]).reason
+    assert re.search(r"JPaxos and S-Paxos[^.]*kill[^.]*hardly depends on suspect", reason)
+    assert re.search(r"JPaxos and S-Paxos[^.]*pause[^.]*grows with suspect", reason)
+    assert re.search(r"Raft is clearly behind[^.]*kill", reason)
+
+
+def test_a_tie_of_the_best_does_not_hide_a_protocol_that_is_behind() -> None:
+    first, second, leaderless, *_ = failover([600.0, 1200.0], ["kill"]).facts
+    assert all("Raft" in fact.value for fact in (first, second, leaderless))
+
+
+def test_a_latency_is_not_called_flat_along_loads_that_overload() -> None:
+    def results(arrival_rate_rps: float, replicas: int, **_: Any) -> dict[str, Any]:
+        if arrival_rate_rps == 300:
+            return {"overloaded": 1.0, "throughput_rps": 250.0, "latency_ms_p50": math.nan}
+        sustained = {"limited_by": "offered rate", "throughput_rps": arrival_rate_rps}
+        return sustained | {"overloaded": 0.0, "latency_ms_p50": float(replicas)}
+
+    found = findings_of(sweep_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0, 300.0]))
+    assert "latency" in found.sentence
+    assert "hardly" not in found.reason
+    assert found.facts[-1].title == "Peak throughput"
+
+
+def test_an_offered_rate_near_saturation_is_not_the_only_limit_named() -> None:
+    runs = sweep_of(protocol=["spaxos"], limited_by=["offered rate"], busiest_share=[0.5, 0.93])
+    runs = runs.assign(busiest_resource="downlink of every host", arrival_rate_rps=600.0)
+    assert ["downlink" in limit_in_words(run) for run in runs_in(runs)] == [False, True]
+
+
+def test_the_region_of_the_clients_is_named_and_a_single_one_is_a_warning() -> None:
+    runs = sweep_of(replicas=[3, 5], window=[1, 2])
+    runs = runs.assign(regions="aws-2020", limited_by="clients", client_actors=1)
+    found = findings_of(runs)
+    assert all("Virginia" in text for text in (found.sentence, found.conditions))
+    assert "clients-in-one-region" in set(check_results(runs)["rule"])
+    assert "clients-in-one-region" not in set(check_results(runs.assign(client_actors=5))["rule"])
+
+
+def test_the_conditions_have_the_time_of_a_sync() -> None:
+    runs = sweep_of().assign(crash_model="full", disk_sync_ms=2.5)
+    assert "2.5 ms" in findings_of(runs).conditions
+
+
+def test_a_slow_decline_after_a_rise_is_no_growth() -> None:
+    rates = {1: 100.0, 2: 300.0, 4: 290.0, 8: 280.0, 16: 270.0}
+    runs = sweep_of(protocol=["jpaxos"], window=list(rates))
+    assert "grows" not in findings_of(runs.assign(throughput_rps=runs["window"].map(rates))).reason

@@ -9,7 +9,7 @@ import pytest
 from dashboards.paper import captions
 from dashboards.paper.images import for_paper
 from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.latency import latency_by_throughput
+from dashboards.plots.latency import delays, latency_by_throughput
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients, throughput_by_request_size
 from dashboards.plots.time_series.faults import runs_with_faults
@@ -94,3 +94,22 @@ def test_the_size_of_a_record_is_not_called_that_of_a_request() -> None:
     figure = figures.draw(throughput_by_request_size, Path(), runs)
     assert "record size" in captions.of_figure(throughput_by_request_size, figure, runs)
     assert "Request size" not in figure.to_json()
+
+
+@pytest.mark.parametrize("faults", ["", "1 kill host leader"])
+def test_the_caption_of_delays_names_only_the_measure_that_is_drawn(faults: str) -> None:
+    text = caption(delays, runs_of(clients=(3,)).assign(faults=faults, unavailability_s=0.5))
+    assert ("fault" in text, "latency" in text) == (bool(faults), not faults)
+
+
+def test_the_setup_says_where_the_clients_were() -> None:
+    runs = runs_of(clients=(3,)).assign(regions="aws-2020", client_actors=1)
+    assert "clients in Virginia" in caption(delays, runs)
+
+
+def test_the_grey_of_a_fault_is_explained_once() -> None:
+    tables = results_with_faults("2 cut host leader; +3 heal")
+    assert (
+        captions.of_figure(runs_with_faults, runs_with_faults(*tables), tables.runs).count("grey")
+        == 1
+    )

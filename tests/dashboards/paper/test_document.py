@@ -10,7 +10,7 @@ from actors.services.workloads import WORKLOADS
 from dashboards.paper import document, images
 from experiments.suite import Suite
 from tests.dashboards.report.test_suite_report import write_results
-from tests.dashboards.result_set import counters_of, runs_of
+from tests.dashboards.result_set import counters_of, results_in_regions, runs_of
 
 READS_ARE_SLOWER = {"read_ms_p50": 2.0, "write_ms_p50": 1.0}
 
@@ -34,6 +34,14 @@ def folder(tmp_path: Path) -> Path:
     runs = runs_of()
     write_results(tmp_path / "results", runs, counters=counters_of(runs))
     return tmp_path / "results"
+
+
+def test_the_figure_of_the_headline_is_among_the_files(tmp_path: Path) -> None:
+    runs, tables = results_in_regions()
+    runs = runs.assign(window=runs["repeat"] + 1, repeat=0, limited_by="clients")
+    write_results(tmp_path, runs, **tables)
+    document.write(tmp_path, tmp_path / "paper", 8.4)
+    assert (tmp_path / "paper" / "delays.pdf").exists()
 
 
 def test_latex_includes_every_figure_and_cites_every_reference(folder: Path) -> None:

@@ -95,7 +95,7 @@ FIGURE_TITLES = [
     "Throughput against clients",
     "Latency percentiles against clients",
     "Latency against throughput",
-    "CPU and network usage of each host",
+    "Resource usage of each host",
 ]
 RECORDS = [
     WARNINGS_HEADING,
@@ -125,6 +125,12 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
 def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
     assert Page(page).headings == [*FIGURE_TITLES, *RECORDS]
     assert "Paxoscope: synthetic" in page
+
+
+def test_the_report_begins_with_the_subject_of_its_suite(tmp_path: Path) -> None:
+    write_results(tmp_path, SMALL, Suite(name="synthetic", description="What does it cost?"))
+    html = suite_report.render_folder(tmp_path).replace(plotly_script.text(), "")
+    assert "What does it cost?" in html.partition("<h1>")[0]
 
 
 def test_the_report_explains_error_bars_only_if_there_are_some(page: str) -> None:

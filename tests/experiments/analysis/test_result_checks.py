@@ -529,7 +529,7 @@ def test_losses_caused_by_injected_faults_are_not_reported() -> None:
     ("protocol", "setting"), [("jpaxos", "window"), ("spaxos", "dissemination_window")]
 )
 def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: str) -> None:
-    runs = TOP[TOP["protocol"] == protocol].assign(**{setting: 7})
+    runs = TOP[TOP["protocol"] == protocol].assign(**{setting: 7}, client_actors=3)
     for regions in ("", "aws-2020"):
         ((rule, words),) = rules(judged(runs, backlog_share=0.9, regions=regions)).items()
         assert (rule, numbers(words)) == ("full-window", ["7", "40%"])
@@ -539,7 +539,7 @@ def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: 
 
 
 def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> None:
-    far = judged(TOP, regions="aws-2020", window_full_share=0.9)
+    far = judged(TOP, regions="aws-2020", window_full_share=0.9, client_actors=3)
     assert [*rules(far)] == ["full-window"]
     for no_limit in ({"window_full_share": 0.5}, {"busiest_share": 0.95}, {"regions": ""}):
         assert "full-window" not in rules(judged(far, **no_limit)), no_limit

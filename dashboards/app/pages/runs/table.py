@@ -124,9 +124,14 @@ def _notes(warnings: pd.DataFrame, point_count: int) -> Mapping[Any, str]:
 
 
 def running_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
-    """Return the rows of all running sweeps, and of the killed ones in these folders."""
+    """Return the rows of all running sweeps, and of the killed ones in these folders.
+
+    The row of another folder has no settings or metrics, which would be mistaken for results.
+    """
     return [
         running_row(name, sweep)
+        if name in folders
+        else {"id": name, "folder": name, PROTOCOL: f"Running: {name}", "note": describe(sweep)}
         for name, sweep in results.watcher.sweeps().items()
         if name in folders or not sweep.was_killed
     ]

@@ -1,4 +1,5 @@
 import numpy as np
+import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
@@ -45,6 +46,18 @@ def test_a_row_names_its_repeat_if_the_worst_ones_differ() -> None:
     runs = tables.runs.assign(unavailability_s=[1.0, 2.0, 2.0, 1.0])
     figure = runs_with_faults(*tables._replace(runs=runs))
     assert titles(figure) == ["<b>JPaxos, repeat 2</b>", "<b>S-Paxos, repeat 1</b>"]
+
+
+def test_a_setting_without_rows_has_the_value_with_the_longest_wait() -> None:
+    tables = results_with_faults(KILL)
+    runs = [
+        tables.runs.assign(replicas=hosts, suspect_timeout_ms=ms, unavailability_s=ms / 1e3 + hosts)
+        for hosts in (3, 5, 7)
+        for ms in (300.0, 600.0, 1200.0)
+    ]
+    figure = runs_with_faults(*tables._replace(runs=pd.concat(runs, ignore_index=True)))
+    (printed,) = figure.layout.meta["printed"]
+    assert printed["value"] == max(printed["values"])
 
 
 def test_a_row_shows_the_throughput_and_the_latency_of_every_bin() -> None:

@@ -12,7 +12,8 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from dashboards.app import activity_bar, sweep_watcher
-from dashboards.app.pages.runs import current_run
+from dashboards.app.pages.runs import current_run, table
+from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from experiments.results import progress_file
 from experiments.results.progress_file import PROGRESS_FILE, Progress
@@ -107,6 +108,14 @@ def test_the_first_run_of_a_sweep_is_shown_before_there_are_results(
     wait_until(page, "it.data?.every(line => line.x.length == 4)")
     runs_of(("jpaxos",), clients=(10,), repeats=1).to_parquet(folder / "runs.parquet")
     expect(page.locator(".ag-floating-top").get_by_text("1 of 4 runs")).to_be_visible()
+
+
+def test_the_row_of_a_sweep_in_another_folder_names_it_and_has_no_results(folder: Path) -> None:
+    progress_file.write(folder, progress())
+    results = ResultIndex(folder.parent)
+    (own,), (other,) = (table.running_rows(results, [name]) for name in ("sweep", "another"))
+    assert ("throughput_rps" in own, "throughput_rps" in other) == (True, False)
+    assert "sweep" in other["protocol"]
 
 
 def test_a_running_sweep_is_the_first_row_and_opens_its_current_run(
