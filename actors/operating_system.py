@@ -292,6 +292,19 @@ def stop_memory_checks() -> None:
     signal.signal(signal.SIGPROF, signal.SIG_IGN)
 
 
+def delaying_syncs(delay_ms: float) -> list[str]:
+    """Return the words before a command that delay each of its syncs. They need strace."""
+    if not delay_ms:
+        return []
+    syncs = "fdatasync,fsync"
+    return [
+        # With -D, the command keeps its process id. With seccomp, no other call is slowed down.
+        *("strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", os.devnull),
+        *("-e", f"trace={syncs}"),
+        *("-e", f"inject={syncs}:delay_exit={round(1e3 * delay_ms)}"),
+    ]
+
+
 # --- Files and sockets --------------------------------------------------------------------------
 
 

@@ -14,6 +14,7 @@ from typing import Annotated, Any
 
 import msgspec
 
+from actors.operating_system import delaying_syncs
 from actors.protocols.config import WorkloadConfig
 from actors.systems.protobuf import decode, encode
 from actors.systems.system import Deployment, Host, Operation, Refused, System
@@ -81,7 +82,7 @@ def command(deployment: Deployment, host: Host) -> list[str]:
     hidden_variables = [name for name in os.environ if _HIDDEN_VARIABLES.fullmatch(name)]
     return [
         *("env", *(f"-u{name}" for name in hidden_variables)),
-        *_delaying_syncs(options.sync_delay_ms),
+        *delaying_syncs(options.sync_delay_ms),
         options.program,
         f"--name=host-{host.number}",
         "--data-dir=data",
@@ -98,19 +99,6 @@ def command(deployment: Deployment, host: Host) -> list[str]:
         "--auto-compaction-mode=periodic",
         f"--auto-compaction-retention={RETENTION_S}s",
         *filter(None, options.flags.split(",")),
-    ]
-
-
-def _delaying_syncs(delay_ms: float) -> list[str]:
-    """Return the words before a command that delay each of its syncs."""
-    if not delay_ms:
-        return []
-    syncs = "fdatasync,fsync"
-    return [
-        # With -D, etcd keeps the id of the process. With seccomp, no other call is slowed down.
-        *("strace", "-D", "-f", "-qq", "--seccomp-bpf", "-o", os.devnull),
-        *("-e", f"trace={syncs}"),
-        *("-e", f"inject={syncs}:delay_exit={round(1e3 * delay_ms)}"),
     ]
 
 
