@@ -139,7 +139,8 @@ def _patterns_in(entry: _LegendEntry) -> set[str]:
 def _shrink_scatter(trace: go.Scatter) -> None:
     if trace.marker.size is not None:
         trace.marker.size *= _MARKER_SCALE
-    trace.marker.line.width = 1 if "open" in str(trace.marker.symbol) else 0
+    has_outline = "open" in str(trace.marker.symbol) or trace.marker.line.color == "white"
+    trace.marker.line.width = 1 if has_outline else 0
     screen_width = _DEFAULT_LINE_WIDTH if trace.line.width is None else trace.line.width
     trace.line.width = _LINE_SCALE * screen_width
     trace.line.dash = _SHORT_DASHES.get(trace.line.dash, trace.line.dash)
