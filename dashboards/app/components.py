@@ -58,12 +58,13 @@ def explained_graph(name: str, plot: theme.Plot[...], drawn: go.Figure | Failure
     """Return a `graph` with the help of its plot, or an alert if it could not be drawn."""
     if isinstance(drawn, Failure):
         return error_alert(drawn.heading, drawn.reason)
-    return graph(name, drawn, code, tools=[figure_help(plot)])
+    return graph(name, drawn, code, tools=[figure_help(plot, drawn)])
 
 
-def figure_help(plot: theme.Plot[...]) -> Any:
-    """Return a help button that explains how to read a figure."""
-    return help_button(f"the figure {plot.title}", plot.description)
+def figure_help(plot: theme.Plot[...], figure: go.Figure | None = None) -> Any:
+    """Return a help button that explains how to read a figure and, once drawn, its marks."""
+    text = plot.description if figure is None else plot.describe(figure)
+    return help_button(f"the figure {plot.title}", text)
 
 
 def conditions_line(text: str) -> Any:

@@ -31,6 +31,9 @@ from experiments.suite import Suite, load_suite, shipped_suites
 DEMO = "demo"
 REPRODUCTION = "reproduction-quick"
 
+RESERVED = (REPRODUCTION, "reproduction")
+"""The folders of `paxoscope reproduce`, which no sweep may take."""
+
 _QUICK_OPTIONS = {"quick": True, "backend": None}
 """What `paxoscope reproduce --quick` stores as its options."""
 
@@ -54,10 +57,10 @@ def task_of_folder(name: object, root: Path) -> Task:
     """Return the task that starts or resumes the sweep of a folder. Raise InputError."""
     if not isinstance(name, str) or not destination.is_plain_name(name):
         return task_named(name)
-    if name in all_tasks() and not _has_other_repeats(root / name):
+    if name in all_tasks() and not _has_other_suite(root / name):
         return all_tasks()[name]
     origin = origins.stored(root / name, name)
-    checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, [REPRODUCTION]))
+    checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, RESERVED))
     if checked != origin.suite:  # The command reads the file, and not what was checked.
         raise InputError(f"{name}: its suite was not stored by Paxoscope; run it in a terminal")
     return stored_task(name, root)
@@ -106,14 +109,20 @@ def _has_shipped_suite(folder: Path) -> bool:
     return replace(stored, description=shipped.description) == shipped
 
 
-def _has_other_repeats(folder: Path) -> bool:
-    """Return whether a folder has the points of the shipped suite of its name, but other runs."""
+def _has_other_suite(folder: Path) -> bool:
+    """Return whether a folder has the name of a shipped suite, but stores another one."""
+    has_suite = folder.name in shipped_suites() and os.path.isfile(folder / store.SUITE_FILE)
+    return has_suite and not _has_shipped_suite(folder)
+
+
+def has_shipped_points(folder: Path) -> bool:
+    """Return whether a folder has the points of the shipped suite of its name."""
     try:
         stored = origins.stored(folder, folder.name).suite
         shipped = origins.shipped(folder.name).suite
     except InputError:
         return False
-    return destination.has_same_points(stored, shipped) and not _has_shipped_suite(folder)
+    return destination.has_same_points(stored, shipped)
 
 
 def command_line(task: Task, root: Path) -> str:

@@ -30,7 +30,7 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.time_series.partitions import costs_of_broken_links
 from dashboards.plots.transport_cost import transport_costs
 from dashboards.style import theme
-from experiments.results.peaks import BELOW, has_peaks, without_lower_loads
+from experiments.results.peaks import BELOW, without_lower_loads
 
 Plots = Sequence[theme.Plot[...]]
 
@@ -232,6 +232,4 @@ def _plots_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.Plot[...
 
 
 def _suitable_plots(points: pd.DataFrame, plots: Plots) -> list[theme.Plot[...]]:
-    # Without a search, the cells of `relief` may show as exact what the headline calls a bound.
-    has_same_gains = has_peaks(points)
-    return [plot for plot in plots if (plot is not relief or has_same_gains) and plot.suits(points)]
+    return [plot for plot in plots if plot.suits(points)]

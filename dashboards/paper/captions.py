@@ -23,11 +23,11 @@ from dashboards.paper.about_hosts import have_single_leader, target_of_leader_fa
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.wording import protocol_names, sentence
 from dashboards.plots.catalogue import entry_of
-from dashboards.plots.curves import KEYS, at_lowest_load, size_name
+from dashboards.plots.curves import KEYS, at_lowest_load, size_name, varies
 from dashboards.plots.grid import facts_of
+from dashboards.plots.highest_load import at_highest_load
 from dashboards.plots.latency import delay_measure_for
 from dashboards.plots.relief import baseline_protocol, low_load_points
-from dashboards.plots.time_series.events import select_runs
 from dashboards.plots.view import View
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
@@ -36,7 +36,7 @@ from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.results.estimate import Estimate
 from experiments.results.measures import WAIT, in_tables
-from experiments.results.peaks import has_peaks
+from experiments.results.peaks import BELOW, has_peaks
 from experiments.results.points import aggregate_repeats, is_valid
 from experiments.results.rows import points_in, runs_in
 
@@ -72,6 +72,8 @@ def of_figure(
     If the user has chosen its axes, they replace the first sentence of the plot's caption.
     """
     shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
+    if run_ids := facts_of(figure).get("run_ids"):
+        shown_runs = shown_runs[shown_runs["run_id"].isin(run_ids)]
 
     def fill(placeholder: re.Match[str]) -> str:
         return _PHRASES[placeholder["name"]](shown_runs)
@@ -115,6 +117,20 @@ def _high_load_phrase(runs: pd.DataFrame) -> str:
     return "at the peak" if has_peaks(runs) else f"with {most_clients}"
 
 
+def _drawn_load_phrase(runs: pd.DataFrame) -> str:
+    """Name the load of runs that are all drawn. It has a number only if they share it."""
+    rates = runs["arrival_rate_rps"]
+    if len(at_highest_load(runs)) < len(runs):
+        return "at each load"
+    if has_peaks(runs) and runs["tuned"].all() and (runs["peak_role"] != BELOW).all():
+        return "at the peak"
+    if varies(rates) or (not rates.any() and varies(runs["clients"])):
+        return "at the load that the figure names for each line"
+    if rates.any():
+        return f"at an offered load of {values(rates)} requests/s"
+    return f"with {count(runs['clients'], 'client')}"
+
+
 def _low_load_phrase(runs: pd.DataFrame) -> str:
     idle = low_load_points(aggregate_repeats(runs))
     return f"{count(idle['clients'], 'client')} and {_workload_phrase(idle)}"
@@ -137,21 +153,6 @@ def _faults_sentence(runs: pd.DataFrame) -> str:
     return " ".join([sentence(describe_faults(schedules[0])), *target_of_leader_faults(runs)])
 
 
-def _worst_runs_sentences(runs: pd.DataFrame) -> str:
-    """Say how the runs in a figure of faults were chosen, if it does not show all of them."""
-    text = ""
-    has_repeats = bool(kind_of_intervals(aggregate_repeats(runs)))
-    if has_repeats:
-        text = "Of the repeats, we show the one in which a client waited longest."
-    shown_count = len(select_runs(runs))
-    point_count = len(aggregate_repeats(runs))
-    if shown_count < point_count:
-        text += (
-            f" Of {point_count} configurations, we show the {shown_count} with the longest waits."
-        )
-    return text
-
-
 def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
     """Return a function that gives `text` for runs with repeats, and "" for other runs.
 
@@ -168,6 +169,7 @@ def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
 _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "baseline": lambda runs: theme.protocol_name(baseline_protocol(runs)),
     "delays": _delays_phrase,
+    "drawn_load": _drawn_load_phrase,
     "faults": _faults_sentence,
     "fewest_clients": lambda runs: count(at_lowest_load(runs)["clients"], "client"),
     "hatched": lambda runs: (
@@ -183,7 +185,7 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "unmodelled_cpu": lambda runs: (
         "We did not model CPU cost." if runs["cpu_us_per_request"].isna().all() else ""
     ),
-    "worst_runs": _worst_runs_sentences,
+    "worst_runs": _if_repeated("Of the repeats, we show the one in which a client waited longest."),
 }
 """For each placeholder of a caption, what makes its text from the runs that the figure shows."""
 

@@ -6,7 +6,7 @@ a digest of the results, from which `update` sees whether the files are out of d
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 import pandas as pd
@@ -18,7 +18,11 @@ from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
+from dashboards.plots import headline, throughput
+from dashboards.plots.scatter import custom
 from dashboards.report import figures
+from dashboards.report.failures import Failure
+from dashboards.report.illustrations import figures_of_sweep
 from dashboards.style import theme
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.errors import InputError
@@ -31,6 +35,16 @@ from experiments.results.table_files import digest
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
 
 _TEXT_WIDTH_MAX_CM = 19
+
+_FILE_NAMES: Mapping[theme.Plot[...], str] = {headline.throughput: "throughput", custom: "latency"}
+"""The figures that a paper takes from the findings of a sweep."""
+
+_THROUGHPUT_BY: Mapping[str, theme.Plot[...]] = {
+    "clients": throughput.throughput_by_clients,
+    "replicas": throughput.throughput_by_replicas,
+    "request_bytes": throughput.throughput_by_request_size,
+}
+"""These stand in for the throughput of a sweep along a setting, so files keep their names."""
 
 _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
 
@@ -58,19 +72,11 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     Raises InputError if there is no valid run, or no browser to draw with.
     """
     runs = store.runs(folder)
-    points = aggregate_repeats(runs)
-    plots = of_paper(points, accepted_p99_ms(folder))
-    if not plots:
-        raise InputError(f"{folder}: no run is valid, so there is nothing to write")
-    of_headline = find(runs, points, folder).plot
-    if of_headline and of_headline not in plots:
-        plots.insert(0, of_headline)
+    figure_by_name, caption_by_name = {}, {}
+    for name, figure, caption in _figures(folder, runs):
+        figure_by_name[name], caption_by_name[name] = figure, caption
     make_folder(out)
-    figure_by_plot = {plot: figures.draw(plot, folder, runs) for plot in plots}
-    float_by_name = _save_images(figure_by_plot, out, width_cm)
-    caption_by_name = {
-        plot.__name__: captions.of_figure(plot, figure_by_plot[plot], runs) for plot in plots
-    }
+    float_by_name = _save_images(figure_by_name, out, width_cm)
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
     texts = {
         LATEX_FILE: f"{head}\n{_latex_document(folder, runs, caption_by_name, float_by_name)}",
@@ -80,8 +86,36 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
 
+def _figures(folder: Path, runs: pd.DataFrame) -> Iterator[tuple[str, go.Figure, str]]:
+    """Yield the name of each figure's file, the figure and its caption."""
+    points = aggregate_repeats(runs)
+    plots = of_paper(points, accepted_p99_ms(folder))
+    if not plots:
+        raise InputError(f"{folder}: no run is valid, so there is nothing to write")
+    findings = find(runs, points, folder)
+    if findings.plot and findings.plot not in plots:
+        plots.insert(0, findings.plot)
+    if findings.varied and not findings.plot:
+        of_sweep, further = figures_of_sweep(findings, points, plots)
+        compared = runs if findings.runs is None else findings.runs
+        for each in of_sweep:
+            same = _THROUGHPUT_BY.get(each.options.get("x", ""))
+            if each.plot is headline.throughput and same and same in plots:
+                further = list(dict.fromkeys([same, *further]))
+            elif each.plot in _FILE_NAMES:
+                figure = each.draw(folder, runs, points, findings)
+                if isinstance(figure, Failure):
+                    raise InputError(f"{folder}: {figure.heading}. {figure.reason}")
+                caption = captions.of_figure(each.plot, figure, compared, has_own_axes=True)
+                yield _FILE_NAMES[each.plot], figure, caption
+        plots = further
+    for plot in plots:
+        figure = figures.draw(plot, folder, runs)
+        yield plot.__name__, figure, captions.of_figure(plot, figure, runs)
+
+
 def _save_images(
-    figure_by_plot: Mapping[theme.Plot[...], go.Figure], out: Path, width_cm: float
+    figure_by_name: Mapping[str, go.Figure], out: Path, width_cm: float
 ) -> dict[str, str]:
     """Write each figure as a PDF, and return its environment of LaTeX by its name.
 
@@ -90,11 +124,11 @@ def _save_images(
     has_two_columns = 2 * width_cm <= _TEXT_WIDTH_MAX_CM
     floats = {}
     files: dict[float, dict[Path, go.Figure]] = {}
-    for plot, figure in figure_by_plot.items():
+    for name, figure in figure_by_name.items():
         is_wide = has_two_columns and images.height_problem(images.for_paper(figure, width_cm))
-        floats[plot.__name__] = "figure*" if is_wide else "figure"
+        floats[name] = "figure*" if is_wide else "figure"
         own_width_cm = 2 * width_cm if is_wide else width_cm
-        files.setdefault(own_width_cm, {})[out / f"{plot.__name__}.pdf"] = figure
+        files.setdefault(own_width_cm, {})[out / f"{name}.pdf"] = figure
     for own_width_cm, figure_by_path in files.items():
         images.save(figure_by_path, own_width_cm)
     return floats

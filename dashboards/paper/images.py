@@ -65,7 +65,7 @@ def parse_width(text: str) -> float:
 def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_DPI) -> None:
     """Draw each figure for a column of this width, into its file. A PNG has `dpi` dots per inch.
 
-    Raises InputError if there is no browser, or if a file has another ending than .pdf, .svg, .png.
+    Raises InputError if the browser is missing or fails, or if a file has none of the `FORMATS`.
     """
     for path in figures:
         if path.suffix.lower() not in FORMATS:
@@ -82,7 +82,11 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
             _kaleido_job(for_paper(figures[path], width_cm), file, dpi)
             for path, file in temporary_files.items()
         ]
-        kaleido.write_fig_from_object_sync(jobs, cancel_on_error=True, kopts=kaleido_options)
+        try:
+            kaleido.write_fig_from_object_sync(jobs, cancel_on_error=True, kopts=kaleido_options)
+        except Exception as error:  # The errors of Kaleido and its browser share no other class.
+            reason = " ".join([f"{type(error).__name__}:", *str(error).splitlines()[:1]])
+            raise InputError(f"the browser could not draw the image ({reason})") from error
         for path, file in temporary_files.items():
             replace_file(path, file.read_bytes())
 
@@ -99,6 +103,11 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     arrange = grid_layout.arrange if grid_layout.has_grid(drawn) else page_layout.arrange
     arrange(drawn, width_cm * _PIXELS_PER_CM)
     return drawn
+
+
+def pixels(printed: go.Figure) -> float:
+    """Return the number of pixels in the PNG of a result of `for_paper`."""
+    return float(printed.layout.width * printed.layout.height * (_PRINT_DPI / _SCREEN_DPI) ** 2)
 
 
 def height_problem(printed: go.Figure) -> str:

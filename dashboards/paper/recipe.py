@@ -50,6 +50,8 @@ class Recipe:
 
     def draw(self) -> go.Figure:
         """Draw the figure for a screen. Raises InputError if it does not suit the runs."""
+        if not self.name:
+            raise InputError("figure '': must be the name of a figure, such as throughput")
         entry = CATALOGUE.get(current_name(self.name, CATALOGUE))
         if len(self.folders) > 1 and entry and not entry.takes_points:
             reason = "reads the tables of a single folder; leave out --with"

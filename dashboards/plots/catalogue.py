@@ -21,14 +21,13 @@ import plotly.graph_objects as go
 from dashboards.findings import Findings, accepted_p99_ms, find, read_regions
 from dashboards.findings.usage import read_load
 from dashboards.plots import headline, latency, model_validation, open_loop, throughput, tuning
-from dashboards.plots.curves import busiest
 from dashboards.plots.designs import designs
-from dashboards.plots.distribution import at_highest_load, latency_cdf, latency_distribution
+from dashboards.plots.distribution import latency_cdf, latency_distribution
 from dashboards.plots.grid import facts_of, with_printed_values
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import AUTOMATIC, View, offered_values
-from dashboards.plots.relief import relief
+from dashboards.plots.relief import has_gains, has_relief, relief
 from dashboards.plots.scatter import custom
 from dashboards.plots.time_series.events import has_faults, select_runs
 from dashboards.plots.time_series.faults import runs_with_faults
@@ -66,6 +65,13 @@ _OLD_NAMES = {
 """The current name of each figure, by the name that it had in release 0.1.0."""
 
 
+_PANELS = ("rows", "columns")
+_BARS = ("x", *_PANELS, "log_y")
+_LINES = (*_BARS, "log_x")
+_LATENCY_LINES = (*_LINES, "percentile")
+"""The fields of a `View` that each kind of figure follows."""
+
+
 def _read_points(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [aggregate_repeats(runs)]
 
@@ -88,11 +94,23 @@ class Entry(NamedTuple):
     also_suits: theme.Suits | None = None
     """Further points for which a user can choose the figure, although reports do not."""
 
+    suits_filtered: theme.Suits | None = None
+    """The test of the points that a filter leaves, if the figure needs less than `suits` asks."""
+    follows: Sequence[str] = _LINES
+    """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
+
     def suits(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
-        if self.suits_suite:
-            return self.suits_suite(points)
-        return self.plot.suits(points) or bool(self.also_suits and self.also_suits(points))
+        return self.suits_unasked(points) or bool(self.also_suits and self.also_suits(points))
+
+    def suits_unasked(self, points: pd.DataFrame) -> bool:
+        """Return whether the figure may be shown to a user who has not chosen it."""
+        return (self.suits_suite or self.plot.suits)(points)
+
+    @property
+    def choices(self) -> Sequence[str]:
+        """The fields of a view that a user can choose, beside `where`."""
+        return self.follows if self.takes_view else ()
 
     @property
     def takes_points(self) -> bool:
@@ -113,16 +131,22 @@ class Entry(NamedTuple):
         """
         if "p99_ms_max" in self.options:  # By default, use the latency bound of these results.
             options.setdefault("p99_ms_max", accepted_p99_ms(folder))
+        name = self.plot.__name__
+        for key in _LATENCY_LINES:
+            if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):
+                advice = f"choose only with {', '.join([*self.choices, 'where'])}"
+                raise InputError(f"figure {name!r}: {key} must be left out; {advice}")
         if self.takes_view:
             options["view"] = view
-        elif view.x or view.rows or view.columns:
-            name = self.plot.__name__
-            raise InputError(f"figure {name!r} has fixed axes and panels; choose only with where")
         if not view.where or (self.takes_view and self.takes_points):
             return self.plot(*self.read(folder, runs), **options)
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
-            raise InputError(f"figure {self.plot.__name__!r}: where leaves no valid run")
+            raise InputError(f"figure {name!r}: where leaves no valid run")
+        suits = self.suits_filtered or self.suits
+        if not suits(aggregate_repeats(shown)) and suits(aggregate_repeats(runs)):
+            advice = "keep more values, or choose another figure"
+            raise InputError(f"figure {name!r}: where leaves no runs that it can show; {advice}")
         figure = self.plot(*self.read(folder, shown), **options)
         return _with_filter(figure, view, runs, shown)
 
@@ -162,7 +186,7 @@ def current_name(name: str, offered: Collection[str]) -> str:
     return _OLD_NAMES.get(name, name)
 
 
-def _reproduction_entry(plot: theme.Plot[...]) -> Entry:
+def _reproduction_entry(plot: theme.Plot[...], follows: Sequence[str] = _LINES) -> Entry:
     """Return the entry of a figure that only suits its own suites of the reproduction."""
     own_suites = set(OF_REPRODUCTION[plot.__name__].suites)
 
@@ -175,7 +199,7 @@ def _reproduction_entry(plot: theme.Plot[...]) -> Entry:
         )
         return suites <= own_suites and has_one_folder_per_suite
 
-    return Entry(plot, suits_suite=suits)
+    return Entry(plot, suits_suite=suits, follows=follows)
 
 
 # --- What a figure reads ------------------------------------------------------------------------
@@ -207,6 +231,10 @@ def _read_tables(folder: Path, runs: pd.DataFrame, names: Sequence[str]) -> list
 
 def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[has_faults(runs)]
+
+
+def _has_any_fault(points: pd.DataFrame) -> bool:
+    return bool(points["faults"].any())
 
 
 def _with_faults_if_any(runs: pd.DataFrame) -> pd.DataFrame:
@@ -267,43 +295,61 @@ _ENTRIES = (
     Entry(headline.throughput, read=read_throughput),
     Entry(headline.host_usage, read=read_host_load),
     _reproduction_entry(tuning.throughput_by_batch_and_window),
-    _reproduction_entry(tuning.ablation),
-    _reproduction_entry(latency.latency_without_load),
+    _reproduction_entry(tuning.ablation, _BARS),
+    _reproduction_entry(latency.latency_without_load, _BARS),
     _reproduction_entry(model_validation.calibration),
     Entry(designs),
-    Entry(latency.waits_after_faults, read=_read_trials, shown=_with_faults),
-    Entry(costs_of_broken_links, read=_reader_of_runs(_with_faults, "timeline", "events")),
+    Entry(
+        latency.waits_after_faults,
+        read=_read_trials,
+        shown=_with_faults,
+        suits_filtered=_has_any_fault,
+        follows=(*_PANELS, "log_x"),
+    ),
+    Entry(
+        costs_of_broken_links,
+        read=_reader_of_runs(_with_faults, "timeline", "events"),
+        suits_filtered=_has_any_fault,
+        follows=_BARS,
+    ),
     Entry(
         runs_with_faults,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
         shown=_with_faults,
+        follows=_PANELS,
     ),
-    Entry(latency.latency_by_region, read=read_by_region, also_suits=latency.are_in_regions),
-    Entry(latency.latency_map, read=read_by_region, shown=latency.with_most_hosts),
+    Entry(
+        latency.latency_by_region,
+        read=read_by_region,
+        also_suits=latency.are_in_regions,
+        follows=(*_PANELS, "log_y"),
+    ),
+    Entry(latency.latency_map, read=read_by_region, shown=latency.with_most_hosts, follows=()),
     Entry(transport_costs, read=_read_transport_costs),
     Entry(model_validation.capacity_and_throughput),
-    Entry(relief),
+    Entry(relief, also_suits=has_relief, suits_filtered=has_gains),
     Entry(throughput.landscape),
-    Entry(throughput.throughput_by_workload),
-    Entry(tuning.readers),
-    Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients),
+    Entry(throughput.throughput_by_workload, follows=_BARS),
+    Entry(tuning.readers, follows=_BARS),
+    Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
     Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
-    Entry(latency.delays, shown=_with_faults_if_any),
+    Entry(latency.delays, shown=_with_faults_if_any, follows=_BARS),
     Entry(throughput.throughput_by_clients),
-    Entry(latency.latency_by_clients),
-    Entry(latency.latency_by_throughput, options=("percentile",)),
+    Entry(latency.latency_by_clients, follows=_LATENCY_LINES),
+    Entry(latency.latency_by_throughput, options=("percentile",), follows=_LATENCY_LINES),
     Entry(throughput.throughput_by_replicas),
     Entry(throughput.throughput_by_request_size),
-    Entry(tuning.best_settings, options=("p99_ms_max",)),
-    Entry(usage_of_hosts, read=_reader_of_runs(busiest, "counters"), shown=busiest),
-    Entry(
-        latency_cdf,
-        read=_reader_of_runs(at_highest_load, "timeline", "latency"),
-        shown=at_highest_load,
-    ),
+    Entry(tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")),
+    Entry(usage_of_hosts, read=_reader_of_runs(_all_runs, "counters"), follows=_PANELS),
+    Entry(latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS),
     # These suit no points by themselves. A page or a user asks for them by name.
-    Entry(custom, options=("x", "y", "percentile", "facet")),
-    Entry(latency_under_load, read=_reader_of_runs(_all_runs, "latency"), options=("percentile",)),
+    Entry(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
+    Entry(
+        latency_under_load,
+        read=_reader_of_runs(_all_runs, "latency"),
+        options=("percentile",),
+        follows=_LATENCY_LINES,
+    ),
     Entry(run_over_time, read=_reader_of_first_run("timeline", "latency", "counters", "events")),
     Entry(latency_distribution, read=_reader_of_first_run("latency", "timeline")),
 )

@@ -101,6 +101,8 @@ def find_dimensions(
 
 def _stands_for(name: str, key: str, variation: Variation) -> bool:
     """Return whether `name` is a case, a preset or a folder, and determines the setting `key`."""
+    if key == "backend":  # A reader must see what was simulated, whatever a case is called.
+        return False
     if name in _SET_BY_PRESET:
         return key in _SET_BY_PRESET[name] and variation.follows(key, name)
     is_name = name in ("case", "folder") and name in variation.keys
@@ -126,7 +128,9 @@ def _is_spelled_out(
 
 def repeats_protocol(name: str, protocol: str) -> bool:
     """Return whether the name of a case says nothing that the name of its protocol does not."""
-    return any(letters(name) in letters(each) for each in (protocol, theme.protocol_name(protocol)))
+    spellings = protocol, theme.protocol_name(protocol), theme.short_name(protocol)
+    words = {letters(word) for each in spellings for word in (each, *each.split())}
+    return letters(name) in words or {*map(letters, name.split())} <= words
 
 
 def letters(name: str) -> str:

@@ -13,9 +13,14 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import Curve, busiest
+from dashboards.plots.curves import Curve
 from dashboards.plots.grid import Json, Subplot, draw_grid
-from dashboards.plots.highest_load import has_points, load_notes, place_at_highest_load
+from dashboards.plots.highest_load import (
+    has_points,
+    load_notes,
+    place_at_highest_load,
+    with_drawn_runs,
+)
 from dashboards.plots.layout import AUTOMATIC, View
 from dashboards.plots.traces import step_line
 from dashboards.style import theme
@@ -54,19 +59,12 @@ def _cumulative_steps(buckets: pd.DataFrame) -> pd.DataFrame:
 # --- Several protocols --------------------------------------------------------------------------
 
 
-def at_highest_load(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the runs with the highest offered load, and with the most clients of each curve."""
-    rates = runs["arrival_rate_rps"]
-    is_closed_loop = rates == 0
-    return busiest(runs[is_closed_loop | (rates == rates.max())])
-
-
 @theme.plot(
     "Latency distribution by protocol",
     "All repeats are pooled. Left: the share of "
     "requests that took at most the given time. Right: the share that took longer, which shows the "
     f"tail. A tail ends where fewer than {FEW_REQUESTS} samples remain.",
-    caption="Cumulative distribution of the latency {high_load}, and its complement on a "
+    caption="Cumulative distribution of the latency {drawn_load}, and its complement on a "
     f"logarithmic scale, which ends where fewer than {FEW_REQUESTS} samples remain. {{pooled}}",
     suits=has_points,
 )
@@ -75,6 +73,7 @@ def latency_cdf(
 ) -> go.Figure:
     """Plot the CDF and the CCDF of the latency at the highest load. All runs must be valid."""
     layout = place_at_highest_load(runs, view)
+    latency = latency[latency["run_id"].isin(layout.points["run_id"])]
     subplots = []
     for panel in layout.panels:
         pairs = [
@@ -89,7 +88,8 @@ def latency_cdf(
             Subplot(panel.row, left, panel.labels, cdfs, x, _CDF_AXIS, scale),
             Subplot(panel.row, left + 1, panel.labels, tails, x, _tail_axis(tails), scale),
         ]
-    return draw_grid(latency_cdf.title, layout, subplots, notes=load_notes(layout))
+    figure = draw_grid(latency_cdf.title, layout, subplots, notes=load_notes(layout))
+    return with_drawn_runs(figure, layout)
 
 
 def _tail_axis(tails: Sequence[Json]) -> Json:

@@ -142,7 +142,7 @@ def _spread_labels(
 
 @theme.plot(
     "Load on each host",
-    "Each protocol shows its busiest resource. Equal bars mean that its load is balanced.",
+    "The leader and the other hosts each show their busiest resource.",
 )
 def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
     """Plot the usage of the leader's host and of the others in the compared runs.

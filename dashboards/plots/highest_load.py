@@ -1,16 +1,21 @@
 """Lays out figures that show runs at one load, with several panels side by side for each."""
 
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
 import pandas as pd
+import plotly.graph_objects as go
 
-from dashboards.plots.curves import LOADS, varies
+from dashboards.plots.curves import LOADS, busiest, records_of
+from dashboards.plots.grid import facts_of
 from dashboards.plots.layout import Layout, View, place_settings
 from dashboards.style import setting_labels
+from dashboards.style.markup import plain_text
 from experiments.errors import InputError
+from experiments.results.rows import Point, cell
 
 
 def has_points(points: pd.DataFrame) -> bool:
@@ -18,23 +23,56 @@ def has_points(points: pd.DataFrame) -> bool:
     return not points.empty
 
 
-def place_at_highest_load(runs: pd.DataFrame, view: View) -> Layout:
-    """Return the layout of valid runs. It has no x axis, and leaves the columns to the figure."""
-    # A reader of the catalogue has applied the filter, and has then left out the lower loads.
+def at_highest_load(runs: pd.DataFrame, loads: Collection[str] = LOADS) -> pd.DataFrame:
+    """Return the runs with the highest offered load of each case, and most clients of each curve.
+
+    Of the two, only the settings among `loads` select runs.
+    """
+    if "arrival_rate_rps" in loads:
+        rates = runs["arrival_rate_rps"].to_numpy()
+        highest = runs.groupby("case")["arrival_rate_rps"].transform("max").to_numpy()
+        runs = runs[(rates == 0) | (rates == highest)]
+    return busiest(runs) if "clients" in loads else runs
+
+
+def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str] = LOADS) -> Layout:
+    """Return the layout of valid runs. It has no x axis, and leaves the columns to the figure.
+
+    Of the settings `loads`, it has only the highest values, unless the view gives them panels.
+    """
+    without_panels = {*loads} - {view.rows, view.columns}
+    runs = at_highest_load(runs[view.is_shown(runs)], without_panels)
     where = {key: _present(runs, key, values) for key, values in view.where.items()}
     return place_settings(
         runs, replace(view, where=where), x="", directions=("rows",), at_load="highest"
     )
 
 
+def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
+    """Record in a figure which runs it shows, for its caption."""
+    run_ids = sorted(layout.points["run_id"])
+    return figure.update_layout(meta={**facts_of(figure), "run_ids": run_ids})
+
+
 def load_notes(layout: Layout) -> Iterator[str]:
-    """Yield the load in words if the layout gives it no place. A caller may have chosen it."""
-    points = layout.points
-    placed = {layout.rows, layout.columns, *(each.setting for each in layout.printed)}
-    is_open_loop = points["arrival_rate_rps"].all()
-    load = "arrival_rate_rps" if is_open_loop else "clients"
-    if not (layout.tuning or load in placed or varies(points[load])):
-        yield setting_labels.phrase(load, points[load].tolist()[0])
+    """Yield the loads in words, unless a printed value, a title or the legend has them."""
+    if layout.tuning:
+        return
+    is_shared = len({*map(_load_phrase, records_of(layout.points))}) == 1
+    notes = []
+    for panel in layout.panels:
+        loads = {plain_text(curve.name): _load_phrase(curve.records[0]) for curve in panel.curves}
+        for name, load in loads.items():
+            if load in re.split("[,;] ", ", ".join([layout.note, *panel.labels, name])):
+                continue
+            owner = [*panel.labels, *([name] if len({*loads.values()}) > 1 else [])]
+            notes.append(load if is_shared else f"{', '.join(owner)}: {load}.")
+    yield from dict.fromkeys(notes)
+
+
+def _load_phrase(run: Point) -> str:
+    key = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
+    return setting_labels.phrase(key, cell(run, key))
 
 
 def _present(runs: pd.DataFrame, key: str, wanted: Sequence[Any]) -> Sequence[Any]:

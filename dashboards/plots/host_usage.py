@@ -16,7 +16,12 @@ from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import Curve, varies
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
-from dashboards.plots.highest_load import has_points, load_notes, place_at_highest_load
+from dashboards.plots.highest_load import (
+    has_points,
+    load_notes,
+    place_at_highest_load,
+    with_drawn_runs,
+)
 from dashboards.plots.layout import AUTOMATIC, Panel, View
 from dashboards.plots.time_series.event_marks import above_panel, whole_panel
 from dashboards.style import setting_labels, theme
@@ -46,8 +51,8 @@ _BAR_PIXELS = 26
     suits=has_points,
 )
 def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the usage at the highest load, with a column for each resource that was measured."""
-    layout = place_at_highest_load(runs, view)
+    """Plot the usage with the most clients, with a column for each resource that was measured."""
+    layout = place_at_highest_load(runs, view, ["clients"])
     used = _usage_by_role(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
     resources = [key for key in PANELS if used[key].notna().any()]
     subplots: list[Subplot] = []
@@ -75,7 +80,7 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
         if subplot.traces and all(pd.isna(bars["x"]).all() for bars in subplot.traces):
             middle = above_panel(number) | {"x": 0.5, "y": 0.5}  # The axis ends at 1.
             figure.add_annotation(text=theme.NOT_MODELLED, font={"color": theme.MUTED}, **middle)
-    return figure
+    return with_drawn_runs(figure, layout)
 
 
 def _bars_of(curves: Sequence[Curve], used: pd.DataFrame) -> pd.DataFrame:

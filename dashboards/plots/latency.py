@@ -36,6 +36,7 @@ from dashboards.plots.distribution import (  # Released programs import it from 
 from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
 from dashboards.plots.grid import Subplot, draw_grid, with_printed_values
 from dashboards.plots.guides import halo, legend_entry
+from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings, usual_load
 from dashboards.plots.open_loop import has_offered_loads
 from dashboards.plots.scatter import latency_axis
@@ -146,9 +147,10 @@ def _latency_lines(
     """
     rates, medians = curve.rows[x].tolist(), curve.rows[_KNEE_MEASURE].tolist()
     index = knee(rates, medians) if has_knee else None
+    hovers = [hover_text(curve.name, point) for point in curve.records]
     traces = []
     for name in percentiles:
-        trace = measured_line(curve, x, LATENCIES[name]) | {"meta": name}
+        trace = measured_line(curve, x, LATENCIES[name], hovers) | {"meta": name}
         if name != _KNEE_PERCENTILE:
             trace["line"] |= _look(name)["line"]
             trace["marker"]["size"] = _look(name)["marker"]["size"]

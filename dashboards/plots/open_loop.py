@@ -89,7 +89,7 @@ def _load_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     marker = {"color": colour, "size": 9, "symbol": symbols, "line": {"width": 2, "color": colour}}
     hovers = [*map(_load_hover_text, curve.records)]
     kind = None if curve.rows["kept_up"].all() else _OVERLOADED
-    return [measured_line(curve, x, y) | {"marker": marker, "hovertext": hovers, "meta": kind}]
+    return [measured_line(curve, x, y, hovers) | {"marker": marker, "meta": kind}]
 
 
 def _load_hover_text(row: Point) -> str:

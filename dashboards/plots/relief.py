@@ -82,6 +82,17 @@ def has_relief(points: pd.DataFrame) -> bool:
         return False
     if points.duplicated(["protocol", *_CELL_SETTINGS, "clients", "peak_role"]).any():
         return False  # Cases differ in something that the figure has no place for.
+    return has_gains(points)
+
+
+def _has_relief_at_peaks(points: pd.DataFrame) -> bool:
+    """Return whether protocols with and without offloading are compared, at peaks and low load."""
+    # Without a search, a cell may show as exact what the headline calls a bound.
+    return has_peaks(points) and has_relief(points)
+
+
+def has_gains(points: pd.DataFrame) -> bool:
+    """Return whether some protocol can be compared with one without offloading."""
     return any(points["protocol"] == baseline_protocol(points)) and not gains(points).empty
 
 
@@ -184,7 +195,7 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     "The bars show the latency at low load.",
     caption="Highest throughput relative to {baseline} (cells), and median latency with "
     "{low_load} (bars).",
-    suits=has_relief,
+    suits=_has_relief_at_peaks,
 )
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""

@@ -92,7 +92,8 @@ def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.F
     points = without_lower_loads(points)
     case_counts = points.groupby("workload")["case"].nunique()
     x = "case" if varies(points["case"]) and case_counts.max() == 1 else "workload"
-    highest = points.groupby("workload")[THROUGHPUT].transform("max")
+    shown_rps = points[THROUGHPUT].where(view.is_shown(points))
+    highest = shown_rps.groupby(points["workload"].to_numpy()).transform("max")
     relative = {f"{_RELATIVE}{end}": points[f"{THROUGHPUT}{end}"] / highest for end in ENDS}
     points = points.assign(**relative, number=points[THROUGHPUT].map(theme.format_si))
     share = Axis(_RELATIVE, "Throughput (% of the highest)", ".0%")

@@ -4,6 +4,7 @@ A *point* is one combination of settings with its results. A `Curve` has the poi
 that form a line. Its protocol selects the colour, and its `rank` the dashes and the marker.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 import pandas as pd
@@ -22,10 +23,14 @@ _CELL_OPACITY_MAX = 0.6
 """The opacity of the cell with the highest value. Text is still readable on it."""
 
 
-def measured_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
-    """Return the trace of a curve, with error bars if the table has intervals of `y`."""
+def measured_line(curve: Curve, x: str, y: str, hovers: Sequence[str] = ()) -> dict[str, Any]:
+    """Return the trace of a curve, with error bars if the table has intervals of `y`.
+
+    `hovers` replace the usual labels of its points, which take long to write.
+    """
     # A dict, because Plotly would validate a go.Scatter twice.
     rows = curve.rows
+    texts = list(hovers) or [hover_text(curve.name, row) for row in curve.records]
     return {
         "type": "scatter",
         "x": rows[x].tolist(),
@@ -37,7 +42,7 @@ def measured_line(curve: Curve, x: str, y: str) -> dict[str, Any]:
         "legendgroup": curve.name,
         "line": theme.line(curve.protocol, theme.dash(curve.rank)),
         "marker": theme.marker(curve.protocol, curve.rank),
-        **marker_attributes(rows, [hover_text(curve.name, row) for row in curve.records]),
+        **marker_attributes(rows, texts),
     }
 
 

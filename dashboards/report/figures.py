@@ -8,7 +8,7 @@ headline, is the one sentence that sums up its runs, and has one or two figures.
 """
 
 from collections.abc import Iterator, Mapping
-from dataclasses import fields, replace
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -76,7 +76,7 @@ def figure(
         options |= own
     for key in options:
         if key not in entry.options:
-            known = dict.fromkeys([*entry.options, *(each.name for each in fields(View))])
+            known = dict.fromkeys([*entry.options, *entry.choices, "where"])
             raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, known)}")
     if not view.x and usual_x not in (view.rows, view.columns, *view.where):
         view = replace(view, x=usual_x)

@@ -13,14 +13,16 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings import Findings
+from dashboards.findings.questions import BY_CLIENTS, Plots
 from dashboards.findings.sweep import load_setting
 from dashboards.plots import headline
 from dashboards.plots.catalogue import entry_of, read_host_load, read_throughput
-from dashboards.plots.curves import matching, split_into_curves
+from dashboards.plots.curves import has_curves_by_clients, matching, split_into_curves
 from dashboards.plots.dimensions import PROTOCOL
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import View
 from dashboards.plots.scatter import LATENCY, custom
+from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import setting_labels, theme
 from experiments.results.peaks import as_asked
@@ -92,6 +94,23 @@ def usage_figure(findings: Findings) -> Illustration | None:
     """Return the load on the hosts in the comparison of a finding on throughput, if it has one."""
     has_usage = findings.comparison and not findings.plot
     return Illustration(headline.host_usage, {}) if has_usage else None
+
+
+def figures_of_sweep(
+    findings: Findings, points: pd.DataFrame, plots: Plots
+) -> tuple[list[Illustration], list[theme.Plot[...]]]:
+    """Return the figures of the page Findings, and those of the `plots` that add to them.
+
+    The latency against the load is left to the `plots`.
+    """
+    chosen = main_figure(findings, points), latency_figure(findings, points), usage_figure(findings)
+    of_sweep = [each for each in chosen if each and each.plot is not latency_under_load]
+    left_out = {each.plot for each in of_sweep}
+    if not has_curves_by_clients(points):  # They would have a single marker in each panel.
+        left_out.update(BY_CLIENTS)
+    if Illustration(headline.throughput, {"x": "clients"}) in of_sweep:
+        left_out.add(throughput_by_clients)
+    return of_sweep, [plot for plot in plots if plot not in left_out]
 
 
 def _compared(findings: Findings, points: pd.DataFrame) -> pd.DataFrame:

@@ -14,20 +14,16 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.findings import Findings, accepted_p99_ms, find, listed
-from dashboards.findings.questions import BY_CLIENTS, of_report
+from dashboards.findings.questions import of_report
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import intervals, to_latex
-from dashboards.plots import headline
-from dashboards.plots.curves import has_curves_by_clients
-from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.need_curves import has_need_curves, need_curves
-from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.world_map import place_name
 from dashboards.report import html
 from dashboards.report.failures import Failure, attempt
 from dashboards.report.figures import draw, draw_headline
-from dashboards.report.illustrations import Illustration, latency_figure, main_figure, usage_figure
+from dashboards.report.illustrations import figures_of_sweep
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -127,24 +123,11 @@ def _draw_figures(
     regions = findings.regions if findings.runs is None else None
     drawn = []
     if findings.varied and advice is None:
-        of_sweep = _illustrations_of_sweep(findings, points)
+        of_sweep, plots = figures_of_sweep(findings, points, plots)
         drawn = [(each.plot, each.draw(folder, runs, points, findings)) for each in of_sweep]
-        # Figures along the clients would have a single marker in each panel.
-        has_clients = has_curves_by_clients(points)
-        plots = [plot for plot in plots if has_clients or plot not in BY_CLIENTS]
-        shown = {each.plot for each in of_sweep}
-        if Illustration(headline.throughput, {"x": "clients"}) in of_sweep:
-            shown.add(throughput_by_clients)
-        plots = [plot for plot in plots if plot not in shown]
     drawn += [(plot, attempt(plot, partial(draw, plot, folder, runs, regions))) for plot in plots]
     failures = [figure for _, figure in drawn if isinstance(figure, Failure)]
     return [(plot, figure) for plot, figure in drawn if not isinstance(figure, Failure)], failures
-
-
-def _illustrations_of_sweep(findings: Findings, points: pd.DataFrame) -> list[Illustration]:
-    """Return the figures of the page Findings. `of_report` has those against the load."""
-    shown = main_figure(findings, points), latency_figure(findings, points), usage_figure(findings)
-    return [each for each in shown if each and each.plot is not latency_under_load]
 
 
 def _period(runs: pd.DataFrame) -> str:

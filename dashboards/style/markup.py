@@ -51,7 +51,7 @@ def figure_text(text: str) -> str:
     The result is also valid HTML. If the text is written from right to left, it does not move what
     follows it.
     """
-    if any(bidirectional(character) in _RIGHT_TO_LEFT for character in text):
+    if not text.isascii() and any(bidirectional(character) in _RIGHT_TO_LEFT for character in text):
         text = f"{_ISOLATE_START}{text}{_ISOLATE_END}"
     # Quotes stay, because Plotly does not know `&quot;`. `$` starts TeX, and `%{` a template.
     return escape(text, quote=False).replace("$", "&#36;").replace("%{", "&#37;{")

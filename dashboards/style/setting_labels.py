@@ -21,6 +21,8 @@ from experiments.results.variants import variant_of
 from experiments.suite import AUTO, Suite
 from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
 
+_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role")]
+
 _SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
 """What labels call these settings. Most others keep their names."""
 
@@ -154,8 +156,8 @@ def non_default_settings(row: RunOrPoint) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
     preset_names = [str(cell(row, key)) for key in IMPLIED]
     default = defaults(*preset_names)
-    keys = (key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role"))
-    return {key: format_value(cell(row, key)) for key in keys if cell(row, key) != default[key]}
+    values: Mapping[str, object] = row
+    return {key: format_value(values[key]) for key in _SETTINGS if values[key] != default[key]}
 
 
 def hover_lines(row: RunOrPoint) -> dict[str, str]:

@@ -254,7 +254,7 @@ class Plot(Generic[P]):
         update_wrapper(self, draw)
         self._draw = draw
         self.title = title
-        self.description = description.replace(ERROR_BARS, "").strip()
+        self.description = description
         """How to read the figure, whatever it has drawn. `describe` adds its marks."""
         self.caption = caption or f"{title}."
         """The caption for a paper. `dashboards.paper.captions` fills in the names in braces."""

@@ -43,25 +43,26 @@ def is_plain_name(name: str) -> bool:
 def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) -> Destination:
     """Return the folder of this name for a suite. Raise InputError if the suite must not use it.
 
-    The names of shipped suites are kept for them, and `reserved` for other commands.
+    A new folder leaves the names of shipped suites to them. `reserved` are for other commands.
     """
     if not is_plain_name(name):
         raise InputError(
             f"must have at most {NAME_LENGTH_MAX} letters, digits, spaces, dots or hyphens, "
             "and begin and end with a letter or a digit"
         )
+    folder = root / name
+    if name not in reserved and not folder.is_symlink():
+        with suppress(InputError):
+            former = origins.stored(folder, name).suite
+            if _extends(suite, former):
+                return Destination(name, former.name, _finished_ids(folder))
     is_of_other_suite = name in shipped_suites() and not has_same_points(
         origins.shipped(name).suite, suite
     )
     if name in reserved or is_of_other_suite:
         raise InputError(f"{name} is kept for a shipped suite; choose another name")
-    folder = root / name
     if _is_free(folder):
         return Destination(name, name)
-    with suppress(InputError):
-        former = origins.stored(folder, name).suite
-        if not folder.is_symlink() and _extends(suite, former):
-            return Destination(name, former.name, _finished_ids(folder))
     raise InputError(f"the folder {name} exists, and holds something else; choose another name")
 
 

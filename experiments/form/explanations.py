@@ -9,15 +9,13 @@ from actors.plugins.spelling import counted
 from experiments.form import size
 from experiments.form.destination import Destination
 from experiments.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
-from experiments.form.origins import Origin
+from experiments.form.origins import DEFAULTS, Origin
 from experiments.form.review import Review
 from experiments.results.precision import is_random
 from experiments.results.word_lists import listed
 from experiments.runner.time_estimate import format_duration
 from experiments.suite import Suite
 from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with
-
-_DEFAULTS = Suite(name="defaults")
 
 
 class Reading(NamedTuple):
@@ -39,7 +37,7 @@ def reading(result: Review, key: str) -> Reading:
         typed = [_profile_in_words(value) for value in values]
     if key in SUITE_FIELDS:
         return Reading(
-            typed, "" if values else f"Default: {with_unit(key, getattr(_DEFAULTS, key))}."
+            typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
         )
     if result.suite is None:
         return Reading(typed)

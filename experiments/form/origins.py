@@ -20,7 +20,7 @@ from experiments.suite import Suite, cases, load_suite, shipped_suites
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
 
-_DEFAULTS = Suite(name="defaults")
+DEFAULTS = Suite(name="defaults")
 
 _UNEDITABLE_KEYS = ("revision", "p99_ms_max")
 """The keys of a suite that have no field. The form keeps their values."""
@@ -45,13 +45,13 @@ class Origin(NamedTuple):
     def kept(self) -> dict[str, Value]:
         """What the suite sets and the form cannot edit, beside its cases."""
         values = {key: getattr(self.suite, key) for key in _UNEDITABLE_KEYS}
-        return {key: value for key, value in values.items() if value != getattr(_DEFAULTS, key)}
+        return {key: value for key, value in values.items() if value != getattr(DEFAULTS, key)}
 
     def values_of(self, key: str) -> list[Value]:
         """Return the values that the suite gives a field; none if it leaves the default."""
         if key in SUITE_FIELDS:
             value = getattr(self.suite, key)
-            return [] if value == getattr(_DEFAULTS, key) else [value]
+            return [] if value == getattr(DEFAULTS, key) else [value]
         if key in self.suite.axes:
             return self.suite.axes[key]
         return [self.suite.base[key]] if key in self.suite.base else []
@@ -118,7 +118,7 @@ def stored(folder: Path, name: str) -> Origin:
 
 def _with_values(suite: Suite, key: str, values: list[Value]) -> Suite:
     if key in SUITE_FIELDS:
-        return replace(suite, **{key: values[0] if values else getattr(_DEFAULTS, key)})
+        return replace(suite, **{key: values[0] if values else getattr(DEFAULTS, key)})
     base = {other: value for other, value in suite.base.items() if other != key}
     axes = {other: axis for other, axis in suite.axes.items() if other != key}
     if len(values) == 1:

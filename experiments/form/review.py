@@ -73,6 +73,11 @@ def review(
     if result.errors:
         result.suite = None
         return result
+    try:
+        size.check_memory(result.points)
+    except InputError as error:
+        result.errors[WHOLE_SWEEP] = str(error)
+        return result
     name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, result.suite, root)
     try:
         result.destination = destination.choose(name, result.suite, root, reserved)

@@ -1,18 +1,26 @@
 """How large a sweep is, and how large one may be that a browser starts."""
 
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from functools import lru_cache
 
 from experiments.errors import InputError
 from experiments.runner.suite_estimate import expected_total_s
 from experiments.runner.time_estimate import expected_s, format_duration
 from experiments.suite import RunSpec, Suite, expand
+from experiments.suite.run_config import RunConfig
 
 RUNS_MAX = 2000
 HOURS_MAX = 6
 PEAKS_MAX = 200
 """The most points of a suite that searches peaks. Estimating one search takes up to 0.1 s."""
+
+MEMORY_MAX_GB = 2
+"""The most memory that the clients of one run and their requests may need."""
+
+_BYTES_PER_CLIENT = 250
+_BYTES_PER_CLIENT_AND_REPLICA = 175
+"""Both are measured, in docs/internals/benchmarks.md."""
 
 _USE_A_TERMINAL = "Use fewer values, or download the suite and run it in a terminal."
 
@@ -49,6 +57,20 @@ def check_runs(suite: Suite) -> None:
         raise InputError(
             f"The sweep has up to {runs:,} runs, and the limit is {RUNS_MAX:,}. {_USE_A_TERMINAL}"
         )
+
+
+def check_memory(points: Iterable[RunConfig]) -> None:
+    """Raise InputError if the clients of a point, each with one request, need too much memory."""
+    for point in points:
+        state_bytes = _BYTES_PER_CLIENT + _BYTES_PER_CLIENT_AND_REPLICA * point.replicas
+        needed_gb = point.clients * (state_bytes + point.request_bytes) / 1e9
+        if needed_gb > MEMORY_MAX_GB:
+            raise InputError(
+                f"{point.clients:,} clients with requests of {point.request_bytes:,} bytes on "
+                f"{point.replicas} hosts need about {needed_gb:,.1f} GB of memory, and the limit "
+                f"is {MEMORY_MAX_GB} GB. Use fewer clients, or download the suite and run it in a "
+                "terminal."
+            )
 
 
 def is_open_ended(suite: Suite) -> bool:

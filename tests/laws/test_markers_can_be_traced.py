@@ -16,6 +16,7 @@ import pytest
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.grid import NOTES
+from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import View
 from dashboards.plots.scatter import custom
 from dashboards.style import theme
@@ -49,6 +50,8 @@ SWEEPS_PER_SEED = 3
 class Sweep(NamedTuple):
     points: pd.DataFrame
     varied: list[str]
+    runs: pd.DataFrame | None = None
+    """One for each point."""
 
 
 def drawn_sweep(draw: Draw) -> Sweep:
@@ -74,8 +77,9 @@ def drawn_sweep(draw: Draw) -> Sweep:
         for load in loads:
             latencies = dict.fromkeys([key for key in row if "_ms_p" in key], draw.uniform(1, 50))
             rows.append(row | load | latencies | {"throughput_rps": draw.uniform(100, 900)})
-    points = aggregate_repeats(pd.DataFrame(rows))
-    return Sweep(points, [key for key in varied if points[key].nunique() > 1])
+    runs = pd.DataFrame(rows)
+    points = aggregate_repeats(runs)
+    return Sweep(points, [key for key in varied if points[key].nunique() > 1], runs)
 
 
 def drawn_view(draw: Draw, sweep: Sweep) -> View:
@@ -153,8 +157,12 @@ def assert_is_traceable(figure: go.Figure, sweep: Sweep) -> None:
 def test_markers_can_be_traced_to_their_settings(draw: Draw) -> None:
     for _ in range(SWEEPS_PER_SEED):
         sweep = drawn_sweep(draw)
-        for figure in figures_of(sweep.points, drawn_view(draw, sweep)):
+        view = drawn_view(draw, sweep)
+        for figure in figures_of(sweep.points, view):
             assert_is_traceable(figure, sweep)
+        assert sweep.runs is not None
+        of_runs = latency_under_load(sweep.runs, pd.DataFrame(), view=view)
+        assert_is_traceable(of_runs, sweep._replace(points=sweep.runs))
 
 
 def test_hosts_at_their_peaks_are_not_joined_as_if_they_were_loads() -> None:

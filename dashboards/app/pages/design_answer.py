@@ -61,7 +61,8 @@ def number_components(advice: Advice) -> Iterator[Any]:
     bars = [_bar(advice, design, highest_rps) for design in advice.designs]
     yield html.Div(bars, id="design-bars")
     if has_need_curves(advice):
-        yield graph("latency-against-load", need_curves(advice), tools=[figure_help(need_curves)])
+        figure = need_curves(advice)
+        yield graph("latency-against-load", figure, tools=[figure_help(need_curves, figure)])
     peaks, *other_tables = advice.tables()
     for texts in [_without_columns_of_bars(peaks), *other_tables]:
         yield dmc.Title(texts.title, order=2, fz="md")

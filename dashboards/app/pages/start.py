@@ -145,8 +145,9 @@ def _task_card(
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
-    with suppress(InputError):  # Its folder may have got more repeats.
-        task = tasks.task_of_folder(name, results.root)
+    if tasks.has_shipped_points(results.root / name):  # It may have got more repeats.
+        with suppress(InputError):
+            task = tasks.task_of_folder(name, results.root)
     if conflict := tasks.conflict(task, results.root):
         # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))

@@ -54,7 +54,7 @@ class _Form:
         self.entries = {
             str(each["entry"]): _as_entry(value) for each, value in zip(ids, values, strict=True)
         }
-        self.review = review(self.origin, self.entries, results.root, [tasks.REPRODUCTION])
+        self.review = review(self.origin, self.entries, results.root, tasks.RESERVED)
 
     @property
     def edited_query(self) -> FormQuery:

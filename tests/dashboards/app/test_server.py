@@ -145,7 +145,7 @@ def test_markup_in_results_is_shown_as_text(browser: Browser, hostile: Path) -> 
     runs = pd.read_parquet(hostile / "hostile" / "runs.parquet")
     with open_site(browser, hostile) as site:
         site.page.on("dialog", lambda dialog: (dialogs.append(dialog.message), dialog.dismiss()))
-        page = site.open("/runs", folders="hostile", facet="case")
+        page = site.open("/runs", folders="hostile", columns="case")
         expect(page.locator(TRACES).first).to_be_attached()
         _assert_harmless(site)
         for run in runs["run_id"][:2]:  # The first has failed.

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
@@ -104,4 +105,14 @@ def test_a_sweep_of_replicas_is_drawn_by_replicas(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3, 5), clients=(100,)))
     document.write(tmp_path, tmp_path / "paper", 8.4)
     drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
-    assert drawn == {"throughput_by_replicas", "usage_of_hosts", "latency_cdf"}
+    assert drawn == {"throughput_by_replicas", "latency", "usage_of_hosts", "latency_cdf"}
+
+
+def test_a_sweep_of_another_setting_is_drawn_along_it_as_in_the_report(tmp_path: Path) -> None:
+    runs = runs_of(clients=(100,), repeats=1)
+    parts = [runs.assign(window=each, run_id=runs["run_id"] + str(each)) for each in (2, 4, 8)]
+    write_results(tmp_path, pd.concat(parts, ignore_index=True))
+    document.write(tmp_path, tmp_path / "paper", 8.4)
+    drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
+    assert drawn == {"throughput", "latency", "usage_of_hosts", "latency_cdf"}
+    assert "Throughput against window" in (tmp_path / "paper" / "results.md").read_text()

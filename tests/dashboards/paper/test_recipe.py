@@ -6,6 +6,7 @@ from pathlib import Path
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.paper import images
 from dashboards.paper.recipe import Recipe, folder_names, parse_runs, parse_where
 from experiments.errors import InputError
 from tests.dashboards.paper.test_grid_layout import grid_runs
@@ -58,3 +59,18 @@ def test_the_caption_of_a_figure_of_one_run_has_no_setup_of_all_runs(folder: Pat
 
 def test_folders_with_equal_names_are_told_apart_by_their_parents() -> None:
     assert folder_names([Path("/a/b/c"), Path("/a/d/c")]) == ["b/c", "d/c"]
+
+
+def test_an_empty_name_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="name of a figure"):
+        Recipe([tmp_path], "").draw()
+
+
+def test_a_failure_of_the_browser_is_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object, **__: object) -> None:
+        raise RuntimeError("closed\nand more")
+
+    monkeypatch.setattr("kaleido.write_fig_from_object_sync", fail)
+    monkeypatch.setattr(images, "_find_browser", str)
+    with pytest.raises(InputError, match=r"closed\)$"):
+        images.save({}, 8.4)

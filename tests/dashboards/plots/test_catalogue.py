@@ -2,13 +2,18 @@
 
 import pkgutil
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
 from dashboards import plots
 from dashboards.plots.catalogue import CATALOGUE, current_name
+from dashboards.plots.view import View
 from dashboards.style.theme import Plot
+from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES
+from tests.dashboards.plots.test_relief import relieved_runs
+from tests.dashboards.result_set import results_with_faults, runs_of
 
 IN_LINKS = {
     "throughput": "throughput_by_clients",
@@ -77,3 +82,25 @@ def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
     }
     others = {"need_curves", "run_in_progress", "scatter_plot"}
     assert found - others == CATALOGUE.keys()
+
+
+@pytest.mark.parametrize(
+    ("name", "view"),
+    [
+        ("landscape", View(percentile="p99")),
+        ("latency_at_equal_load", View(percentile="p95")),
+        ("latency_cdf", View(log_x=False)),
+        ("latency_distribution", View(log_y=True)),
+    ],
+)
+def test_a_choice_that_a_figure_would_ignore_is_refused(name: str, view: View) -> None:
+    with pytest.raises(InputError, match="must be left out"):
+        CATALOGUE[name].draw(Path(), runs_of(repeats=1), view)
+
+
+def test_a_filter_that_leaves_nothing_to_show_is_refused() -> None:
+    with pytest.raises(InputError, match="where leaves"):
+        CATALOGUE["relief"].draw(Path(), relieved_runs(), View(where={"protocol": "raft"}))
+    runs = results_with_faults("", "2 kill host leader").runs
+    with pytest.raises(InputError, match="where leaves"):
+        CATALOGUE["runs_with_faults"].draw(Path(), runs, View(where={"faults": ""}))

@@ -6,10 +6,10 @@ import pytest
 
 from dashboards.plots.distribution import (
     FEW_REQUESTS,
-    at_highest_load,
     latency_cdf,
     latency_distribution,
 )
+from dashboards.plots.highest_load import at_highest_load
 from experiments.results.latency_tables import percentiles
 from experiments.results.measurement_window import in_window, measured_window
 from tests.dashboards.result_set import legend_of, results_with_faults, runs_of

@@ -6,7 +6,8 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards.plots.distribution import at_highest_load, latency_cdf
+from dashboards.paper import captions
+from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.grid import facts_of
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.layout import View
@@ -51,7 +52,7 @@ def test_each_line_and_bar_can_be_traced_to_its_settings(
 ) -> None:
     runs, timeline, latency, events = tables
     for figure in (
-        latency_cdf(at_highest_load(runs[view.is_shown(runs)]), timeline, latency, view),
+        latency_cdf(runs, timeline, latency, view),
         usage_of_hosts(runs, counters_of(runs), view),
         runs_with_faults(runs, timeline, latency, events, view),
     ):
@@ -66,5 +67,35 @@ def test_each_line_and_bar_can_be_traced_to_its_settings(
 def test_a_filter_may_name_loads_below_the_highest(tables: list[pd.DataFrame]) -> None:
     runs, timeline, latency, _ = tables
     view = View(where={"clients": AXES["clients"]})
-    figure = latency_cdf(at_highest_load(runs), timeline, latency, view)
+    figure = latency_cdf(runs, timeline, latency, view)
     assert "130 clients" in text_around(figure, "x")
+
+
+def test_each_case_has_its_own_highest_load_which_is_named(tables: list[pd.DataFrame]) -> None:
+    runs, timeline, latency, _ = tables
+    runs = runs[runs["window"] == 13]
+    runs = runs.assign(
+        case=runs["request_bytes"].map({100: "small", 400: "large"}),
+        arrival_rate_rps=1.0 * runs["request_bytes"] * runs["clients"],
+        clients=500,
+    )
+    figure = latency_cdf(runs, timeline, latency)
+    drawn = runs.loc[[trace.customdata[0] for trace in with_data(figure)]]
+    assert set(drawn["arrival_rate_rps"]) == {13_000, 52_000}
+    notes = " ".join(facts_of(figure)["notes"])
+    assert "small: 13,000" in notes
+    assert "large: 52,000" in notes
+    assert "130 clients" not in captions.of_figure(latency_cdf, figure, runs)
+
+
+def test_loads_can_have_panels_and_the_caption_names_only_a_shared_one(
+    tables: list[pd.DataFrame],
+) -> None:
+    runs, timeline, latency, _ = tables
+    by_clients = latency_cdf(runs, timeline, latency, View(rows="clients"))
+    assert {runs["clients"][trace.customdata[0]] for trace in with_data(by_clients)} == {24, 130}
+    caption = captions.of_figure(latency_cdf, by_clients, runs)
+    assert "with 130 clients" not in caption
+    assert "24 or 130" in caption
+    highest = latency_cdf(runs, timeline, latency)
+    assert "with 130 clients" in captions.of_figure(latency_cdf, highest, runs)

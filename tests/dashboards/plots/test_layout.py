@@ -4,7 +4,9 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from dashboards.plots.dimensions import repeats_protocol
 from dashboards.plots.layout import Layout, View, place_settings
+from dashboards.plots.scatter import custom
 from experiments.errors import InputError
 from experiments.results.peaks import AT, BELOW
 from experiments.results.points import aggregate_repeats
@@ -146,3 +148,20 @@ def test_a_bad_choice_is_refused_in_one_line(choices: dict[str, Any], advice: st
     with pytest.raises(InputError, match=advice) as raised:
         place_settings(SWEEP, View(**choices))
     assert "\n" not in str(raised.value)
+
+
+def test_a_case_repeats_only_whole_words_of_its_protocol() -> None:
+    assert repeats_protocol("s-paxos", "spaxos")
+    assert not repeats_protocol("a", "jpaxos")
+
+
+def test_the_title_of_a_case_says_if_it_alone_was_simulated() -> None:
+    runs = runs_of(repeats=1)
+    cases = runs.assign(case="a", backend="ray"), runs.assign(case="b", backend="simulation")
+    layout = place_settings(aggregate_repeats(pd.concat(cases, ignore_index=True)))
+    assert ["simulation" in panel.labels[0] for panel in layout.panels] == [False, True]
+
+
+def test_a_facet_that_is_also_the_x_axis_is_dropped() -> None:
+    points = aggregate_repeats(runs_of(replicas=(3, 5), clients=(10,), repeats=1))
+    assert not custom(points, x="replicas", facet="replicas").layout.meta["columns"]

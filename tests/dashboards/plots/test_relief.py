@@ -1,11 +1,15 @@
 """What the figure says about leaders that other hosts relieve."""
 
 import itertools
+import math
 
 import numpy as np
 import pandas as pd
 import pytest
 
+from dashboards.app.pages.runs.plot_catalog import select_plot
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.findings.questions import of_report
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
@@ -62,3 +66,10 @@ def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.Data
     assert not has_relief(points[points["protocol"] == "raft"])
     assert not has_relief(points[points["clients"] == 1000])
     assert not has_relief(points.assign(window=range(len(points))))
+
+
+def test_without_a_search_for_peaks_it_is_shown_only_on_request(points: pd.DataFrame) -> None:
+    points = points.assign(folder="results")
+    assert relief not in of_report(points, math.inf)
+    assert select_plot(RunsState(), points) != "relief"
+    assert select_plot(RunsState(figure="relief"), points) == "relief"

@@ -12,6 +12,7 @@ from dashboards.plots.throughput import (
     throughput_by_request_size,
     throughput_by_workload,
 )
+from dashboards.plots.view import View
 from dashboards.style import theme
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of
@@ -160,6 +161,12 @@ def test_throughput_is_relative_to_the_fastest_protocol_of_a_workload(
     assert np.max([bar.y for bar in bars], axis=0).tolist() == [1, 1]
     for bar in bars:
         assert bar.error_y.array[0] == pytest.approx(bar.error_y.array[1])
+
+
+def test_the_highest_of_a_workload_is_among_those_drawn(workloads: pd.DataFrame) -> None:
+    for protocol in set(workloads["protocol"]):
+        figure = throughput_by_workload(workloads, View(where={"protocol": protocol}))
+        assert list(figure.data[0].y) == [1, 1]
 
 
 def test_workloads_are_compared_only_if_nothing_else_varies(workloads: pd.DataFrame) -> None:

@@ -139,3 +139,15 @@ def test_a_change_by_a_link_has_the_effect_of_set(changes: dict[str, str], tmp_p
     result = edited(origin, tmp_path)
     assert result.suite is not None
     assert (result.suite.peak, result.points) == (by_set.peak, list(by_set.points()))
+
+
+def test_a_folder_with_a_shipped_name_and_other_settings_is_continued(tmp_path: Path) -> None:
+    origin = stored(tmp_path / "demo", replace(EXAMPLE.suite, name="demo"))
+    assert ready_to_start(edited(origin, tmp_path, name="demo", repeats="3"))[1].folder == "demo"
+
+
+def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, clients="4000000", request_bytes="1MB", duration_s="0.1")
+    assert "memory" in result.errors[WHOLE_SWEEP]
+    for name in shipped_suites():
+        size.check_memory(load_suite(name).points())

@@ -46,13 +46,19 @@ _LABELS = {
 CHOICES = tuple(_LABELS)
 """The fields of `RunsState` that have a control with the id {"choice": field}."""
 
-_OF_LAYOUT = ("x_axis", "columns", "rows", "x_scale", "y_scale")
-"""The choices that apply only to a figure with a layout."""
+_OF_LAYOUT = {
+    "x_axis": "x",
+    "columns": "columns",
+    "rows": "rows",
+    "x_scale": "log_x",
+    "y_scale": "log_y",
+}
+"""The choices that apply only to some figures, each with its field of a `View`."""
 
 ADAPTED = {
     "y": ("display",),
+    **dict.fromkeys((*_OF_LAYOUT, "percentile"), ("disabled",)),
     "x_axis": ("data", "label", "disabled"),
-    **dict.fromkeys((*_OF_LAYOUT[1:], "percentile"), ("disabled",)),
 }
 """The properties of each control that depend on the figure. `adapted` has their values."""
 
@@ -134,9 +140,9 @@ def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict
     x_options = _AUTOMATIC | {key: _name(key) for key in keys if key in DECLARED}
     if name == CUSTOM:
         x_options |= {key: metric.title for key, metric in METRICS.items()}
-    has_layout = bool(name) and CATALOGUE[name].takes_view
+    choices = CATALOGUE[name].choices if name else ()
     properties: dict[str, dict[str, Any]] = {
-        key: {"disabled": not has_layout} for key in _OF_LAYOUT
+        key: {"disabled": field not in choices} for key, field in _OF_LAYOUT.items()
     }
     # The horizontal axis of this figure is a measure, whatever setting its lines follow.
     label = "Along each line" if name == "latency_by_throughput" else _LABELS["x_axis"]

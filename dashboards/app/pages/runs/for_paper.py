@@ -29,6 +29,12 @@ _USUAL_WIDTH = f"{images.COLUMN_CM:g}cm"
 _rendering = Lock()
 """Each image starts a browser, so they are drawn one at a time."""
 
+_WAIT_MAX_S = 2
+"""A request waits no longer for its turn, because it holds one of the server's few threads."""
+
+_PIXELS_MAX = 30_000_000
+"""The largest PNG that a visitor can ask for. A whole page of a paper has fewer."""
+
 
 def dialog() -> Any:
     """Return the dialog, which the menu "Share" opens."""
@@ -128,10 +134,19 @@ def image(chosen: Selection, width: str, ending: str) -> dict[str, Any]:
     if ending not in images.FORMATS:
         raise InputError(f"format {ending!r}: must be one of {', '.join(images.FORMATS)}")
     _, recipe = _recipe(chosen)
-    with _rendering, TemporaryDirectory() as folder:
-        path = Path(folder, recipe.name + ending)
-        images.save({path: recipe.draw()}, images.parse_width(width))
-        encoded = b64encode(path.read_bytes()).decode()
+    figure, width_cm = recipe.draw(), images.parse_width(width)
+    if ending == ".png" and images.pixels(images.for_paper(figure, width_cm)) > _PIXELS_MAX:
+        advice = "make it narrower, choose PDF or SVG, or use the command"
+        raise InputError(f"the PNG would have more than {_PIXELS_MAX:,} pixels; {advice}")
+    if not _rendering.acquire(timeout=_WAIT_MAX_S):
+        raise InputError("another figure is being exported; try again in a moment")
+    try:
+        with TemporaryDirectory() as folder:
+            path = Path(folder, recipe.name + ending)
+            images.save({path: figure}, width_cm)
+            encoded = b64encode(path.read_bytes()).decode()
+    finally:
+        _rendering.release()
     return {"content": encoded, "filename": path.name, "base64": True}
 
 

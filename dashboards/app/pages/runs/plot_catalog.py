@@ -25,7 +25,6 @@ from dashboards.findings.questions import QUESTIONS
 from dashboards.paper.recipe import Recipe, folder_names
 from dashboards.plots.catalogue import CATALOGUE, current_name
 from dashboards.plots.curves import varies
-from dashboards.plots.latency import latency_by_clients
 from dashboards.plots.scatter import LATENCY, label_by_folder, short_names
 from dashboards.plots.view import View
 
@@ -122,7 +121,10 @@ def select_plot(state: RunsState, points: pd.DataFrame) -> str:
     if chosen in CATALOGUE and can_draw(chosen, points):
         return chosen
     # The search always ends, because `CUSTOM` is an overview.
-    return next(name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
+    overviews = (name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
+    return next(
+        name for name in overviews if name == CUSTOM or CATALOGUE[name].suits_unasked(points)
+    )
 
 
 def plot_of(chosen: Selection) -> str:
@@ -157,8 +159,7 @@ def takes_percentile(name: str, state: RunsState) -> bool:
     """Return whether the percentile makes a difference to a figure."""
     if name == CUSTOM:
         return LATENCY in (state.x_axis, state.y)
-    entry = CATALOGUE[name]
-    return "percentile" in entry.options or entry.plot is latency_by_clients
+    return "percentile" in CATALOGUE[name].choices
 
 
 def draw(chosen: Selection, name: str) -> go.Figure:
@@ -218,14 +219,16 @@ def _options(chosen: Selection, name: str) -> dict[str, Any]:
     options: dict[str, Any] = {}
     if name == CUSTOM:
         options["y"] = state.y
-    if CATALOGUE[name].takes_view:
-        x = state.x_axis if name == CUSTOM or state.x_axis not in METRICS else ""
-        for place, key in {"x": x, "columns": state.columns, "rows": state.rows}.items():
-            if key and (place == "x" or key not in (x, options.get("columns"))):
-                options[place] = key
-        for option, scale in {"log_x": state.x_scale, "log_y": state.y_scale}.items():
-            if scale:
-                options[option] = scale == LOGARITHMIC
+    choices = CATALOGUE[name].choices
+    x = state.x_axis if name == CUSTOM or state.x_axis not in METRICS else ""
+    places: dict[str, str] = {}
+    for place, key in {"x": x, "columns": state.columns, "rows": state.rows}.items():
+        if key and place in choices and key not in places.values():
+            places[place] = key
+    options |= places
+    for option, scale in {"log_x": state.x_scale, "log_y": state.y_scale}.items():
+        if scale and option in choices:
+            options[option] = scale == LOGARITHMIC
     if state.percentile and takes_percentile(name, state):
         options["percentile"] = state.percentile
     if chosen.where:

@@ -52,7 +52,7 @@ class RunsState:
             parameters = parse_qs(query.removeprefix("?"), max_num_fields=1000)
         except ValueError:  # More fields than any state has.
             return cls()
-        if parameters.get("figure", ["custom"])[-1] == "custom":
+        if parameters.get("figure", [""])[-1] == "custom":
             old = {_OLD_KEYS[key]: parameters[key] for key in _OLD_KEYS if key in parameters}
             parameters = old | parameters
         return cls.of(parameters)

@@ -10,7 +10,7 @@ import pytest
 from plotly.io import to_json
 from typer.testing import CliRunner
 
-from dashboards.app.pages.runs import selection_view
+from dashboards.app.pages.runs import controls, for_paper, selection_view
 from dashboards.app.pages.runs.plot_catalog import (
     CUSTOM,
     Selection,
@@ -28,6 +28,7 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.grid import facts_of
 from dashboards.plots.layout import place_settings
 from experiments.cli.app import app
+from experiments.errors import InputError
 from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.report.test_suite_report import write_results
@@ -114,7 +115,6 @@ def test_an_unavailable_plot_is_replaced_by_a_suitable_one(results: ResultIndex)
         "offered": "latency_at_equal_load",
         "faults": "runs_with_faults",
         "regions": "latency_by_region",
-        "offloading": "relief",
         "links": "costs_of_broken_links",
     }
     for folder, figure in fitting.items():
@@ -153,10 +153,10 @@ def test_what_the_table_has_filtered_is_printed_and_needs_no_ids(results: Result
 
 
 def test_choices_that_do_not_fit_a_figure_are_left_out_with_a_notice(results: ResultIndex) -> None:
-    state = RunsState(("trials",), "waits_after_faults", x_axis="replicas", where=("gone=1",))
+    state = RunsState(("trials",), "waits_after_faults", rows="folder", where=("gone=1",))
     drawn = selection_view.drawing(select_all(results, state))
     assert not isinstance(drawn, str)
-    assert "replicas" in drawn.notice
+    assert "folder" in drawn.notice
     assert recipe(drawn.chosen, drawn.name).options == {}
 
 
@@ -274,3 +274,24 @@ def test_every_mark_with_a_hover_label_refers_to_a_point_or_run(
         names = np.ravel(np.array(trace.customdata, object))  # A heat map has rows of them.
         assert {name for name in names if isinstance(name, str)} <= known
         assert known & {*names}
+
+
+def test_choices_that_a_figure_ignores_are_disabled_and_not_passed(results: ResultIndex) -> None:
+    state = RunsState(("faults",), "latency_cdf", percentile="p50", x_scale="linear")
+    assert not recipe(select_all(results, state), state.figure).options
+    adapted = controls.adapted(results, state, state.figure)
+    assert adapted["x_scale"]["disabled"]
+    assert not adapted["rows"]["disabled"]
+
+
+def test_an_export_is_refused_if_it_is_huge_or_another_one_runs(
+    results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    chosen = select_all(results, RunsState(("clients",), "throughput_by_clients"))
+    monkeypatch.setattr(images, "save", lambda *_: pytest.fail("it starts a browser"))
+    monkeypatch.setattr(for_paper, "_WAIT_MAX_S", 0)
+    monkeypatch.setattr(for_paper, "_PIXELS_MAX", 1_000_000)
+    with pytest.raises(InputError, match="pixels"):
+        for_paper.image(chosen, "50cm", ".png")
+    with for_paper._rendering, pytest.raises(InputError, match="another"):
+        for_paper.image(chosen, "8cm", ".pdf")

@@ -37,6 +37,7 @@ def test_the_axes_in_an_old_link_apply_only_to_the_custom_figure() -> None:
     custom = RunsState(figure="custom", x_axis="clients", columns="replicas")
     assert RunsState.from_query(f"?figure=custom&{axes}") == custom
     assert RunsState.from_query(f"?figure=replicas&{axes}") == RunsState(figure="replicas")
+    assert RunsState.from_query(f"?{axes}") == RunsState()
 
 
 @pytest.mark.parametrize("filters", ["[1", "[]", "3"])
