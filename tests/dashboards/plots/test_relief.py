@@ -11,6 +11,7 @@ from dashboards.app.pages.runs.plot_catalog import select_plot
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.findings.questions import of_report
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
+from experiments.results.peaks import AT
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
 
@@ -73,3 +74,11 @@ def test_without_a_search_for_peaks_it_is_shown_only_on_request(points: pd.DataF
     assert relief not in of_report(points, math.inf)
     assert select_plot(RunsState(), points) != "relief"
     assert select_plot(RunsState(figure="relief"), points) == "relief"
+    runs = relieved_runs()
+    is_busy = runs["clients"] > 1
+    idle = runs[~is_busy].assign(tuned="window")
+    found = at_peak(runs[is_busy]).assign(tuned="clients window", peak_role=AT)
+    runs = pd.concat([idle, found], ignore_index=True)
+    peaks = aggregate_repeats(runs).assign(folder="results")
+    assert relief in of_report(peaks, math.inf)
+    assert select_plot(RunsState(), peaks) == "relief"
