@@ -3,7 +3,7 @@
 A `History` records one simulated run: what the clients sent and received (`events`, paired in
 `calls`), and the order in which each replica executed requests (`orders`). `distinct_orders` has
 the orders that are no prefix of another, so `distinct_orders[0]` is the longest log. A replica is
-*settled* if it is up and had time to execute everything. A `moment` is a logical time.
+*settled* if it is up and had time to execute everything.
 
 Each checker is a pure function. It returns violations, one line each, which begin with its name.
 Most carry the events that prove them. On a correct history, all but `reads` take linear time.

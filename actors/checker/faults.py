@@ -1,8 +1,8 @@
 """The faults that are planned for a simulated run, and the scheduler that injects them.
 
-An independent fault has a time that counts from the start of the run. In an *attack*, which is a
-scripted sequence of faults, each time after the first counts from the previous fault. Any fault may
-also wait for a condition, such as that a certain replica leads.
+An independent fault has a time that counts from the start of the run. In an attack, each time after
+the first counts from the previous fault. Any fault may also wait for a condition, such as that a
+certain replica leads.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence

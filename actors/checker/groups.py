@@ -1,9 +1,9 @@
-"""Checks a system with groups: independent logs on the same hosts, each with a share of the keys.
+"""Checks a system with several groups.
 
 `GroupsRecorder` records a separate history for each group, which the usual checkers judge as if it
-were a system of its own. Within a group, replicas are numbered from 0 and called *members*. The
-checker `partition` verifies that each key belongs to one group. That is enough, because
-linearizability is local: a store is linearizable if each of its keys is.
+were a system of its own. It numbers the replicas as members of that group. The checker `partition`
+verifies that each key belongs to one group. That is enough, because linearizability is local: a
+store is linearizable if each of its keys is.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence

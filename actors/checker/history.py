@@ -6,12 +6,9 @@ received, and what each replica executed. The second half records it. A wrapper 
 service (`RecordedReplica`) removes the tag and records the order of execution. So any protocol and
 service can be recorded. `Recorder` creates these wrappers and assembles the history.
 
-A frame is a message with requests or replies. A `moment`, or frame index, is a logical time: the
-number of frames that clients had sent and received by then. Unlike simulated times, moments
+A frame here is one message with requests or replies. A `moment`, or frame index, is a logical time:
+the number of frames that clients had sent and received by then. Unlike simulated times, moments
 separate a cause from its effect when both happen at the same time.
-
-An incarnation is the life of a replica from a start to its crash. A *drain* is the point at which
-the simulator takes the effects, such as messages to send, out of a node.
 """
 
 import struct

@@ -3,15 +3,14 @@
 After the run, a specification checks these steps against the rules of the protocol. There are three
 sources of steps:
 
-- The journal (the write-ahead log) has the promises and votes. A `StartRecord` among the steps
-  means that a replica has forgotten its promises, and makes none until it rejoins. On a disk, the
-  vote of a leader is two steps: a `Propose` once the steps before it are synced, and then the vote.
-- Each *drain*, in which the simulator takes the pending effects out of a replica, has the messages
-  of elections and of local reads.
+- The journal has the promises and votes. A `StartRecord` among the steps means that a replica has
+  forgotten its promises, and makes none until it rejoins. On a disk, the vote of a leader is two
+  steps: a `Propose` once the steps before it are synced, and then the vote.
+- Each drain of a replica has the messages of elections and of local reads.
 - The log of a replica has its decisions. Each becomes a `LearnRecord`, however it was learned.
 
 If a protocol orders the ids of batches, as S-Paxos does, the monitor also records which replicas
-store each batch when it is proposed. An incarnation is the life of a replica until it crashes.
+store each batch when it is proposed.
 """
 
 from collections import deque

@@ -1,10 +1,10 @@
 """Checks that the memory of nodes is bounded, during a lasting fault and at the end of a run.
 
-A node is a replica or, in S-Paxos, the coordinator that batches requests beside it. The check has
-two parts. First, the sizes that a node reports (its gauges) must be within the configured limits of
-the log and the payloads. Then the attributes of the node are searched for any other collection that
-has grown. In the shipped protocols, every such collection belongs to what is in progress, or has
-one entry per replica or client. So it is short once all requests are answered.
+The check of a replica or a coordinator has two parts. First, the sizes that a node reports (its
+gauges) must be within the configured limits of the log and the payloads. Then the attributes of the
+node are searched for any other collection that has grown. In the shipped protocols, every such
+collection belongs to what is in progress, or has one entry per replica or client. So it is short
+once all requests are answered.
 
 During a fault, a node may also hold what it cannot execute yet, as far as its limits allow.
 """
@@ -97,7 +97,7 @@ def _check_collections(
 
 
 def _check_groups(nodes: Mapping[NodeId, Node], config: WorkloadConfig) -> Iterator[str]:
-    """Check each of several independent logs against its share of the limits."""
+    """Check each group against its share of the limits."""
     for group in groups_of(config):
         members = {
             node_id: replicas_by_group(node)[group.number]

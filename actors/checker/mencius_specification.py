@@ -1,15 +1,14 @@
 """The specification of Mencius, and the monitor that records the steps for it in a simulation.
 
-Mencius runs Paxos in each instance, and instance i is owned by replica i mod n. Only the owner may
-bring a request: in ballot 0 it *suggests* a value, or *skips* the instance with a no-op that needs
-no votes. Another replica may *revoke* the instance in a higher ballot b, which belongs to replica
-b mod n. A promise covers all instances of one owner below some `end`, and a range has every nth
-instance from `first` up to `end`. An `end` is itself an instance of that owner, and so names it.
+Only the owner of an instance may bring a request: in ballot 0 it suggests a value, or skips.
+Another replica may revoke the instance in a higher ballot b, which belongs to replica b mod n. A
+promise covers all instances of one owner below some `end`, which is itself an instance of that
+owner, and so names it.
 
-`MenciusMonitor` reads these steps from the *journals*, the write-ahead logs of all replicas.
-`MenciusSpecification` applies them in order, and its methods yield a description of each rule that
-a step breaks. So it sees a broken rule even if no replica executes anything wrong. A set of
-replicas is an int with one bit for each.
+`MenciusMonitor` reads these steps from the journals of all replicas. `MenciusSpecification` applies
+them in order, and its methods yield a description of each rule that a step breaks. So it sees a
+broken rule even if no replica executes anything wrong. A set of replicas is an int with one bit for
+each.
 """
 
 from collections import defaultdict

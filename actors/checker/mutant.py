@@ -4,10 +4,8 @@ A mutant is a faulty method that replaces the original while `patched` is active
 single rule of the protocol. Its name is that of the function, and its description the docstring.
 The package `mutants` declares them with the decorator `mutant`.
 
-`find_failing_seed` searches for a case, which is one simulated run with random faults, in which the
-checkers notice the bug. It runs the cases that are most likely to fail, always in the same order.
-A case consists of a seed, a protocol, a number of replicas and a *scenario*, which names the kinds
-of faults that are drawn.
+`find_failing_seed` searches for a case in which the checkers notice the bug. It runs the cases that
+are most likely to fail, always in the same order.
 """
 
 import itertools

@@ -1,16 +1,15 @@
-"""The nemesis draws the random faults of a test case, which is one simulated run of the checker.
+"""The nemesis draws the random faults of a case of the checker.
 
-Each method with `@_scenario` is one kind of test case. The decorator gives its settings, where a
-tuple means that one of its values is drawn, and adds it to `CATALOGUE`. The method yields the
-faults, and the first line of its docstring is shown to users. There are two kinds of faults:
+Each method with `@_scenario` is a `Scenario`. The decorator gives its settings, where a tuple means
+that one of its values is drawn, and adds it to `CATALOGUE`. The method yields the faults, and the
+first line of its docstring is shown to users. There are two kinds of faults:
 
 - Independent faults happen at random times, which count from the start of the run.
 - An attack (an adversarial scenario, or "plot") is a sequence of faults from the package `attacks`.
   Each fault follows the one before it, and may wait until the system reaches a certain state. So
   attacks reach states that independent faults rarely produce.
 
-Where a kind of fault is listed twice, it is twice as likely to be drawn. With the crash model
-"epoch", a restarted replica has lost its votes. With "full", it reads them from its journal.
+Where a kind of fault is listed twice, it is twice as likely to be drawn.
 
 All faults are drawn before the system runs. Skipping some does not change the others. A change of
 the draws of a scenario, or of their order, changes all its cases.

@@ -4,8 +4,8 @@ A proof is a list of `Fact`s, each a time and a sentence, which a user reads bel
 checkers assemble proofs from the functions in the first half of this file. `add_context` then adds
 the snapshots that the replicas in a proof have taken or restored.
 
-A system may have several groups, which are independent logs on the same hosts. The history of a
-group numbers its replicas from 0, so these numbers are translated to hosts in the end.
+The history of a group numbers its replicas from 0, so these numbers are translated to hosts in the
+end.
 """
 
 import re

@@ -5,9 +5,9 @@ class, the specification of Paxos. This subclass also tracks the log of each rep
 entry. It checks election safety, log matching, leader completeness, and that no committed entry is
 dropped. Its methods update the state, and yield a description of each rule that a step breaks.
 
-The names are those of Paxos: a view is a term, an instance is an index, and decided means
-committed. A set of replicas is an int with one bit for each. From the base class come `_promised`,
-the current term of each replica, and `_voters`, the replicas that stored an entry in its own term.
+The names are those of Paxos. A set of replicas is an int with one bit for each. From the base class
+come `_promised`, the current term of each replica, and `_voters`, the replicas that stored an entry
+in its own term.
 """
 
 from collections import defaultdict

@@ -4,9 +4,9 @@ A bug in a journal or a checkpoint breaks agreement only if the replica crashes 
 and the next quorum depends on what it has lost. So the checker does not wait for that. It creates a
 second replica from the journal of a running one, and compares the two. The copy never runs.
 
-The journal is a replica's write-ahead log, which has its votes only with the crash model "full".
-`JournalInspector` schedules the comparisons during a simulated run, `restore` makes one, and
-`_facts` lists what is compared for each protocol.
+A replica's journal has its votes only with the crash model "full". `JournalInspector` schedules the
+comparisons during a simulated run, `restore` makes one, and `_facts` lists what is compared for
+each protocol.
 """
 
 from collections.abc import Iterator

@@ -8,10 +8,9 @@ find a violation.
 Skipping faults (`Case.skipped_faults`) does not change the others, so a failing case can be reduced
 fault by fault.
 
-A `Case` names one such run, and `run_case` executes it. Its *scenario* is the kind of faults, from
-the `CATALOGUE` of the *nemesis*, the generator that draws them. Scenarios named "plots" are
-adversarial: they follow a plan to provoke a bug. `paxoscope check` lets consecutive seeds cycle
-through the general scenarios. That cycle is called the *rotation*.
+A `Case` names one such run, and `run_case` executes it. Its scenario comes from the `CATALOGUE` of
+`nemesis`. `paxoscope check` lets consecutive seeds cycle through the general scenarios. That cycle
+is called the *rotation*.
 """
 
 import random

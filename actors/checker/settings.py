@@ -1,9 +1,9 @@
-"""Draws the settings and the network of a test case, which is one simulated run of the checker.
+"""Draws the settings and the network of a case of the checker.
 
-`draw_config` begins with the usual settings. The scenario of the case, which is its kind of faults
-(see `nemesis`), then overrides some of them, often with one of the named sets below. The names are
-fields of `WorkloadConfig`. A tuple means that one of its values is drawn, and costs one random
-draw. So adding a tuple, or moving one, changes the case of every seed.
+`draw_config` begins with the usual settings. The scenario of the case then overrides some of them,
+often with one of the named sets below. The names are fields of `WorkloadConfig`. A tuple means that
+one of its values is drawn, and costs one random draw. So adding a tuple, or moving one, changes the
+case of every seed.
 
 The values are extremes rather than realistic: a size of 1 or 20 bytes makes a limit apply at once,
 and 65507, 65536 or `1 << 20` means that a short run does not reach it.

@@ -5,8 +5,8 @@ is a record of a replica's journal, such as a promise or a vote, or a message th
 specification knows the promises and votes of all replicas. So it sees when a rule is broken, even
 if no replica executes anything wrong in the end.
 
-The methods that take a step update this global state, and yield a description of each rule that
-the step breaks. A view is a ballot. A set of replicas is an int with one bit for each.
+The methods that take a step update this global state, and yield a description of each rule that the
+step breaks. A set of replicas is an int with one bit for each.
 """
 
 from collections import defaultdict

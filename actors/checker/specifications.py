@@ -1,7 +1,6 @@
 """Maps the name of the specification that a protocol declares to the monitor that checks it.
 
-A specification has the rules that each step of a replica must obey, such as never to vote below a
-promise. Its monitor records these steps during a simulated run. With "none", no step is checked.
+With "none", no step is checked.
 """
 
 from actors.checker.log_monitor import PaxosMonitor, RaftMonitor

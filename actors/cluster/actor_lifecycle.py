@@ -1,7 +1,7 @@
 """Creates, connects and starts the Ray actors of a run, and kills, pauses and restarts them.
 
 `ActorLifecycle` asks `PlacementGroups` for the Ray node of each actor, and keeps the actors in an
-`ActorGroup`. It signals their processes through the *node agents*, one helper actor on each node.
+`ActorGroup`. It signals their processes through the node agents.
 
 A kill is a SIGKILL to the process of an actor, which loses its memory. A restarted actor runs on
 the same Ray node in a new process, restores what it had stored there, and has a new endpoint.

@@ -125,9 +125,8 @@ class Cluster:
         seconds into the load, and the times of `faults` count from then. `live` receives the
         metrics of the run while it runs.
 
-        The first requests of some workloads *load the store*: they insert its keys. With
-        `load_store_first`, the window waits until they are answered, and its faults and the end of
-        the load are postponed with it.
+        With `load_store_first`, the window waits until the requests that load the store are
+        answered, and its faults and the end of the load are postponed with it.
 
         Raise ClusterError if loading the store is too slow, a request is not answered, or a replica
         still lags in the end.

@@ -1,7 +1,7 @@
 """The Ray actors of a run: replicas, coordinators and client actors.
 
-A protocol's *node* is a state machine without I/O. Its actor gives it a *runner*, which connects it
-to an event loop, sockets and a journal. The async methods here are what the driver calls remotely.
+The actor of a node gives it a *runner*, which connects it to an event loop, sockets and a journal.
+The async methods here are what the driver calls remotely.
 
     RunActor                start, failure, measurements, and reuse for another run
       LoadActor             adds clients that start and stop

@@ -1,8 +1,7 @@
 """Which actors a run has, and which of them are connected.
 
-Each host has a replica. In some protocols, such as S-Paxos, it also has a *coordinator*, which
-receives and batches the requests of clients. A *client actor* runs many clients. Two peers share
-one connection, and the one that opens it is said to *dial* the other.
+Each host has a replica. In some protocols, such as S-Paxos, it also has a coordinator. Two peers
+share one connection, and the one that opens it is said to *dial* the other.
 """
 
 from actors.protocols.config import WorkloadConfig

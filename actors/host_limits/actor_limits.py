@@ -1,7 +1,5 @@
 """Computes when an actor's messages leave and arrive, on a host with a modelled network and CPU.
 
-An *actor* is one process, such as a replica, and a *client actor* is one that runs many clients.
-
 Nothing is sent here. `ActorLimits` reserves time on the host's network interface and cores
 (`HostResources`), and its caller delays each message until the resulting time. The rules are:
 
@@ -9,9 +7,9 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
   `network_delay_ms`. Messages between the actors of one host only wait for the CPU.
 - Machines of clients have no limits. Replies take the delay of both directions, and requests none:
   clients see no difference, and a request does not reserve the interface before it arrives.
-- Messages that leave together for another host form a *frame*, which passes in *chunks*.
-- Requests and replies travel in *pieces*: groups of a limited size, each made of `Part`s for
-  different client actors (`client_pieces`). They yield to messages between hosts (`client_queue`).
+- A frame for another host passes in *chunks*.
+- Requests and replies travel in pieces, each made of `Part`s for different client actors
+  (`client_pieces`). They yield to messages between hosts (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
 - Frames for a host that has fallen behind may wait for the uplink in `backlogs`. After a pause,

@@ -1,10 +1,9 @@
 """Groups the traffic of clients into *pieces*, the units in which a modelled host handles it.
 
-A modelled host delays messages as if it had a network interface and a CPU of its own. Ideally each
-request would pass these by itself, as if each client had its own connection, but that is too slow
-to compute. The messages that really arrive are not a good unit either. One process, a
-*client actor*, runs many clients and sends many requests in one message. Those clients would always
-be answered together, and a result would depend on the number of client actors.
+Ideally each request would pass the network interface and the CPU by itself, as if each client had
+its own connection, but that is too slow to compute. The messages that really arrive are not a good
+unit either. A client actor sends the requests of many clients in one message. Those clients would
+always be answered together, and a result would depend on the number of client actors.
 
 So the model chooses its own unit. A piece has at most `Config.requests_per_piece` requests, which
 is a fixed share of all clients. Only clients in the same piece are answered in step, and their
@@ -51,7 +50,7 @@ class Part(NamedTuple):
 def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tuple[int, float]:
     """Return the number of requests in a message of `size` bytes, and the bytes that it costs.
 
-    On the wire, a message is a *frame*: one *row* of bytes for each request, and headers, which are
+    On the wire, a message is a frame with one row of bytes for each request, and headers, which are
     its *framing*. Each request pays for its row, and for its share of the framing of a full frame.
     So its cost does not depend on how many requests happen to share its message.
 

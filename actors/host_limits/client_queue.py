@@ -1,7 +1,6 @@
 """A queue in which client traffic waits for the network interface or the CPU of a modelled host.
 
-The model delays messages by *reserving* time on these resources for them. A *piece* is the amount
-that this queue reserves in one step.
+A *piece* here is the amount that this queue reserves in one step.
 
 A resource serves its reservations in order. If thousands of clients reserved it at once, a
 heartbeat behind them could take so long that the leader is suspected. So only messages between

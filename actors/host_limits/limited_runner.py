@@ -2,13 +2,13 @@
 
 `ActorLimits` computes when the host could have sent or received a message. `LimitedNodeRunner`
 keeps the message in a `DelayQueue` until then, and only then passes it to the real transport or to
-the node. Heartbeats are *urgent*: except after a pause of their receiver, they overtake other
+the node. Heartbeats are urgent: except after a pause of their receiver, they overtake other
 messages and are never dropped for lack of room. What the transport would drop at once is free.
 
-A *node* is a state machine without I/O, such as a replica. The base class `NodeRunner` connects it
-to a transport, and calls `send`, `received` and `disconnected`. A *client actor* is a process that
-runs many clients. Its requests take no network delay in the model, and replies take it twice, which
-gives the same latency. Pairs of counters are indexed by a bool: 0 for hosts, and 1 for clients.
+The base class `NodeRunner` connects the node to a transport, and calls `send`, `received` and
+`disconnected`. The requests of a client actor take no network delay in the model, and replies take
+it twice, which gives the same latency. Pairs of counters are indexed by a bool: 0 for hosts, and 1
+for clients.
 """
 
 import asyncio

@@ -2,8 +2,8 @@
 
 Runs in real time, simulated runs and the computed capacity all take their costs from here.
 
-A *frame* is the messages that leave together for one peer. A *batch* is an encoded list of
-requests: a header, and one *row* for each request, with that request's own header and command.
+An encoded batch has a header, and one row for each request, with that request's own header and
+command.
 
 A request is *replicated* each time that a message carries it from one host to another. Each such
 transfer costs the same bytes and the same CPU time, however many requests share the message.

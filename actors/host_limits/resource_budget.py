@@ -1,6 +1,5 @@
 """Models the network interface and the cores of a host, by reserving time on them.
 
-The state of the model, the host's *budget*, is the time at which each resource is free again.
 Work is done in the order in which it is reserved (FIFO), at the speed of the host:
 
 - What a host sends first takes CPU, then passes the interface, byte by byte.
@@ -10,7 +9,7 @@ Work is done in the order in which it is reserved (FIFO), at the speed of the ho
 - *Urgent* messages, the heartbeats, go before all others, after the packet that is in transit.
 
 A reservation begins when the resource is free, however late it is made. So late timers do not
-reduce throughput. The *actors* of a host are its processes, which all use the same budget.
+reduce throughput. All actors of a host share one budget.
 """
 
 import fcntl

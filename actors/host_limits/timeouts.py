@@ -1,8 +1,7 @@
 """Finds settings with which hosts suspect each other although none has failed.
 
-A host suspects a peer that is silent for `suspect_timeout_ms`. An election takes a round trip
-between the farthest hosts, and a sync of the disk if promises are stored. The timeout must be
-longer.
+An election takes a round trip between the farthest hosts, and a sync of the disk if promises are
+stored. `suspect_timeout_ms` must be longer.
 """
 
 from itertools import combinations

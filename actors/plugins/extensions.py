@@ -2,7 +2,7 @@
 
 An extension is a global of a module, such as `SERVICE`. Its name may be:
 
-- that of a *shipped* extension, which any module in the package of its kind defines;
+- that of a shipped extension, which any module in the package of its kind defines;
 - that of a user's file in the current folder: `chain` is `chain.py`;
 - `my_package.module:ATTRIBUTE`, for any other module.
 """

@@ -1,14 +1,5 @@
 """The messages of the replicated log and of clients, which protocols share.
 
-The names are those of JPaxos. Mind that our `Propose` is Lamport's *accept*, and our `Accept` is
-his *accepted*:
-
-- `Prepare` is phase 1a, and `PrepareOk` is phase 1b, the promise.
-- `Propose` is phase 2a, and `Accept` is phase 2b, the vote for a value.
-
-A view is a ballot or term, an instance is a slot or log index, and decided means chosen or
-committed.
-
 All messages are encoded with msgpack, as an array that starts with `tag`. `value` is opaque to the
 replicated log. `requests` and `replies` are encoded `RequestBatch`es.
 """

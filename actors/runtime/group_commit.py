@@ -1,8 +1,7 @@
 """Writes the records of a node to its journal file, many in one sync (group commit).
 
-A node's *effects* are the records that it stores, the messages that it sends, and its timers. A
-message must not leave before the records ahead of it are durable. `SyncBarrier` keeps track of that
-without any I/O. `GroupCommit` does the writing, in a thread, so that the node keeps running.
+A message must not leave before the records ahead of it are durable. `SyncBarrier` keeps track of
+that without any I/O. `GroupCommit` does the writing, in a thread, so that the node keeps running.
 
 The barrier has the writes of the running sync in `syncing`, and later ones in `queued`. Its flag
 `holds_up` is set while a new message would have to wait for any of them.

@@ -1,9 +1,5 @@
 """Runs a node on an event loop: pass it an event, drain it, perform its effects.
 
-A *node* is a protocol's state machine, such as a replica, and does no I/O. Its events are messages
-and timeouts. To *drain* it is to take its *effects*: messages to send, timers to set and records to
-store.
-
 All messages of one read are passed to the node before it is drained, so that they are answered
 together. Messages of one drain to one peer share a frame, except between clients and hosts, where
 `requests_per_frame_max` applies. With a journal, messages wait until the records that were stored

@@ -1,6 +1,6 @@
 """The base class of the work that an actor does on its event loop, such as running a replica.
 
-It samples the metrics of its subclass once in every *bin* of `BIN_S` seconds, and it stops at the
+It samples the metrics of its subclass once in every bin of `BIN_S` seconds, and it stops at the
 first error, which it reports through the future `failed`.
 """
 

@@ -1,4 +1,4 @@
-"""A workload that replays a *trace*, a file of recorded requests, against the key-value store.
+"""A workload that replays a trace (see `trace_file`) against the key-value store.
 
 The trace is held as arrays of operations, keys and value sizes, with a row for each request. The
 requests of all clients are numbered in one sequence. The first `loading` of them insert the keys

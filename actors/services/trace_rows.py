@@ -1,4 +1,4 @@
-"""Parses a *trace*, a CSV file of recorded requests, as people and their programs write it.
+"""Parses the CSV file of a trace, as people and their programs write it.
 
 `read_blocks` has three steps, each with its section below:
 

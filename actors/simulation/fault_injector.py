@@ -3,7 +3,6 @@
 `FaultInjector` schedules each fault as an event of the simulator, which is called the `world`. The
 base class `Injector` then calls the method for the fault's verb, such as `_kill`, which returns
 whether the fault has changed anything. The leader is polled, because faults may be aimed at it.
-The *load* is the time in which clients send requests, and the *window* is its measured part.
 """
 
 from collections.abc import Callable

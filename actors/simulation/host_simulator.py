@@ -1,10 +1,8 @@
 """A simulator whose hosts have a limited network, CPU and disk.
 
-It records the same metrics as a run in real time, whose processes are actors of the Ray framework.
+It records the same metrics as a run on Ray.
 
-A *node* is a state machine without I/O: a replica, its helper process, or a *client actor*, which
-runs many clients. After each event, the base class *drains* the node: it takes the messages, timers
-and writes that the node has produced. This class overrides how the messages travel.
+After each event, the base class drains the node. This class overrides how the messages travel.
 
 The messages of one drain for one peer form a *bundle*. Each node has a `Port`, whose `ActorLimits`
 computes how long the host's resources delay a bundle. A bundle takes these steps:
@@ -17,8 +15,8 @@ computes how long the host's resources delay a bundle. A bundle takes these step
 4. `_arrive`: it waits for the network interface and the CPU of its receiver.
 5. `_read`: the receiving node handles its messages.
 
-A bundle is *local* if it stays on its host. Heartbeats are *urgent*: they overtake the bundles that
-wait in a network interface. A *frame* is what a real transport would send, and is only counted.
+A bundle is *local* if it stays on its host. Heartbeats are urgent: they overtake the bundles that
+wait in a network interface. The frames that a real transport would send are only counted.
 
 Client actors have no limits. Their requests take no network delay, and replies take it twice
 (`_delay_to_s`), which gives the same latency. A recording undoes this shift (`_shown_s`).

@@ -1,8 +1,6 @@
 """The state of a simulated node outside its memory: clock, disk, timers and faults.
 
-A *node* is a protocol's state machine, such as a replica. A crash discards the node, but its
-`Process` stays for the restart. To *drain* a node is to take its *effects*: the messages, timers
-and writes that its last events have caused.
+A crash discards the node, but its `Process` stays for the restart.
 """
 
 import random

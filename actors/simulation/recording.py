@@ -3,8 +3,7 @@
 The simulator calls `Recording.send` for each message, and `Recording.observe` after each step of a
 node. `observe` compares a replica with its last recorded state, and records only changes. It sees
 the replica's log as a `Slot` for each instance: from the shared log, or from the method `show_slot`
-if a user's protocol has one. A *view* is a ballot or a term, and a *client actor* is a node that
-runs many clients.
+if a user's protocol has one.
 """
 
 from collections.abc import Callable, Iterable, Mapping

@@ -1,10 +1,9 @@
 """One run in virtual time, with the same nodes, host limits, faults and metrics as in real time.
 
 `simulate_run` is the counterpart of `actors.cluster.cluster`, which runs real processes on Ray. It
-lets the workload insert its initial keys (*load the store*), runs the clients (*the load*) and the
-faults, waits until all replicas have caught up (*settle*), and then checks safety and collects the
-metrics. The *window* is the part of the load that is measured, after the warm-up. Metrics are
-sampled in *bins* of `BIN_S` seconds. The simulator is called the `world`.
+lets the workload load the store, runs the clients (*the load*) and the faults, waits until all
+replicas have caught up (*settle*), and then checks safety and collects the metrics. Metrics are
+sampled in bins of `BIN_S` seconds. The simulator is called the `world`.
 """
 
 import math

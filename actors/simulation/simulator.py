@@ -1,10 +1,7 @@
 """Simulates nodes, a network, disks and clocks in virtual time, determined by a seed.
 
-A *node* is a protocol's state machine, such as a replica, and does no I/O. Its `Process` holds its
-clock, disk and timers. After each event the node is *drained*: the simulator takes its *effects*
-(messages, timers and writes), and turns them into new events. A message waits until the writes
-before it are synced. An *incarnation* is the life of a node from its start to its crash, and a
-*client actor* is a node that runs many clients.
+A node's `Process` holds its clock, disk and timers. After each event the node is drained, and the
+simulator turns its effects into new events. A message waits until the writes before it are synced.
 
 Events are processed in order of time, and events at the same time in order of creation. Events for
 a paused or busy node are deferred and keep their order.

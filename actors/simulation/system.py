@@ -1,8 +1,7 @@
 """A simulated replicated system with clients, and the faults that can happen to it.
 
-`System` creates the nodes of a protocol and runs them in a `Simulator`, its `world`. A *host* is a
-replica and, in protocols such as S-Paxos, a coordinator. A *client actor* is one node that runs
-many clients. Most faults take either the number of a host, or the address of a single node.
+`System` creates the nodes of a protocol and runs them in a `Simulator`, its `world`. Most faults
+take either the number of a host, or the address of a single node.
 """
 
 from functools import partial
@@ -306,8 +305,7 @@ class System:
     def _is_settled(self) -> bool:
         """Return whether all requests are answered, all batches stable, and each group agrees.
 
-        A batch is stable once f + 1 replicas store it. A group is one of the independent logs on
-        the same hosts. Replicas that are still recovering are ignored.
+        Replicas that are still recovering are ignored.
         """
         client_actors = [node for node in self.world.nodes.values() if isinstance(node, ClientPool)]
         if any(clients.outstanding for clients in client_actors):

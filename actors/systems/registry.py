@@ -1,8 +1,8 @@
 """Finds what the setting `protocol` names: a protocol, or a real system.
 
-A real system is a program such as etcd, which Paxoscope measures from outside. It is described by a
-file that defines a `SYSTEM`, in this package or in the current folder. `find_protocol` presents it
-as a `Protocol`, so that settings and results treat both kinds alike.
+A real system is described by a file that defines a `SYSTEM`, in this package or in the current
+folder. `find_protocol` presents it as a `Protocol`, so that settings and results treat both kinds
+alike.
 """
 
 import os

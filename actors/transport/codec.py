@@ -1,7 +1,7 @@
 """Encodes messages as msgpack, and checks their types when it decodes them.
 
-A *frame* is a msgpack array of the messages that leave together for one peer. If the hosts run
-several independent logs (*groups*), each message is wrapped in an `InGroup`.
+A frame is encoded as an array of its messages. If the hosts run several groups, each message is
+wrapped in an `InGroup`.
 """
 
 from collections.abc import Sequence

@@ -15,7 +15,7 @@ one network namespace only. A connection delivers all messages of one read at on
 tasks or futures per frame. Both event loops, asyncio's and uvloop's, disable Nagle's algorithm.
 
 `Transport` listens, dials, and delays or drops messages on faulty links. A `_Connection` does the
-handshake with one peer, and then carries *frames*: messages that leave together, after their size.
+handshake with one peer, and then carries frames, each after its size.
 
 Everything runs on one event loop. No method may be called from another thread.
 """

@@ -1,10 +1,4 @@
-"""Attacks that hold chosen messages back, and deliver them when the system has moved on.
-
-An attack is a generator that yields a sequence of faults for a simulated run. The steps, such as
-`_partition` and `_heal`, come from `AttackSteps`. A step does not act at once: it returns a `Fault`
-that is injected later. Its delay, in seconds, counts from the previous fault. After the delay, the
-fault waits up to `WAIT_MAX_S` for its condition if it has one, such as `self._leads(host)`.
-"""
+"""Attacks that hold chosen messages back, and deliver them when the system has moved on."""
 
 from collections.abc import Iterator
 
@@ -50,10 +44,9 @@ class DelayAttacks(AttackSteps):
     def _batches_out_of_sequence(self) -> Iterator[Fault]:
         """Let a no-op replace the id of a batch, so that later batches of its origin overtake it.
 
-        This is for S-Paxos, which orders the ids of batches. An origin is the process that has
-        created a batch. The new leader proposes the replaced batch again, but that proposal is held
-        back. Meanwhile the former leader fetches a snapshot. In the end it leads again, and must
-        know which batches are ordered.
+        This is for S-Paxos, which orders the ids of batches. The new leader proposes the replaced
+        batch again, but that proposal is held back. Meanwhile the former leader fetches a snapshot.
+        In the end it leads again, and must know which batches are ordered.
         """
         former, leader, *_ = self._shuffle_hosts()
         installs = self._installs_snapshot(former)

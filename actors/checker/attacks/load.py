@@ -1,15 +1,13 @@
 """Faults that last for several timeouts under load, during which a connected leader must stay.
 
-Each attack is a generator of the `Fault`s of one simulated run, built from the steps of
-`AttackSteps`. Unlike in other attacks, all times here count from the start of the run, in seconds.
-An attack also sets what the checker expects: `faults_s` is how long the faults last, the leader
-must not be replaced in the interval `leader_stays_s`, and replies must not pause in the interval
+Unlike in other attacks, all times here count from the start of the run, in seconds. An attack also
+sets what the checker expects: `faults_s` is how long the faults last, the leader must not be
+replaced in the interval `leader_stays_s`, and replies must not pause in the interval
 `service_stays_s`.
 
 `_follower_returns` attacks catching up, and the next two attack the bounds on memory and work. The
-others are for systems with several groups, which are independent logs on the same hosts. Host
-`LEADER` is the preferred leader of the first group, so a host that has replaced it tries to
-transfer the leadership back with `TimeoutNow`.
+others are for systems with several groups. Host `LEADER` is the preferred leader of the first
+group, so a host that has replaced it tries to transfer the leadership back with `TimeoutNow`.
 """
 
 from collections.abc import Callable, Iterator

@@ -1,14 +1,4 @@
-"""Attacks on Mencius, in which the hosts own the instances of the log in turn.
-
-An owner *suggests* a value in its instance, or *skips* it with a no-op. If an owner seems to have
-failed, a *revoker* runs Paxos for its instances: it collects promises (`RevokeOk`) and proposes
-with `Fill`, which the voters accept with `FillOk`.
-
-An attack is a generator that yields a sequence of faults for a simulated run. The steps, such as
-`_partition` and `_heal`, come from `AttackSteps`. A step does not act at once: it returns a `Fault`
-that is injected later. Its delay, in seconds, counts from the previous fault. After the delay, the
-fault waits up to `WAIT_MAX_S` for its condition if it has one, such as `self._leads(host)`.
-"""
+"""Attacks on the suggestions, skips and revocations of Mencius."""
 
 from collections.abc import Iterator
 from math import inf

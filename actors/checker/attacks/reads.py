@@ -1,15 +1,7 @@
 """Attacks on local reads: a replica reads, but misses what others have decided.
 
-A local read bypasses the log. Either any replica serves it, after asking a quorum how far their
-logs reach (the read index), or the leader serves it while a quorum has granted it a lease.
-
-An attack is a generator that yields a sequence of faults for a simulated run. The steps, such as
-`_partition` and `_heal`, come from `AttackSteps`. A step does not act at once: it returns a `Fault`
-that is injected later. Its delay, in seconds, counts from the previous fault. After the delay, the
-fault waits up to `WAIT_MAX_S` for its condition if it has one, such as `self._leads(host)`.
-
-In attacks on leases, host 0 leads at first. The clients run in two processes, the client actors 0
-and 1. Cutting one of them from a host makes some clients write elsewhere while the others stay.
+In attacks on leases, host 0 leads at first. The clients run in the client actors 0 and 1. Cutting
+one of them from a host makes some clients write elsewhere while the others stay.
 """
 
 from collections.abc import Iterator

@@ -1,15 +1,9 @@
 """Attacks with crashes: a host restarts, and may have lost state that other hosts rely on.
 
-An attack is a generator that yields a sequence of faults for a simulated run. The steps, such as
-`_partition` and `_heal`, come from `AttackSteps`. A step does not act at once: it returns a `Fault`
-that is injected later. Its delay, in seconds, counts from the previous fault. After the delay, the
-fault waits up to `WAIT_MAX_S` for its condition if it has one, such as `self._leads(host)`.
 `rest[: self._majority - 2]` selects the further hosts that two hosts need to form a majority.
 
-A host runs a replica and, in S-Paxos, a coordinator, which sends batches of requests to all
-replicas and is called their *origin*. `_crash(host)` crashes both, and `_crash(NodeId(...))` only
-one. With the crash model "full", a replica restarts from its journal (its write-ahead log). With
-"epoch", it loses its votes, and recovers from the other replicas.
+`_crash(host)` crashes the replica and the coordinator of a host, and `_crash(NodeId(...))` only
+one.
 """
 
 from collections.abc import Iterable, Iterator

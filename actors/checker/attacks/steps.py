@@ -1,7 +1,8 @@
 """The steps that attacks consist of, and the conditions that these steps wait for.
 
-An attack is a scripted sequence of faults in a simulated run. The other modules of this package
-define attacks in subclasses of `AttackSteps`, which has three kinds of methods:
+An attack is a generator that yields a scripted sequence of faults for a simulated run. The other
+modules of this package define attacks in subclasses of `AttackSteps`, which has three kinds of
+methods:
 
 - Random draws, such as a host or a delay. They are all made before the system runs.
 - Steps. A step changes nothing at once, but returns a `Fault` that is injected later: `after_s`

@@ -1,12 +1,6 @@
 """Attacks on leaders and candidates: cut them off, replace them, and let them return.
 
-An attack is a generator that yields a sequence of faults for a simulated run. The steps, such as
-`_partition` and `_heal`, come from `AttackSteps`. A step does not act at once: it returns a `Fault`
-that is injected later. Its delay, in seconds, counts from the previous fault. After the delay, the
-fault waits up to `WAIT_MAX_S` for its condition if it has one, such as `self._leads(host)`.
-
-A view is a ballot of Paxos, or a term of Raft. A one-way partition drops only the messages from its
-first group of hosts to the second.
+A one-way partition drops only the messages from its first group of hosts to the second.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,13 @@
-"""Mutants: deliberate bugs in the protocols that the checker must find, by subject."""
+"""Mutants: deliberate bugs in the protocols that the checker must find, by subject.
+
+Each function with `@mutant` is a bug that `paxoscope check --mutants` must find. It temporarily
+replaces the method that `@mutant` names first, and calls the correct method as
+`<function>.original`. The strings in the decorator are the scenarios that are most likely to reveal
+the bug. The docstring describes the bug, so a function without a body leaves out all that the
+method does.
+
+A docstring that ends in "(full)" or "(epoch)" names the crash model that the bug needs.
+"""
 
 from actors.checker.mutant import Mutant
 from actors.checker.mutants import (

@@ -1,10 +1,4 @@
-"""Deliberate bugs in how a lagging replica catches up under load, and in what that may cost.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-"""
+"""Deliberate bugs in how a lagging replica catches up under load, and in what that may cost."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 

@@ -1,18 +1,4 @@
-"""Deliberate bugs in the dissemination of batches by S-Paxos and Mandator, and in client sessions.
-
-In both protocols, a coordinator on each host (the *origin*) sends batches of requests to all
-replicas, and the leader orders only their ids. A batch is *stable*, and may be ordered, once f + 1
-replicas store it. In Mandator, a *lane* is the sequence of one origin's batches, and the leader
-orders a *cut*: the last stable batch of each lane, which stands for all batches before it.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-
-A docstring that ends in "(full)" or "(epoch)" names the crash model that the bug needs. With
-"full", a replica restarts from its journal. With "epoch", it loses its votes and asks the others.
-"""
+"""Deliberate bugs in how S-Paxos and Mandator disseminate batches, and in client sessions."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 

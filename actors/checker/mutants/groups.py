@@ -1,13 +1,7 @@
 """Deliberate bugs in what groups share, and in how clients choose them.
 
-Groups are independent logs on the same hosts, each with a share of the keys, as in Multi-Raft. The
-groups of a host share its journal, and its backpressure on clients. Each group has a preferred
+The groups of a host share its journal, and its backpressure on clients. Each group has a preferred
 host, its *first host*, to which another leader transfers the leadership back.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
 """
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.

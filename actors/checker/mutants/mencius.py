@@ -1,15 +1,4 @@
-"""Deliberate bugs in the skips and revocations of Mencius.
-
-In Mencius, the replicas own the instances in turn. An owner *suggests* a value in its instance, or
-*skips* it with a no-op. If an owner fails, a *revoker* runs Paxos for its instances: it collects
-promises (`RevokeOk`), keeps the suggestions that they report, and proposes no-ops for the rest
-(`Fill`).
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-"""
+"""Deliberate bugs in the skips and revocations of Mencius."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 

@@ -1,13 +1,7 @@
 """Deliberate bugs in Raft's elections, entries and repair of logs.
 
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-
-The log that all protocols share calls a term a *view*, an index an *instance*, and a committed
-entry *decided*. `Elections` follows the paper. `HelpedElections` is a variant in which hosts take
-turns as candidates, and voters send the entries that the candidate lacks.
+`Elections` follows the paper. `HelpedElections` is a variant in which hosts take turns as
+candidates, and voters send the entries that the candidate lacks.
 """
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.

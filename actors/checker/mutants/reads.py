@@ -1,14 +1,4 @@
-"""Deliberate bugs in local reads, which bypass the log: quorum reads and lease reads.
-
-In a quorum read, any replica asks a quorum where their logs end (the *read index*), and answers
-once it has executed that far. In a lease read, the leader answers alone while it has a *lease*: the
-promise of a quorum to elect no other leader for a while.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-"""
+"""Deliberate bugs in local reads, which bypass the log: quorum reads and lease reads."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 

@@ -1,14 +1,6 @@
 """Deliberate bugs in PigPaxos and in Compartmentalized MultiPaxos.
 
-In PigPaxos, a *relay* forwards the leader's proposal to a group of followers, and reports their
-votes. In Compartmentalized MultiPaxos, a *proxy* runs phase 2 for the leader, and the replicas form
-a grid: a row is a quorum of phase 1, and a column one of phase 2. `Grid` represents a set of
-replicas as an int with one bit for each.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
+`Grid` represents a set of replicas as an int with one bit for each.
 """
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.

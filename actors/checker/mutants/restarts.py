@@ -1,14 +1,4 @@
-"""Deliberate bugs in restarts, in execution and in snapshots.
-
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-
-A docstring that ends in "(full)" or "(epoch)" names the crash model that the bug needs. With
-"full", a replica restarts from its journal. With "epoch", it loses its votes and asks the others.
-The journal is the write-ahead log, and a checkpoint is the rewrite that shortens it.
-"""
+"""Deliberate bugs in restarts, in execution and in snapshots."""
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 

@@ -1,12 +1,7 @@
 """Deliberate bugs in how Paxos counts votes, elects leaders and detects failures.
 
-Each function is a mutant: a bug that `paxoscope check --mutants` must find. It temporarily replaces
-the method that `@mutant` names first, and calls the correct method as `<function>.original`. The
-strings in the decorator are the fault scenarios that are most likely to reveal the bug. The
-docstring describes the bug, so a function without a body leaves out all that the method does.
-
-A view is a ballot. `Propose` is phase 2a, and `Accept`, a vote, is phase 2b. An entry whose
-`accepted_view` is -1 has accepted nothing. A set of voters is an int with one bit for each.
+An entry whose `accepted_view` is -1 has accepted nothing. A set of voters is an int with one bit
+for each.
 """
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.

@@ -1,7 +1,7 @@
 """What a run of a real system needs from the Ray node of a host: traffic and a firewall.
 
-`block` cuts links with nftables. That is allowed only on a *test bed*, a Ray cluster on one Linux
-machine in which each host has a network namespace of its own.
+`block` cuts links with nftables. That is allowed only on a test bed, where each host has a network
+namespace of its own.
 
 A host's traffic is read from its `Interface` if it has one to itself, and otherwise from the
 sockets of its process (`SocketTraffic`).

@@ -1,8 +1,4 @@
-"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it.
-
-A real system is a program such as etcd. A Python file describes it as a `System`: the command that
-starts a host, how to connect to the host, and how to ask whether it leads.
-"""
+"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it."""
 
 import asyncio
 import math

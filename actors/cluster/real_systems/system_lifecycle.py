@@ -1,8 +1,7 @@
 """Starts the hosts of a real system, and kills, pauses and restarts their processes.
 
-A real system is a program such as etcd. Each of its hosts is a process that a `HostActor`, with the
-role "replica", supervises. Unlike in `ActorLifecycle`, a fault of a host hits that process and
-leaves the actor alive.
+Each host is a process that a `HostActor`, with the role "replica", supervises. Unlike in
+`ActorLifecycle`, a fault of a host hits that process and leaves the actor alive.
 """
 
 import asyncio

@@ -1,8 +1,8 @@
 """Keeps the answered requests of a client actor, to check the replies when the run has ended.
 
-A client actor is a process that runs many clients. Its memory is bounded: if the requests become
-too many, it keeps only those on half of the keys, then on a quarter, and so on. Linearizability is
-checked key by key, so the remaining keys can still be checked.
+To bound its memory when the requests become too many, the actor keeps only those on half of the
+keys, then on a quarter, and so on. Linearizability is checked key by key, so the remaining keys can
+still be checked.
 """
 
 from collections import deque

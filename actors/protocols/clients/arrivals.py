@@ -1,8 +1,7 @@
 """Decides when clients send requests: in a closed or in an open loop.
 
-In a closed loop, each client sends its next request when it receives a reply. In an open loop,
-requests arrive as a Poisson process. Each request takes a free client, or waits for one. Its
-latency starts when it arrives, so that it includes this wait.
+In an open loop, requests arrive as a Poisson process. Each request takes a free client, or waits
+for one. Its latency starts when it arrives, so that it includes this wait.
 """
 
 from typing import NamedTuple

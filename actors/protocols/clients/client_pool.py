@@ -1,13 +1,11 @@
 """The clients that load a system. Each has at most one request outstanding.
 
-A *client actor* is a process that runs many clients, whose state is in arrays indexed by client id.
-`Load` is what the clients of our protocols share with those of real systems such as etcd.
-`ClientPool` runs the clients of a protocol. It does no I/O: it handles messages and timers, and
-`drain` returns the messages to send. Its `Router` chooses their hosts, and retransmits.
+The state of the clients of a client actor is in arrays indexed by client id. `Load` is what the
+clients of our protocols share with those of real systems such as etcd. `ClientPool` runs the
+clients of a protocol. It does no I/O: it handles messages and timers, and `drain` returns the
+messages to send. Its `Router` chooses their hosts, and retransmits.
 
-The arrival process decides when clients send. In a closed loop, a client sends when it has its last
-reply. In an open loop, requests arrive at a given rate, and wait for a free client. Latency counts
-from the arrival of a request, so it includes that wait.
+The arrival process decides when clients send (`arrivals`).
 """
 
 from abc import ABC, abstractmethod

@@ -1,9 +1,8 @@
 """Sends the requests of clients to hosts, and retransmits those that get no reply.
 
-A *client actor* is a process that runs many clients, each with at most one request outstanding. Its
-`ClientPool` decides when a client sends, and writes the request into `LastRequests`. The `Router`
-decides where the request goes. All state is in arrays that are indexed by the id of a client, and
-an argument named `clients` is an array of such ids.
+The `ClientPool` decides when a client sends, and writes the request into `LastRequests`. The
+`Router` decides where the request goes. All state is in arrays that are indexed by the id of a
+client, and an argument named `clients` is an array of such ids.
 
 A request goes to one of two kinds of host:
 

@@ -1,8 +1,7 @@
 """Creates the replica of a host and the router of its clients, for one group or for several.
 
-A group is an independent log with a share of the keys. With several, a `GroupedReplica` wraps the
-replicas of a host. With one, the protocol's replica is used directly. The other functions let the
-checks after a run treat both cases alike.
+With several groups, a `GroupedReplica` wraps the replicas of a host. With one, the protocol's
+replica is used directly. The other functions let the checks after a run treat both cases alike.
 """
 
 from collections.abc import Callable, Mapping

@@ -1,12 +1,12 @@
 """The routes of phase 2: who sends proposals and votes to whom.
 
-By default the leader sends each proposal (`Propose`, phase 2a) to all other replicas, and they send
-their votes (`Accept`, phase 2b) back. A protocol may use other routes, such as a chain or relays.
+By default the leader sends each proposal to all other replicas, and they send their votes back. A
+protocol may use other routes, such as a chain or relays.
 
-The replicated log, which implements Paxos or Raft, does not choose routes. It emits *effects*, such
-as a message to send, as if all routes were direct. The replica passes these effects through
-`route`, which may send a proposal or a vote another way, and offers incoming messages to
-`on_message`. There are three classes of routes:
+The replicated log, which implements Paxos or Raft, does not choose routes. It emits effects as if
+all routes were direct. The replica passes these effects through `route`, which may send a proposal
+or a vote another way, and offers incoming messages to `on_message`. There are three classes of
+routes:
 
 - `Routes` is the default, and changes nothing.
 - `IndirectRoutes` intercepts proposals and votes. It is the base of relays and proxies.

@@ -1,13 +1,12 @@
 """Fetches missed decisions from another replica, preferably not from the leader.
 
-A replica's position in the log is its first *undecided* instance: it knows all decisions below that
-one. Every replica is briefly behind others while decisions are in flight, so it does not query at
-once. It is in one of three states:
+A replica's position in the log is its first undecided instance. Every replica is briefly behind
+others while decisions are in flight, so it does not query at once. It is in one of three states:
 
 - Idle: no other replica is known to be ahead.
 - Waiting: another replica is ahead. The wait begins anew if decisions arrive by themselves. After
   at least `catch_up_delay_ms` without progress, this replica sends a query.
-- Querying: one query is in flight. Its answer is a *burst* of one or more responses. If the query
+- Querying: one query is in flight. Its answer is a burst of one or more responses. If the query
   times out, it goes to the next replica that is ahead. After the burst, this replica sends another
   query if it is still behind, and otherwise waits or is idle.
 """

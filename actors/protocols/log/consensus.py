@@ -1,7 +1,7 @@
 """What Multi-Paxos and Raft have in common: views, and the open instances of a leader.
 
-- A view is a ballot of Paxos, or a term of Raft. It has at most one leader. Replica 0 leads view 0
-  without an election, because nothing was accepted before it.
+- A view has at most one leader. Replica 0 leads view 0 without an election, because nothing was
+  accepted before it.
 - A replica joins a view on any message of that view, and ignores messages of lower views.
 - With `accept_to = "all"`, each replica counts the votes. With `"leader"`, the leader counts them
   and announces its first undecided instance.

@@ -1,9 +1,9 @@
 """What every replicated log does, whatever rules order its values.
 
-A `Learner` keeps the decisions, the executed state and the journal of one replica. The *journal* is
-the write-ahead log, and a *checkpoint* rewrites it as a snapshot and the records that follow.
+A `Learner` keeps the decisions, the executed state and the journal of one replica. A *checkpoint*
+rewrites the journal as a snapshot and the records that follow.
 
-A learner fetches missed decisions from other replicas (*catch-up*), or a snapshot if they have
+A learner fetches missed decisions from other replicas (`catch_up`), or a snapshot if they have
 dropped these. It also answers their queries, and the probes by which they detect lost messages.
 
 The log truncates instances that all replicas have executed. If a replica is down or lags, it keeps

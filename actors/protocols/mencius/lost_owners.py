@@ -1,8 +1,5 @@
 """Decides from the table of peers which owners are lost, and who revokes them.
 
-In Mencius each host *owns* every nth instance of the log. If it fails, another host *revokes* it:
-it fills those instances by a round of Paxos, so that the log goes on.
-
 - Each heartbeat lists the suspects of its sender, and says whether it is connected to a quorum.
   Only such a replica can decide anything. Changes are reported at once.
 - An owner is *lost* if it reports that it has no quorum, or if nobody who has one receives its

@@ -5,18 +5,17 @@ The rules are those of Mao, Junqueira and Marzullo (OSDI 2008).
 - Instance i belongs to host i mod n. Only this owner may propose a request there. It needs no phase
   1, because it has the lowest ballot.
 - Rule 1: an owner *suggests* a value in its next instance. A quorum of votes decides it.
-- Rule 2: a replica that learns of a later instance *skips* its own unused ones below it. A skip is
-  a decision without votes, because others can only propose the no-op. So it is stored like a vote.
+- Rule 2: a replica that learns of a later instance skips its own unused ones below it. A skip is a
+  decision without votes, because others can only propose the no-op. So it is stored like a vote.
 - Rule 3, in `revocation`: if an owner seems to be down, another replica, the *revoker*, fills its
   instances by Paxos with a higher ballot.
 - Rule 4: if a revoker has replaced a suggestion by the no-op, the owner suggests the value again.
 
 The paper infers skips from the order of messages. Our links lose messages, and a lost `Suggest`
-would look like a skip. So each message names the *range* that its sender has skipped: every nth
-instance from a first one up to, not including, an end that belongs to the same owner.
+would look like a skip. So each message names the range (see `turns`) that its sender has skipped.
 
 A replica that lags far behind postpones messages, to bound its memory, until it has fetched the
-missing decisions from its peers (*catch-up*).
+missing decisions from its peers.
 
 The base class `Part` supplies `_me`, `_others`, the number of `_replicas`, the `_journal` on disk,
 and `_out`, which collects messages and timers. An entry's `accepted_view` is the ballot of this

@@ -1,12 +1,8 @@
 """The messages of Mencius, in which n hosts take turns in one log.
 
-Instance i belongs to host i mod n, its *owner*. The owner *suggests* a value there, or *skips* the
-instance, which decides the no-op. If an owner seems to be down, another host, the *revoker*, fills
-the owner's instances by a round of Paxos: a *revocation*.
-
-A *range* has every nth instance from `first` up to, not including, `end`. Both bounds belong to the
-same owner. `undecided` is the first instance whose decision the sender does not know. A `tag`
-identifies a type on the wire, and a `caption` describes a message in the playground.
+`first` and `end` are the bounds of a range (see `turns`). `undecided` is the sender's first
+undecided instance. A `tag` identifies a type on the wire, and a `caption` describes a message in
+the playground.
 """
 
 from typing import ClassVar

@@ -1,12 +1,9 @@
 """The Mencius replica: every host serves its nearest clients, and orders their requests itself.
 
-Instance i of the log belongs to host i mod n, its *owner*, which *suggests* a batch of requests
-there or *skips* the instance. If an owner seems to be down, another host *revokes* its instances:
-it fills them by a round of Paxos. `MenciusLog` has these rules. This file adds the clients.
+`MenciusLog` has the rules for suggestions, skips and revocations. This file adds the clients.
 
-The replica does no I/O. After each event, its caller takes the resulting messages, timers and
-writes from `drain`, repeatedly until there are none. `PROTOCOL` registers Mencius, with a `cost`
-model that lists the messages of one round. `NUMBER` stands for any instance in these.
+`PROTOCOL` registers Mencius, with a `cost` model that lists the messages of one round. `NUMBER`
+stands for any instance in these.
 """
 
 from collections.abc import Sequence

@@ -1,16 +1,14 @@
 """The replicated log of Mencius: passes messages and timers to its parts, and restores them.
 
-Instance i belongs to host i mod n, its *owner*, which *suggests* a value there or *skips* the
-instance with a no-op (`Mencius`). If an owner is *lost*, because it seems to be down or has no
-quorum (`LostOwners`), another host *revokes* its instances: it fills them by Paxos (`Revocation`).
-The base class `Learner` adds snapshots and *catch-up*, which fetches missing decisions from peers.
+`Mencius` suggests and skips, `LostOwners` decides which owners are lost, and `Revocation` fills
+their instances. The base class `Learner` adds snapshots and catch-up.
 
 A replica calls `owner.suggest` while `owner.can_suggest`, and executes the values from
 `take_decided`.
 
-The *journal* is the write-ahead log. It does not repeat decided values: after a restart, a decided
-instance holds the value that this replica has accepted there, or else the no-op. The journal has a
-`LearnRecord` for each exception.
+The journal does not repeat decided values: after a restart, a decided instance holds the value that
+this replica has accepted there, or else the no-op. The journal has a `LearnRecord` for each
+exception.
 """
 
 from collections.abc import Iterable, Iterator

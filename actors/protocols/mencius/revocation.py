@@ -1,10 +1,8 @@
 """Revocation, rule 3 of Mencius: Paxos with a higher ballot, for a range of one owner's instances.
 
-In Mencius, instance i belongs to replica i mod n, its *owner*, which *suggests* a value there or
-*skips* it. An owner that is down would block the log. So another replica, the *revoker*, fills its
-instances, with the messages `Revoke`, `RevokeOk`, `Fill` and `FillOk` as phases 1a, 1b, 2a and 2b.
-`Filled` announces the decision. A *range* has every nth instance from `first` up to, not including,
-`end`, and both bounds belong to the same owner. So `end` mod n identifies the owner.
+An owner that is down would block the log. So a revoker fills its instances, with the messages
+`Revoke`, `RevokeOk`, `Fill` and `FillOk` as phases 1a, 1b, 2a and 2b. `Filled` announces the
+decision. The `end` of a range (see `turns`), mod n, identifies the owner.
 
 - A promise covers the owner's instances below an `end`. So an owner that was wrongly suspected, or
   has restarted, continues after that.
@@ -14,8 +12,7 @@ instances, with the messages `Revoke`, `RevokeOk`, `Fill` and `FillOk` as phases
   it is used up. So the others wait for a crashed owner only once.
 - If a revoker stops halfway, the owner revokes the rest of its own open instances.
 
-An owner is *lost* if it seems to be down or has no quorum. *Catch-up* fetches missing decisions
-from peers. `undecided` in a message is the first instance whose decision its sender does not know.
+`undecided` in a message is its sender's first undecided instance.
 """
 
 from collections.abc import Collection, Iterable, Iterator

@@ -1,8 +1,4 @@
-"""The log of Mencius, in which n hosts take turns: instance i belongs to host i mod n, its *owner*.
-
-An owner either proposes a value in its instance, a *suggestion*, or gives the instance up, a
-*skip*, which decides the no-op there. If an owner seems to be down, another host, the *revoker*,
-fills the owner's instances by a round of Paxos, mostly with no-ops. That is a *revocation*.
+"""The log of Mencius, in which n hosts take turns: instance i belongs to host i mod n.
 
 A *range* is not contiguous: it has every nth instance from `first` up to, not including, `end`, and
 both bounds belong to the same owner. With 3 hosts, the range (1, 10) is instances 1, 4 and 7.

@@ -1,6 +1,6 @@
-"""Multi-Paxos: each instance is decided (chosen) independently. Values are opaque bytes.
+"""Multi-Paxos: each instance is decided independently. Values are opaque bytes.
 
-- The leader of view (ballot) v is replica v mod n.
+- The leader of view v is replica v mod n.
 - Phase 1 runs once per view, for all instances. A promise (`PrepareOk`) contains the values that
   its sender has last accepted, from its `undecided` on. A candidate leads once a quorum has
   promised and it knows every decision that these replicas knew.

@@ -11,8 +11,6 @@
 | the state of a server     | `role`: follower, candidate or leader                   |
 | a term T > currentTerm    | `observe_term`                                          |
 
-The log that all protocols share calls a term a *view*, and the index of an entry an *instance*.
-
 Four things go beyond the figure:
 
 - Replica 0 leads term 0 without an election, as if all had voted for it. That is safe, because

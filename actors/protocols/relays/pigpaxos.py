@@ -12,7 +12,7 @@ The rules follow the PigPaxos paper (SIGMOD 2021):
   proposal directly to the members that their relay does not reach.
 
 Votes go to the leader, whatever `accept_to` says. Without groups, the leader sends its proposals to
-all replicas, as in JPaxos, which is this project's Multi-Paxos.
+all replicas, as in JPaxos.
 
 `RelayRoutes` implements the leader, the relay and the member. Many sets of replicas here are
 integers with bit i for replica i: `bits` builds one, `replicas >> i & 1` tests for a member, and

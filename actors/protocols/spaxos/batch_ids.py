@@ -1,7 +1,6 @@
 """Ids of S-Paxos batches: their encoding, and sets of sequences.
 
-An id consists of an *origin*, the coordinator that has created the batch, and a *sequence*, its
-number there, from 1. The log orders such ids in place of the requests.
+The log orders these ids in place of the requests.
 """
 
 import struct

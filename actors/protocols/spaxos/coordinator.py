@@ -1,16 +1,11 @@
 """The coordinator of an S-Paxos host: receives requests, disseminates them and replies.
 
 Each host runs a coordinator beside its replica. The coordinator sends each batch to every replica.
-A batch is *stable* once f + 1 replicas store it. Until then, the coordinator retransmits it to the
-replica of its host, from which the others fetch what they lack. It closes a batch when fewer than
-`dissemination_window` of its batches are unstable. The replica of its host executes the batch and
-returns the replies.
+Until the batch is stable, the coordinator retransmits it to the replica of its host, from which the
+others fetch what they lack. It closes a batch when fewer than `dissemination_window` of its batches
+are unstable. The replica of its host executes the batch and returns the replies.
 
-The id of a batch is its *origin* and its *sequence*, which counts from 1. The origin is a number
-that identifies this coordinator until it restarts, so that its ids are never used twice.
-
-The coordinator does no I/O. After each event, its caller takes the resulting messages, timers and
-writes from `drain`.
+The coordinator has a new origin after each restart, so that its ids are never used twice.
 """
 
 from collections.abc import Sequence

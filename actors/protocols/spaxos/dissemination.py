@@ -9,10 +9,7 @@
 
 So the payload of an ordered id survives f crashes. Heartbeats repeat all acknowledgements.
 
-The *coordinator* is the process on each host that batches the requests of clients. These requests
-are the *payload* of the batch. Its id is its *origin* and its *sequence*, which counts from 1. An
-origin identifies one incarnation of a coordinator: with n hosts, that of host h has origin h at
-first, h + n after one restart, and so on. Lists by origin grow when a higher one appears.
+Lists by origin grow when a higher one appears, after a coordinator has restarted (`origin_of`).
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,4 @@
-"""Executes the batches of S-Paxos, where one instance of the log orders the ids of many batches.
-
-An id consists of an origin, the coordinator that has created the batch, and a sequence number.
-"""
+"""Executes the batches of S-Paxos, where one instance of the log orders the ids of many batches."""
 
 import msgspec
 

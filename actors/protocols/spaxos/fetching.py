@@ -1,11 +1,8 @@
 """Fetches the payloads that a replica lacks from replicas that store them.
 
-A payload is the requests of a batch. The coordinator that has created the batch is its *origin*,
-and numbers its batches by a *sequence* from 1.
-
 A replica first waits for `fetch_delay_ms`, and while the payloads may be in flight. It does not
-wait if it is not connected to their coordinator's host. For each origin, at most one *burst* is in
-flight: queries that are sent together, as many as the link has proved to carry (`Burst`).
+wait if it is not connected to their coordinator's host. For each origin, at most one `Burst` of
+queries is in flight.
 
 A `Retransmitter` times the waits and the queries by origin, and chooses whom to ask next.
 

@@ -1,9 +1,5 @@
 """Mandator over Multi-Paxos: S-Paxos with fewer acknowledgements, and cuts instead of ids.
 
-As in S-Paxos, a *coordinator* process on each host sends batches of requests to all replicas, and
-Paxos orders only ids. An id is an *origin*, which identifies the coordinator, and a sequence
-number. A batch is *stable* once f + 1 replicas store it. The batches of one origin form a *lane*.
-
 The rules follow the Mandator paper (arXiv:2209.06152).
 
 - Each host runs one replica and one coordinator. The *owner* of a lane is the replica on the same
@@ -11,8 +7,7 @@ The rules follow the Mandator paper (arXiv:2209.06152).
 - A replica acknowledges a batch only to the owner of its lane, with a `BatchAck`. The owner reports
   to the leader, with a `BatchStatus`, which replicas store the lane's batches. So a batch takes
   O(n) messages, not O(n^2).
-- The leader orders a *cut*: for each lane, the last stable batch. One decision orders all batches
-  up to there, however many have piled up.
+- The leader orders a cut. One decision orders all batches up to there, however many have piled up.
 - Heartbeats carry what each replica stores, in case a message is lost or the leader changes.
 
 The owner reports a batch as soon as it is stable, and does not wait for the lane's next batch. So

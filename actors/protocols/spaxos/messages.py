@@ -1,8 +1,6 @@
 """The messages of S-Paxos and of protocols that disseminate batches in the same way.
 
-On each host, a *coordinator* process batches the requests of clients and sends each batch to all
-replicas. The id of a batch is its `origin`, a number that identifies one incarnation of that
-coordinator, and its `sequence`, which counts from 1. A `tag` identifies a type on the wire.
+`origin` and `sequence` are the id of a batch. A `tag` identifies a type on the wire.
 """
 
 from actors.protocols.messages import Message

@@ -1,6 +1,4 @@
-"""The payloads that a replica of S-Paxos stores: the requests of each batch, by its id.
-
-An id consists of an origin, the coordinator that has created the batch, and a sequence number.
+"""The payloads that a replica of S-Paxos stores, by the ids of their batches.
 
 A replica keeps a payload until it has executed it, and then until all replicas store it. It also
 drops executed payloads that exceed `retained_log_bytes_max`. Lagging replicas then fetch a

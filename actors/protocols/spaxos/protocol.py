@@ -1,10 +1,7 @@
 """The declaration of S-Paxos: its nodes, and the cost model from which its capacity is computed.
 
-On each host, a *coordinator* process sends batches of requests to all replicas, and has at most a
-*window* of them in flight. The leader orders only the ids of the batches.
-
-A cost model lists the messages of one `Round` of full batches. `NUMBER` stands for any instance or
-sequence in them, because only the size of a message matters.
+`NUMBER` stands for any instance or sequence in the messages of the cost model, because only the
+size of a message matters.
 """
 
 from actors.protocols.config import WorkloadConfig

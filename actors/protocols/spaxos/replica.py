@@ -1,11 +1,7 @@
 """The S-Paxos replica: stores batches, orders their ids and executes them.
 
-S-Paxos offloads the leader by separating the dissemination of requests from their ordering. On each
-host, a *coordinator* process batches the requests of its clients and sends each batch to all
-replicas. Paxos then orders only the ids of the batches, not their *payloads*, the requests.
-
-An id consists of an *origin*, the coordinator that has created the batch, and a sequence number. A
-batch is *stable* once f + 1 replicas store it.
+S-Paxos offloads the leader by separating the dissemination of requests from their ordering. Paxos
+orders only the ids of batches, not their payloads.
 
 - The leader proposes only ids of stable batches, in sequence for each origin. A value holds many
   ids.
@@ -14,8 +10,7 @@ batch is *stable* once f + 1 replicas store it.
 - After a view change an id may be ordered twice. Replicas ignore the second time.
 - The replica sends the replies to the coordinator of its host.
 
-The replica does no I/O. After each event, its caller takes the resulting messages, timers and
-writes from `drain`. `ordering` is the Paxos layer, and `_dissemination` stores the payloads.
+`ordering` is the Paxos layer, and `_dissemination` stores the payloads.
 """
 
 from collections import defaultdict

@@ -1,8 +1,5 @@
 """Which replicas store which batches, and which batches are stable.
 
-The *origin* of a batch identifies the process that has created it: the coordinator of a host. Each
-restart gives a coordinator a new, higher origin. The *sequence* numbers its batches from 1.
-
 - A replica acknowledges, for each origin, the sequence up to which it stores all batches. So lost,
   repeated and late acknowledgements do no harm.
 - A batch is stable when f + 1 replicas store it, because one of them survives any f crashes.

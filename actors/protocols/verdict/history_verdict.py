@@ -1,9 +1,8 @@
 """Records what clients have observed, and judges whether these histories are linearizable.
 
 Simulated runs, runs on Ray and real systems such as etcd all use this module. The check itself is
-in `linearizability`. A *client actor* is a process that runs many clients. Those of a protocol keep
-their answered requests themselves. Those of a real system each have a `HistoryRecorder`, and report
-every operation to it:
+in `linearizability`. The client actors of a protocol keep their answered requests themselves. Those
+of a real system each have a `HistoryRecorder`, and report every operation to it:
 
     recorder = HistoryRecorder(workload, config.client_actors)
     recorder.sent(client, sequence, now)              # Before the first byte leaves.

@@ -9,7 +9,7 @@ it. Two values of a key cannot be current at the same time. And no two requests 
 value.
 
 That is exact for reads and writes. If values repeat, or a request both reads and writes, `search`
-decides. It splits the history of a key into independent *pieces*, and tries orders within each.
+decides. It splits the history of a key into independent pieces, and tries orders within each.
 """
 
 from typing import NamedTuple
