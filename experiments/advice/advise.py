@@ -1,8 +1,8 @@
 """`paxoscope advise`: simulates the designs for a user's hosts, to recommend one of them.
 
-A `Question` describes the hosts and the needs of a service. A *design* is a way to replicate it,
-such as one leader or relays. The answer, an `Advice`, starts with computed numbers. The simulations
-then run in the rounds that `plan` chooses, and the answer is stored whenever it grows.
+A `Question` describes the hosts and the needs of a service. The answer, an `Advice`, starts with
+computed numbers. The simulations then run in the rounds that `plan` chooses, and the answer is
+stored whenever it grows.
 
 Each round adds cases to one suite, whose finished runs are not repeated. So the same question
 resumes after an interruption, and one with other needs reuses the peaks and the costs.

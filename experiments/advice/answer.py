@@ -1,9 +1,8 @@
 """The answer of `paxoscope advise`, as it is stored and returned.
 
-A `Question` describes the hosts and the needs of a service. The answer compares *designs*, such as
-one leader or relays, by their peak throughput, by their *costs* (the latency at low load, and the
-waits after crashes), and by how they do under the needed load. Other modules choose the design, and
-build the tables and the sentences.
+The answer compares designs by their peak throughput, by their *costs* (the latency at low load,
+and the waits after crashes), and by how they do under the needed load. Other modules choose the
+design, and build the tables and the sentences.
 """
 
 import math

@@ -1,4 +1,4 @@
-"""Derives the settings of the simulations of one design. Each is a *case* of the suite.
+"""Derives the settings of the simulations of one design, each as a case of the suite.
 
 The case of the peak leaves the windows and batches to a search. All other cases keep what it has
 chosen, and have open-loop clients: one with a low load, two in which a host falls silent, and those

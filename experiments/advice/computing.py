@@ -1,7 +1,7 @@
 """Computes what can be known of each design without a simulation.
 
 The windows and batches are those with which the search for the peak would begin. The peak is the
-*capacity*: the highest throughput that the links, CPUs and disks allow with them.
+capacity of the hosts with these settings.
 """
 
 from collections.abc import Mapping

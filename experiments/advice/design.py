@@ -1,8 +1,7 @@
 """What is known of one design: its peak throughput, its guarantees, its latency and its waits.
 
-A *design* is a way to replicate a service on a user's hosts, such as one leader or relays. Its
-numbers are first *computed* from the limits of the hosts, and later *simulated*. `paxoscope advise`
-compares each design with a baseline, which has a single leader.
+The numbers of a design are first *computed* from the limits of the hosts, and later *simulated*.
+`paxoscope advise` compares each design with a baseline, which has a single leader.
 """
 
 import math
@@ -60,7 +59,9 @@ class UnderLoad(msgspec.Struct, frozen=True):
 
 
 class Design(msgspec.Struct, frozen=True):
-    """What is known of a design, as advice.json stores it. A number that is not known is 0.
+    """A way to replicate a service on a user's hosts, such as one leader or relays.
+
+    It holds what is known of the design, as advice.json stores it. An unknown number is 0.
 
     The computed and the simulated peak are combined in three ways. `peak_rps` is shown.
     `decisive_rps` ranks designs, and ignores the noise of a simulation. `sustained_rps` is the

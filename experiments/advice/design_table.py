@@ -1,7 +1,7 @@
 """Shows the designs that `paxoscope advise` compares as tables of texts, with a legend.
 
-A *design* is a way to replicate a service, such as relays. The first design has one leader, and is
-the baseline for the *gain* in peak throughput. A *wait* is the longest latency after a crash.
+The first design has one leader, and is the baseline for the gain in peak throughput. A *wait* is
+the longest latency after a crash.
 
 `text_rows` has the main numbers in one wide table. `tables` has all numbers, in several tables that
 each fit a terminal of 80 columns.

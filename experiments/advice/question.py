@@ -1,7 +1,7 @@
 """Holds what a user asks `paxoscope advise`: the hosts and requests of a service, and its needs.
 
 `Question.of` checks the user's input. `Question.config` and `Question.suite` turn it into the
-settings of runs. A *suite* is a set of runs, each of which is a *case*: a named set of settings.
+settings of runs.
 """
 
 import hashlib

@@ -1,4 +1,4 @@
-"""Chooses the *design* that `paxoscope advise` recommends.
+"""Chooses the design that `paxoscope advise` recommends.
 
 The designs are ordered from the least change to the greatest. The first is the baseline, which has
 a single leader. Then come *cheap* designs, which only change its settings, and then those that need

@@ -1,7 +1,6 @@
 """Puts a recommendation into words: what to do, what it costs, and what more can be had.
 
-The recommendation of `paxoscope advise` is one of several *designs*, such as relays. The first of
-them has a single leader, and is the baseline. A *peak* is the highest throughput of a design.
+The first of the designs has a single leader, and is the baseline.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,7 @@
 """Names the points of a sweep that a warning is about, by as few settings as possible.
 
-A sweep runs many configurations, its *points*. A warning may concern only some of them. If these
-are exactly the points of Raft, they are named "protocol=raft", whatever other settings vary.
+A warning may concern only some points. If these are exactly the points of Raft, they are named
+"protocol=raft", whatever other settings vary.
 """
 
 from collections.abc import Sequence

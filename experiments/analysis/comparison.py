@@ -1,12 +1,11 @@
 """Compare two result sets point by point: what became better or worse from A to B, and why.
 
-A *point* is a configuration with its repeated runs. Two points match if all settings that vary
-within A or within B are equal. The other settings may differ between A and B, since their effect is
-what is being compared. Some settings, such as `profile`, are names for several others. Then only
-the names must be equal. A run is *valid* if it neither failed nor violated safety.
+Two points match if all settings that vary within A or within B are equal. The other settings may
+differ between A and B, since their effect is what is being compared. Some settings, such as
+`profile`, are names for several others. Then only the names must be equal.
 
-`compare` gives each point a verdict on its *measures*, such as the throughput. `changes` lists the
-settings, code and machine that differ between A and B, and `Comparison` holds both tables.
+`compare` gives each point a verdict on its measures. `changes` lists the settings, code and
+machine that differ between A and B, and `Comparison` holds both tables.
 
 The relative change of a measure is B's median divided by A's, less 1. Its 95% confidence interval
 is that of a ratio of means, by Welch's t on logarithms: docs/internals/statistics.md gives the

@@ -2,7 +2,7 @@
 
 This module applies the `rules` to a table of runs. Runs that failed or were unsafe get an error,
 and no other warning. `check_results` returns a warning for each run, and `group_by_rule` merges
-those of one rule. A *point* is a configuration, whose repeats are several runs.
+those of one rule.
 """
 
 import math

@@ -6,16 +6,14 @@ manual's page of warnings is generated from it. The fields of a `Rule` are:
 
 - `condition`: when the rule applies, in words for that page.
 - `finds`: the same condition as a function, which selects rows of the table.
-- `scope`: the rows that `finds` is given. By default these are the *valid* runs, which neither
-  failed nor violated safety.
+- `scope`: the rows that `finds` is given. By default these are the valid runs.
 - `words`: the template of the warning. `{column:format}` is a value of the selected runs,
   `{column.first}` that of the first one, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
   picks the singular or the plural. The module `wording` has the details.
 - `remedy` and `settings`: the advice. `remedy_sets` has the settings that the remedy names.
 - `concerns`: the prefixes of the columns that may mislead.
 
-A *point* is one combination of settings, and its runs are *repeats*. The *peak* is the throughput
-at which a link, a CPU or a disk is saturated. The column `limited_by` names what limited a run.
+The column `limited_by` names what limited a run.
 """
 
 from collections.abc import Mapping

@@ -1,8 +1,7 @@
 """Derives from the table of runs the further columns that the rules for warnings need.
 
-A *rule* warns about runs whose numbers may mislead, and its *scope* is the kind of rows that it
-examines. `facts_by_scope` returns a table for each scope. The *facts* are its columns: the stored
-ones, and those that each `_facts_of_...` function adds.
+`facts_by_scope` returns a table for each `scope` that a rule may have. The *facts* are its
+columns: the stored ones, and those that each `_facts_of_...` function adds.
 """
 
 import math

@@ -1,14 +1,14 @@
 """`paxoscope calibrate`: fits a profile to results, and predicts what offloading would gain.
 
-The input is a result folder with measurements of a system, such as etcd. A *point* is one of its
-configurations, and its *peak* is its highest throughput. The settings that identify a point, such
-as the replicas and the size of requests, are its *shape*. `calibrate` has three steps:
+The input is a result folder with measurements of a system, such as etcd. The settings that
+identify a point, such as the replicas and the size of requests, are its *shape*. `calibrate` has
+three steps:
 
-1. It fits a *profile*: the CPU, network and disk limits and costs of a simulated host.
+1. It fits a profile, with the limits and the costs of a host.
 2. It simulates one of our protocols, the *stand-in* for the system, on such hosts at each measured
    peak. The difference between both peaks is the model's error.
-3. It lets `experiments.advice` compare *designs* that offload the leader, such as relays, on the
-   same hosts. This is done for one typical point, the *main point*.
+3. It lets `experiments.advice` compare designs that offload the leader, on the same hosts. This is
+   done for one typical point, the *main point*.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

@@ -4,7 +4,7 @@ The measured usage of hosts has no disk time, so these need other evidence. The 
 from a throughput that the disk has limited. The sync time is then chosen so that a single client
 has the same latency in the simulator as was measured.
 
-`points` has a row for each measured configuration, and `SHAPE` names the settings that describe it.
+`points` has a row for each measured point, and `SHAPE` names the settings that describe it.
 """
 
 import math

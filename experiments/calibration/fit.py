@@ -1,7 +1,7 @@
 """Fits the costs of a profile to what the hosts of a system used for each request.
 
-A *profile* describes a modelled host. Its *costs* are settings such as the extra bytes of a message
-and the CPU time of a request. The *usage* is what a request takes of a host in all: bytes and CPU.
+The *costs* are settings such as the extra bytes of a message and the CPU time of a request. The
+*usage* is what a request takes of a host in all: bytes and CPU.
 
 The usage that `experiments.results.capacity` computes is linear in these costs. So they follow by
 non-negative least squares: first the bytes, and then the CPU, which also depends on the bytes. The

@@ -1,9 +1,7 @@
 """Reads from results what a calibration needs: the peaks of one system, and its hosts.
 
-A calibration fits a *profile*, the limits of a modelled host, to the runs of a measured system. A
-*point* is a configuration with the medians of its runs. Its *shape* is its settings in `SHAPE`,
-such as the number of hosts and the size of requests. Of the points of one shape, which differ in
-their load, only that with the highest throughput counts.
+Of the points of one shape (`SHAPE`), which differ in their load, only the one with the highest
+throughput counts.
 """
 
 import math

@@ -1,6 +1,6 @@
 """Predicts in the simulator: peak throughputs by a search, and latencies under a given load.
 
-A *point* is a configuration, given by its settings. Each becomes a case of one suite of runs.
+Each point becomes a case of one suite.
 """
 
 from collections.abc import Mapping
@@ -28,7 +28,7 @@ _BACKEND = {"backend": "simulation"}
 
 
 class Peak(NamedTuple):
-    """The highest throughput of a point, and its limit, such as "uplink of the leader"."""
+    """The predicted peak of a point, and its limit, such as "uplink of the leader"."""
 
     throughput_rps: float
     limit: str

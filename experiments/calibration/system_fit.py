@@ -1,8 +1,6 @@
 """Fits the costs of one system to its runs: chooses the points, and notes what they leave open.
 
-The *costs* are settings of a modelled host, such as the CPU time of a request. One of our protocols
-*stands in* for the measured system in the model. A *point* is a measured configuration, and is a
-*peak* if a host was saturated. A cost is *open* if the runs do not determine it.
+A cost is *open* if the runs do not determine it.
 
 `fit_runs` combines the modules `measured`, which reads the runs, `fit` and `disk`.
 """

@@ -1,8 +1,7 @@
 """Validates the options that select a test case, and writes a case as a command or as a link.
 
-A test case (`Case`) is one simulated run of the checker. It is determined by a protocol, a number
-of replicas, a kind of faults (its scenario) and a seed. Users name a case in the options of
-`paxoscope check`, or in a link to the playground, the web page that shows a run message by message.
+A `Case` is determined by a protocol, a number of replicas, a kind of faults (its scenario) and a
+seed. Users name a case in the options of `paxoscope check`, or in a link to the playground.
 """
 
 import shlex

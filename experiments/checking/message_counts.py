@@ -8,8 +8,8 @@ the leader's vote is part of its proposal. So the two are compared by this rule:
              + 1 for each broadcast, for the delivery to its sender,
              + n for each proposal with `accept_to = "all"`, 1 with "leader": the vote it carries
 
-Messages between a coordinator and the replica of its host are not counted. A coordinator is the
-process that batches and disseminates requests in S-Paxos. `accept_to` says who gets the votes.
+Messages between a coordinator and the replica of its host are not counted. `accept_to` says who
+gets the votes.
 
 `count_all` counts a single request in an idle system. `under_load` measures the average cost of a
 request with many clients, where batching shares messages among requests.

@@ -1,8 +1,7 @@
 """Makes failing test cases smaller, so that people understand them.
 
-A test case is one simulated run with random faults. Minimizing first skips faults and then reduces
-the number of requests, as long as the worst violation stays, or a worse one appears. So a violation
-of safety never shrinks to a mere stall.
+Minimizing first skips faults and then reduces the number of requests, as long as the worst
+violation stays, or a worse one appears. So a violation of safety never shrinks to a mere stall.
 """
 
 from actors.checker.scenarios import Case, Outcome, run_case

@@ -1,9 +1,8 @@
 """Deterministic simulation testing: runs the cases of many seeds, and collects their failures.
 
-A case is one simulated run, given by a seed, a protocol, a number of replicas (its size) and a
-scenario, which is a kind of faults. With the scenario "all", consecutive seeds cycle through
-`SCENARIOS_IN_TURN`. The last seed of each such *rotation* also runs the specialized scenarios of
-its protocol, the *extra* ones.
+A case is given by a seed, a protocol, a number of replicas (its size) and a scenario. With the
+scenario "all", consecutive seeds cycle through `SCENARIOS_IN_TURN`. The last seed of each such
+*rotation* also runs the specialized scenarios of its protocol, the *extra* ones.
 """
 
 import itertools

@@ -1,7 +1,7 @@
 """`paxoscope advise`: compare designs of a replicated system for the user's hosts.
 
-A *design* is a protocol with its options. The table of designs appears at once with computed
-numbers. Simulations then replace them, and the command ends with a recommendation.
+The table of designs appears at once with computed numbers. Simulations then replace them, and the
+command ends with a recommendation.
 """
 
 from collections.abc import Mapping

@@ -1,12 +1,11 @@
 """`paxoscope check`: print the results of deterministic simulation testing.
 
-A *case* is one simulated run of a protocol, whose random faults follow from a seed. The command has
-three modes:
+The command has three modes:
 
 - `run_seeds` runs many cases, and prints the failures, the worst first. Each has the command that
-  replays it, and a link to the *playground*, a web page that shows a run message by message.
+  replays it, and a link to the playground.
 - `replay` runs one case, and removes the faults that its failure does not need.
-- `test_mutants` tests the checker itself with *mutants*: protocols with a deliberate bug.
+- `test_mutants` tests the checker itself with mutants.
 """
 
 import time

@@ -1,8 +1,8 @@
 """`paxoscope compare`: print two result folders side by side, in 80 columns.
 
-A is the baseline, and B is judged against it. A *point* is one combination of settings. The output
-lists what differs in the setup, then each point with its verdict and its measures (the worst
-first), then warnings, and last a summary. The module `comparison` computes all of it.
+A is the baseline, and B is judged against it. The output lists what differs in the setup, then
+each point with its verdict and its measures (the worst first), then warnings, and last a summary.
+The module `comparison` computes all of it.
 """
 
 import math

@@ -1,7 +1,7 @@
 """`paxoscope list`: print the suites, protocols and services, the settings, or the columns.
 
-Protocols, real systems and services are *extensions*. Each is either *shipped* with Paxoscope, or
-defined by the user, for example by a file in the current folder.
+Protocols, real systems and services are *extensions*. Each is either shipped, or defined by the
+user, for example by a file in the current folder.
 """
 
 from typing import Any

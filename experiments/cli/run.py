@@ -1,7 +1,6 @@
 """`paxoscope run` and `paxoscope report`: run a suite, print its results, and write the report.
 
-The output has a table of the *points*, which are the combinations of the suite's settings. Then
-come warnings about doubtful results, and the *finding*: a sentence that states what they show.
+The output has a table of the points. Then come warnings about doubtful results, and the finding.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,10 +1,7 @@
 """Prints the tables of `paxoscope calibrate` and `paxoscope reproduce`, and writes their reports.
 
-- A *calibration* fits the model of the hosts to a real system, and predicts other settings.
-- The *validation* compares the model with measurements of real systems, one *study* at a time.
-- A *reproduction* repeats the experiments of papers, and gives a verdict on each of their claims.
-
-The first two list *points*: settings with their measured and their modelled peak throughput.
+The tables of a calibration and of the validation list points, with their measured and their
+modelled peak. That of a reproduction has the verdict on each claim.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,4 @@
-"""`paxoscope testbed`: start, use, list and remove test beds.
-
-A *test bed* is a Ray cluster on one Linux machine. Each of its hosts has a network interface with
-a limited bandwidth, and a CPU quota.
-"""
+"""`paxoscope testbed`: start, use, list and remove test beds."""
 # ruff: noqa: PLC0415 # Slow modules are imported late, so that the help appears quickly.
 
 import shutil

@@ -1,8 +1,7 @@
 """Reads the results that a job has stored on its Ray cluster, and copies them to this machine.
 
-A job runs either one *suite*, a set of runs, or a *reproduction*: several suites that repeat the
-experiments of a paper, with a *scorecard* of its claims. `results_of` tells from the metadata of a
-job which it is, and returns the matching implementation of `JobResults`.
+A job runs either one suite or a reproduction. `results_of` tells from the metadata of a job which
+it is, and returns the matching implementation of `JobResults`.
 """
 
 import json

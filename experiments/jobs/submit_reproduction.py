@@ -1,7 +1,7 @@
 """`paxoscope submit reproduction`: run `paxoscope reproduce` as a job on a Ray cluster.
 
-A *reproduction* runs several suites that repeat the experiments of a paper, and then judges the
-paper's claims. It needs all runs for that, so the job gets a copy of those in the local folder.
+A reproduction needs all its runs to judge the claims, so the job gets a copy of those in the local
+folder.
 """
 
 import shlex

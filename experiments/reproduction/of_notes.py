@@ -1,12 +1,11 @@
 """Tests the objections that Heidi Howard's notes raise against the S-Paxos paper.
 
 `CLAIMS`, at the end, lists the objections, and docs/internals/claims.md has their source. Each
-names a function that judges it from the measured *points*: a table for each suite of runs, with a
-row for each combination of settings. That function returns a `Finding`: our value, the verdict, and
-the data of a figure (`Evidence`). The verdict "reproduced" means that the objection holds.
+names a function that judges it from the measured points, which it gets as a table for each suite.
+That function returns a `Finding`: our value, the verdict, and the data of a figure (`Evidence`).
+The verdict "reproduced" means that the objection holds.
 
-The paper compares S-Paxos with JPaxos, an implementation of Multi-Paxos, by their *peaks*: their
-highest throughputs. A `Bounded` is a number that may be only a lower or an upper bound.
+The paper compares S-Paxos with JPaxos by their peaks.
 """
 
 from functools import cache

@@ -1,9 +1,7 @@
 """Reads peaks and their ratios from the points of suites.
 
-A point is one combination of settings, with the results of its repeated runs.
-
-A throughput is a peak only if a resource of the hosts limited it. If the clients, a window or the
-batches did, it is a lower bound, and so it stays in every ratio.
+A throughput that the clients, a window or the batches have limited is only a lower bound of the
+peak, and stays a bound in every ratio.
 """
 
 from collections.abc import Mapping

@@ -1,8 +1,7 @@
 """`paxoscope bundle`: pack results into one archive, for artifact evaluation.
 
-The input is a result folder, which holds the runs of one suite (a set of experiments), or a
-reproduction, which `paxoscope reproduce` has made and which holds several result folders. The
-archive also has a README, the versions of the software, and a manifest with checksums.
+The input is a result folder or a reproduction. The archive also has a README, the versions of the
+software, and a manifest with checksums.
 
 The archive is deterministic: the same folder and installed packages give the same bytes.
 """

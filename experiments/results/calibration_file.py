@@ -1,9 +1,6 @@
 """The result of a calibration, as it is stored, and its findings in words.
 
-A calibration fits the costs of modelled hosts to the runs of a measured system, such as etcd. One
-of our protocols, the *stand-in*, then represents that system in the simulator. A *point* is one
-configuration, and its *peak* is its highest throughput. A *variant* is a protocol that offloads
-the stand-in's leader, for example with relays.
+A *variant* is a protocol that offloads the stand-in's leader, for example with relays.
 """
 
 import math

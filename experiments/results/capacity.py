@@ -1,6 +1,4 @@
-"""Computes the capacity of modelled hosts: the highest throughput that their resources allow.
-
-A *modelled host* is a simulated machine with limits on its links, its CPU and its disk.
+"""Computes the capacity of modelled hosts, and finds the resource that limits it.
 
 Nothing is measured or run. A protocol may have a function `cost` (see `actors.protocols.registry`)
 that lists the messages of one *round*, in which full batches are received, ordered and executed.
@@ -8,8 +6,7 @@ That function calls the methods of a `ResourceUsage`, which adds up the bytes, t
 disk time at each host. `usage_per_host` divides the sums by the number of requests, and `capacity`
 finds the resource that runs out first.
 
-With *groups*, the hosts run several independent logs, each for a share of the keys. The functions
-at the end of this module say which settings limit the batches of a protocol.
+The functions at the end of this module say which settings limit the batches of a protocol.
 """
 
 from collections import Counter
@@ -65,7 +62,7 @@ RECORD_BYTES = 20
 
 
 class Capacity(NamedTuple):
-    """The highest throughput of a system, and the resource that limits it."""
+    """The highest throughput that modelled hosts allow, and the resource that limits it."""
 
     throughput_rps: float
     """inf if nothing is limited, or if the cost of the protocol is not known."""

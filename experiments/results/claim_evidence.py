@@ -1,7 +1,6 @@
 """The data for the figure of a claim: the measured series, and the claimed value.
 
-`paxoscope reproduce` tests claims, such as those of a paper, and stores its verdicts in a file, the
-scorecard. Beside a verdict it stores an `Evidence`, from which a figure can be drawn.
+Beside a verdict, the scorecard stores an `Evidence`, from which a figure can be drawn.
 """
 
 import math

@@ -1,16 +1,15 @@
 """Formats the measures of runs and points, and decides whether two points differ in one.
 
-A *point* is one configuration, with the medians of its repeated runs. A *measure* is a column such
-as the throughput. An `Estimate` is the median of a measure with its interval over the repeats, and
-a `Contrast` compares two points by one measure.
+An `Estimate` is the median of a measure with its interval over the repeats, and a `Contrast`
+compares two points by one measure.
 
 Every output shows an `Estimate`, and every comparison in words is a `contrast`. So the terminal,
 reports, papers and findings cannot disagree about a number, its marks, or a tie.
 
 A number may be only a *bound*. For example, if requests were still waiting when a run ended, their
 true latency is at least the measured one. Such a number has a *mark*, the sign for "at least" or
-"at most". A system is *overloaded* if requests arrive faster than it answers them. Its latency then
-grows with the length of the run, and has no value at all.
+"at most". The latency of an overloaded system grows with the length of the run, and has no value
+at all.
 """
 
 import math

@@ -1,8 +1,8 @@
 """Measures what faults cost a run: how long clients waited, and when it had recovered.
 
-The tables of a run count time in *bins* of `BIN_S` seconds. `replies` is the number of answered
-requests in each bin of the measurement window. `events` lists the faults and the changes of the
-leader, `counters` has periodic samples of each process, and `latency` has a histogram for each bin.
+`replies` is the number of answered requests in each bin of the measurement window. `events` lists
+the faults and the changes of the leader, `counters` has periodic samples of each process, and
+`latency` has a histogram for each bin.
 """
 
 import math

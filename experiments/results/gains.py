@@ -4,7 +4,7 @@ A throughput is a peak only if a resource of the hosts limited it. Otherwise it 
 the peak, and a ratio with it is a bound as well, or says nothing about the peaks. `compare_peaks`
 decides this. Other modules only put its result into words.
 
-The input is a run, or a *point*: one configuration with the medians of its repeated runs.
+The input is a run or a point.
 """
 
 import math

@@ -1,8 +1,6 @@
 """Measures how many groups each host leads, and what it costs if they end up unevenly.
 
-With *groups*, the hosts run several independent logs, each with its own leader. After faults, one
-host may lead more groups than the others, and become the bottleneck. Time is counted in *bins* of
-`BIN_S` seconds.
+After faults, one host may lead more groups than the others, and become the bottleneck.
 """
 
 import math

@@ -1,7 +1,7 @@
 """The guarantees of a design, and those that it gives up against a baseline.
 
-A design is a protocol and its number of *groups*: independent logs on the same hosts, each for a
-share of the keys. Several groups keep no total order, and small ones tolerate fewer crashes.
+They depend on the protocol and its groups. Several groups keep no total order, and small ones
+tolerate fewer crashes.
 """
 
 from typing import NamedTuple

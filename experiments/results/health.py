@@ -5,8 +5,8 @@ proves nothing, since requests may be rare or slow. So each kind of gap needs ev
 errors, a missing leader, or a fault. The service was down if such a gap lasted until the end of the
 window, or if long gaps filled most of it.
 
-`columns` and `outage` compute columns of a run from its tables, which count time in *bins* of
-`BIN_S` seconds. `trouble` later puts these columns into words.
+`columns` and `outage` compute columns of a run from its tables. `trouble` later puts these columns
+into words.
 """
 
 import math

@@ -1,7 +1,7 @@
 """How much CPU and bandwidth each host of a run has, whether modelled or real.
 
 The limits of a modelled host are settings of the run. Those of a real host are recorded in the
-columns `host_cores` and `link_mbit_s`. A *point* is a configuration, with the medians of its runs.
+columns `host_cores` and `link_mbit_s`.
 """
 
 import math

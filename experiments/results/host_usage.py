@@ -1,7 +1,7 @@
 """Measures how much CPU and bandwidth the hosts of a run used in its measurement window.
 
-The input is the table `counters`, with periodic samples of each process (*actor*) of a run. Its
-column `host` is -1 for the processes of clients, and `leads` is positive while a replica leads.
+The input is the table `counters`, with periodic samples of each actor of a run. Its column `host`
+is -1 for the processes of clients, and `leads` is positive while a replica leads.
 """
 
 import math

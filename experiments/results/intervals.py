@@ -1,7 +1,6 @@
 """The median of a measure over repeats with its interval, and the ratio of two of them.
 
-A *measure* is a column such as `throughput_rps`. A *point* is a row that summarises the repeated
-runs of one configuration. It stores the interval of a measure in two more columns, see `ENDS`.
+A point stores the interval of a measure in two more columns, see `ENDS`.
 """
 
 import math

@@ -1,8 +1,8 @@
 """An append-only file for the rows of the latest runs, until they are merged into runs.parquet.
 
-Rewriting that table takes longer with every run. So a large sweep (a series of runs) does it
-rarely, and first appends each row to `runs.journal`. The sweep also holds a lock on this file, and
-removes the file once all rows are merged.
+Rewriting that table takes longer with every run. So a large sweep does it rarely, and first
+appends each row to `runs.journal`. The sweep also holds a lock on this file, and removes the file
+once all rows are merged.
 
 An entry is a header with the size and the checksum of a row, and then the row as MessagePack. The
 checksum starts from that of the table which the rows extend. So once a merge has replaced the

@@ -2,9 +2,8 @@
 
 Histograms are merged first, so no percentile is an average of others.
 
-Time is counted in *bins* of `BIN_S` seconds. The table `latency` has the `count` of replies for
-each client actor (a process that runs clients), `bin` and `bucket` of the latency. The table
-`timeline` has a row for each client actor and bin.
+The table `latency` has the `count` of replies for each client actor, `bin` and `bucket` of the
+latency. The table `timeline` has a row for each client actor and bin.
 """
 
 import math

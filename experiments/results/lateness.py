@@ -1,4 +1,4 @@
-"""Measures how late the processes (*actors*) of a run were, to see whether the machine has kept up.
+"""Measures how late the actors of a run were, to see whether the machine has kept up.
 
 Each actor takes a sample of its counters every `BIN_S` seconds, a row of the table `counters`. Two
 pairs of counters show lateness, each as a total delay and the number of delayed things:

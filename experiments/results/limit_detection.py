@@ -11,8 +11,7 @@ The first of these causes that applies is the limit:
 6. Full batches, or between regions any batches, waited for a window, or hosts applied backpressure.
 7. Every resource had room and nothing waited, so there were too few clients.
 
-Here the *window* is the number of batches that may be open at once, and a *client actor* is a
-process that runs clients. The columns that end in `_share` are fractions from 0 to 1.
+The columns that end in `_share` are fractions from 0 to 1.
 
 Counters do not always show a cause. For a simulated run, `experiments.runner.causes` then tests
 the `suspects` by experiment.

@@ -8,11 +8,7 @@ These numbers are stored with the run. `limit_detection` decides from them what 
 - `machine_share`: the utilization of the real cores that ran the experiment.
 - `client_link_share`: the utilization of the busiest link of a node with only clients.
 
-The input is the table `counters`, with periodic samples of each process (*actor*) of the run.
-
-The *capacity* is the highest throughput that the limits of the hosts allow. Such limits are
-*modelled*: a host is delayed as if it had its own link, CPU and disk. *Real* cores are those of the
-machine that ran the experiment.
+The input is the table `counters`, with periodic samples of each actor of the run.
 """
 
 import math

@@ -1,6 +1,6 @@
 """Puts into words what limited the throughput of a run, for tables and for sentences.
 
-Wherever a run is accepted, so is a *point*: a row that summarises the repeats of one configuration.
+Wherever a run is accepted, so is a point.
 """
 
 from typing import assert_never

@@ -2,8 +2,7 @@
 
 The table of runs stores a limit as text, in the columns `limited_by` and `busiest_resource`. Only
 this module reads and writes these texts. `limit_detection` finds the limit of a run, and
-`limit_words` describes it. A *point* is a row that summarises the repeats of one configuration. Its
-throughput, or that of a run, is a *peak* if a resource of the hosts was saturated.
+`limit_words` describes it.
 
 To add a cause, add a member to `Cause`. mypy then names each `match` that has to handle it.
 """

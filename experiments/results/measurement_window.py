@@ -1,7 +1,6 @@
 """Selects the rows of a run's tables that belong to its measurement window.
 
-The window is the part of a run that counts, after its warm-up. The tables count time in *bins* of
-`BIN_S` seconds, and the window is every bin that ends in (warmup_s, warmup_s + duration_s].
+The window is every bin that ends in (warmup_s, warmup_s + duration_s].
 """
 
 import math

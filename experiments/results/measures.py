@@ -1,8 +1,8 @@
 """Declares the measured columns of the table of runs: what each means, and how it is shown.
 
 A new measured column needs an entry here, in addition to the code that computes it. Older results
-then get nan in it. A `Measure` can be on an axis of a figure, and has a median in each *point*: the
-row that summarises the repeats of one configuration. columns.toml describes all other columns.
+then get nan in it. A `Measure` can be on an axis of a figure, and has a median in each point.
+columns.toml describes all other columns.
 """
 
 from collections.abc import Mapping

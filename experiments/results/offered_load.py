@@ -4,8 +4,7 @@ If it does not, its queue grows for as long as the run lasts, and its latency ha
 Slightly above the capacity, the queue grows too slowly to stand out from noise in a short run. So
 the computed capacity counts as evidence, too.
 
-A table here has a row for each run, or for each *point*: a configuration with the medians of its
-repeated runs. The *window* is the measured part of a run.
+A table here has a row for each run, or for each point. "Window" means the measurement window.
 """
 
 import math

@@ -4,8 +4,8 @@ A search (`--peak`) varies the clients and other settings until it finds the hig
 protocol. The column `tuned` lists the settings that it has chosen, separated by spaces, and
 `peak_role` says which part a run had in the search. Both are empty for runs without a search.
 
-The chosen values differ between protocols. So runs are compared by the settings that the user asked
-for, see `as_asked`. A *point* is a configuration, whose repeats differ only in seed and length.
+The chosen values differ between protocols. So runs are compared by the settings that the user
+asked for, see `as_asked`. The repeats of a point differ only in seed and length.
 """
 
 from itertools import chain

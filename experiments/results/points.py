@@ -1,8 +1,7 @@
 """Aggregates the repeats of each configuration into a point, with medians and intervals.
 
-A *repeat* is one run of a configuration, a row of the table of runs. A *point* is a row with the
-settings of the configuration and the median of each measure over its repeats. `medians` does the
-work. `aggregate_repeats` applies it to a table, and `summarise` to lists of runs.
+`medians` does the work. `aggregate_repeats` applies it to a table, and `summarise` to lists of
+runs.
 """
 
 import math

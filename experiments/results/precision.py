@@ -1,9 +1,8 @@
 """Confidence intervals for experiments that repeat each run until the results are precise enough.
 
-The user asks for a *precision*, such as 2% of the median. A *point* is one combination of settings,
-its runs are *repeats*, and a *measure* is a result such as the throughput. The *reach* of an
-interval is its half-width. `exactness` returns the reach that some repeats have attained, and how
-many repeats the precision needs.
+The user asks for a *precision*, such as 2% of the median. The *reach* of an interval is its
+half-width. `exactness` returns the reach that some repeats have attained, and how many repeats the
+precision needs.
 
 The interval is built as follows:
 

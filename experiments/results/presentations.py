@@ -1,8 +1,8 @@
 """Finds the *presentation* of a protocol by its name: its label, colour and paper in reports.
 
-Shipped protocols are part of Paxoscope. The presentations of a user's own protocols are kept in the
-result folder, in protocols.json, so that reading results never imports a user's code. `save` writes
-that file, and `load` makes its entries known to this process.
+The presentations of a user's own protocols are kept in the result folder, in protocols.json, so
+that reading results never imports a user's code. `save` writes that file, and `load` makes its
+entries known to this process.
 """
 
 from collections import Counter

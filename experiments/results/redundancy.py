@@ -1,7 +1,7 @@
 """Measures when all live replicas had caught up after a fault, so that another one may crash.
 
 A service can answer at full speed while a replica stays behind. So this compares the batches that
-the replicas have executed, by the samples that each takes once per *bin* of `BIN_S` seconds.
+the replicas have executed, by the samples that each takes once per bin.
 
 - The *lag* of a replica is the time since another one first executed what it still lacks.
 - It is *behind* while it recovers, or while its lag exceeds the longest one before the first fault

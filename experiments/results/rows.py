@@ -1,8 +1,8 @@
 """The types of a run and of a point, for code that reads them field by field.
 
-A run is a row of the table of runs. A point is a row of `aggregate_repeats`: a configuration with
-the medians of its repeats. Both are plain dicts, and these types let mypy find a wrong column.
-docs/reference/columns.md says what each column means. A test keeps the names equal to the tables'.
+A `Run` is a row of the table of runs, and a `Point` one of `aggregate_repeats`. Both are plain
+dicts, and these types let mypy find a wrong column. docs/reference/columns.md says what each
+column means. A test keeps the names equal to the tables'.
 
 The functions at the end convert rows of pandas to these types. They check nothing at run time.
 """
@@ -238,7 +238,10 @@ class Run(RunOrPoint):
 
 
 class Point(RunOrPoint):
-    """One configuration over its repeats. `intervals.interval` reads the intervals of measures."""
+    """One combination of settings, with the medians over the valid runs that repeat it.
+
+    `intervals.interval` reads the intervals of measures.
+    """
 
     repeats: int
     observed_ms_p50: float

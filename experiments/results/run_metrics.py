@@ -1,8 +1,7 @@
 """Computes the measured columns of one run from its tables.
 
-The tables count time in *bins* of `BIN_S` seconds, and `store` describes them. Only the measurement
-*window* counts, which follows the warm-up. An *actor* is a process of the run. `run_metrics` merges
-four groups of columns: those about clients, actors, faults and hosts. `columns.toml` defines each.
+`store` describes the tables. Only the measurement window counts. `run_metrics` merges four groups
+of columns: those about clients, actors, faults and hosts. `columns.toml` defines each.
 
 *Latency* counts from when a request was due. Open-loop clients also report the *service* time,
 which counts from when it was sent.

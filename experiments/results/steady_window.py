@@ -1,8 +1,8 @@
 """Finds when a run is steady, and when measuring it longer would not change its results.
 
 `SteadyWindow` examines a run while it takes place, and calls `steady_window` from time to time.
-That function gets a latency histogram for each *bin* of `BIN_S` seconds. It looks for a measurement
-*window* after the warm-up whose results hardly change if any third of it is left out.
+That function gets a latency histogram for each bin. It looks for a measurement window after the
+warm-up whose results hardly change if any third of it is left out.
 
 The warm-up ends by the marginal standard error rule, MSER: leave out as many observations at the
 start as minimise the standard error of the mean of the others, and ask for more observations if

@@ -18,9 +18,6 @@ A run's tables are on disk before its row is written. So a run has a row and all
 or none of them, even after a power cut. The row has the digest of each table, and a table
 with another digest is refused.
 
-A *suite* describes a set of runs, and a *sweep* executes them. A *bin* is a tenth of a second, and
-an *actor* is a process of a run. A run is *valid* if it neither failed nor violated safety.
-
 `runs` and `measurements` read a folder, also one of an earlier release. `ResultsWriter` writes it.
 Rewriting runs.parquet after each run would slow down a large sweep. So the writer then appends new
 rows to the *journal*, and merges them into runs.parquet from time to time. Readers combine both.

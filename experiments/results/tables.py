@@ -1,8 +1,8 @@
 """The result of one run, and how its measurements become tables.
 
-`to_tables` turns what the processes (*actors*) of a run have measured into a `RunResult`. Its
-tables count time in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram. The
-first three functions judge a run by its stored row.
+`to_tables` turns what the actors of a run have measured into a `RunResult`. Its tables count time
+in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram. The first three
+functions judge a run by its stored row.
 """
 
 import math

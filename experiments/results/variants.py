@@ -1,8 +1,8 @@
 """Names a protocol together with its groups, so that readers can compare it with the plain one.
 
-With *groups*, the hosts run several independent logs, each for a share of the keys. Figures and
-findings set protocols side by side, at equal settings. For them, Raft with five groups is another
-protocol, a *variant*, and not Raft with another setting. "raft in 5x3" has 5 groups of 3 replicas.
+Figures and findings set protocols side by side, at equal settings. For them, Raft with five groups
+is another protocol, a *variant*, and not Raft with another setting. "raft in 5x3" has 5 groups of
+3 replicas.
 """
 
 import re

@@ -7,8 +7,8 @@ are left out where they would lower a percentile.
 The end of the load cuts waits short: faults are repaired, and queued requests are never sent. A
 percentile that depends on such waits is only a lower bound.
 
-A table of latencies has a `count` of requests for each `bin` and `bucket`. The bin is the interval
-of `BIN_S` seconds in which they were answered, and the bucket is that of their latency.
+A table of latencies has a `count` of requests for each `bin` and `bucket`. The bin is the one in
+which they were answered, and the bucket is that of their latency.
 """
 
 import math

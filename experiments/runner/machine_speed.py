@@ -1,14 +1,13 @@
 """Judges whether the real machine was fast enough for a run in real time, on Ray actors.
 
-In such a run, hosts may be *modelled*: their messages are delayed as if each had a link and a CPU
-of its own, while their code runs on the real cores. If those are too slow, the run measures the
+The code of modelled hosts runs on the real cores. If those are too slow, the run measures the
 machine instead of the model. That shows in three ways:
 
-- *Lag*, or lateness: messages and timers come later than the model says (`invalidate_if_late`).
+- Messages and timers lag (`invalidate_if_late`).
 - A *standstill*: all actors pause at once (`has_stood_still`).
 - The modelled hosts stay just short of saturation, and so of their peak (`has_missed_peak`).
 
-The caller then repeats the run, usually with a higher *dilation*: the factor that slows a run down.
+The caller then repeats the run, usually with a higher dilation.
 """
 
 from experiments.results import limits

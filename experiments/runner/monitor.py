@@ -1,7 +1,7 @@
 """Publishes the progress of a command: a file for the dashboard, and metrics for Prometheus.
 
-The command carries out *sweeps*, which are sets of runs. `ProgressWriter` inherits the count of
-their runs and the estimate of the remaining time, and adds samples of the run that is under way.
+`ProgressWriter` inherits the count of the command's runs and the estimate of the remaining time,
+and adds samples of the run that is under way.
 
 A thread reads the live metrics and writes the file twice a second, even if nothing has changed. If
 the file is no longer updated, the sweep was killed. An error ends this thread, but not the sweep.

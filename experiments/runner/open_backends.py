@@ -1,7 +1,7 @@
 """Keeps the backends of this machine open while a command runs one suite after the other.
 
-A backend carries out runs, in the simulator or on Ray. Opening it anew for each suite would be
-slow: simulation workers take about 1.5 s to start, and a local Ray about 7 s.
+Opening a backend anew for each suite would be slow: simulation workers take about 1.5 s to start,
+and a local Ray about 7 s.
 """
 
 from collections.abc import Iterator, Sequence

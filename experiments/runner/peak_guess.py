@@ -1,18 +1,14 @@
 """Guesses the settings with which a protocol reaches its peak throughput.
 
-A search for the peak runs several *trials*, and this guess is the first. It rests on two things:
-
-- The *capacity*: the highest throughput that the links, CPUs and disks of the hosts allow. It is
-  computed, not measured.
-- Little's law: the number of requests in flight is the throughput times their latency. So many must
-  fit into the *window*, the number of batches that may be open (sent but not finished) at once.
+This guess is the first trial of a search. It rests on the capacity of the hosts, and on Little's
+law: the number of requests in flight is the throughput times their latency. So many must fit into
+the window.
 
 `first_guess` chooses the protocol's options first, then the size of batches, then the window, and
 last the number of clients. All changes go through `Sizing.change`, which leaves alone the settings
 that the user has fixed. The margins are rules of thumb, which later trials correct.
 
-In most protocols, only the leader makes batches. In some, several hosts do. With *dissemination*,
-as in S-Paxos, each host sends its batches to the others, and the leader orders only their ids.
+In most protocols, only the leader makes batches. In some, several hosts do, as with dissemination.
 """
 
 import math

@@ -1,8 +1,8 @@
 """Searches the peak throughput of each point of a suite.
 
-A *point* is one combination of the suite's settings. Its `Search` runs one *trial* after the other,
-whose settings `peak_settings` chooses. Trials are stored like other runs, so a search can resume.
-`PeakPlan` hands out the trials of all searches of a suite.
+The `Search` of a point runs one trial after the other, whose settings `peak_settings` chooses.
+Trials are stored like other runs, so a search can resume. `PeakPlan` hands out the trials of all
+searches of a suite.
 
 When all searches have ended, the suite becomes an ordinary one, whose points have the settings that
 were found (`at_peaks`). Its repeats and its precision apply only to these points. Beside the peak,

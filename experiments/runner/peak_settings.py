@@ -1,16 +1,14 @@
 """Chooses the settings of each trial in a search for the peak throughput, and of the peak itself.
 
-A *trial* is one run of the search. The first is a guess (`peak_guess`). The results of a trial say
-what has limited it, such as too few clients or a full window. The next trial takes a *step* from
-the most promising trial so far: it changes the setting that should remove this limit. The search
-ends near the *capacity*, the throughput that is computed from the limits of the hosts, or when
-steps stop helping. Real hosts have no computed capacity, so there it ends at a saturated resource.
-Simulated hosts without limits have no peak, so there it ends when only the clients are the limit.
+The first trial is a guess (`peak_guess`). The results of a trial say what has limited it, such as
+too few clients or a full window. The next trial takes a *step* from the most promising trial so
+far: it changes the setting that should remove this limit. The search ends near the capacity, or
+when steps stop helping. Real hosts have no computed capacity, so there it ends at a saturated
+resource. Simulated hosts without limits have no peak, so there it ends when only the clients are
+the limit.
 
-The *window* is the number of batches that may be open at once. Clients run in processes called
-*client actors*. The *dilation* is the factor by which a run on Ray had to be slowed down so that
-the machine could keep up, and later runs inherit it. `Sizing` applies each change to the settings
-that the user has not fixed, and derives timeouts and run times from the load.
+Later runs inherit the dilation that a run on Ray has needed. `Sizing` applies each change to the
+settings that the user has not fixed, and derives timeouts and run times from the load.
 
 Everything here is a function of the results so far, so an interrupted search resumes by replaying
 its stored trials. The setting `peak_role` marks a run as a trial, as at the peak, or as below it.

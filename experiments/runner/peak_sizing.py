@@ -3,12 +3,10 @@
 More clients need larger buffers, longer timeouts and a longer run. `Sizing` derives those, and
 changes only the *free* settings: those that the user has not fixed.
 
-The estimates use the *capacity*, the highest throughput that the limits of the hosts allow, and
-Little's law: clients that each wait for one reply see a latency of clients / throughput.
+The estimates use the capacity and Little's law: clients that each wait for one reply see a latency
+of clients / throughput.
 
-A *point* is one combination of settings, whose peak is searched. Its *window* is the number of
-batches that may be open at once. A protocol such as S-Paxos *disseminates* batches from all hosts
-before its leader orders them, and has a second window for that.
+A protocol that disseminates batches before it orders them has a second window for that.
 """
 
 import math

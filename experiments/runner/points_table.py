@@ -1,11 +1,8 @@
 """Builds the table that the terminal shows after a suite has run.
 
-It has a line for each *point*, one combination of settings. The columns are the settings that vary,
-the medians over the repeats of the point, what has limited it, and whether its runs were ok. A
-suite with a *precision* repeats each point until it is exact enough, and also shows how exact.
-
-A setting that varies between points is *swept*. A *measure* is a result, such as the throughput. A
-run is *valid* if it neither failed nor violated safety.
+It has a line for each point. The columns are the settings that vary, the medians over the repeats
+of the point, what has limited it, and whether its runs were ok. If the suite has a precision, the
+table also shows how exact each point is.
 """
 
 from collections.abc import Mapping, Sequence

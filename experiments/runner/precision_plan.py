@@ -1,14 +1,13 @@
 """Chooses the next run of a suite that asks for a precision, until each point is exact enough.
 
-A *point* is one combination of settings, and its runs are *repeats*. It is *exact* when the
-confidence interval of each measure reaches no further from the median than the precision allows.
+A point is *exact* when the confidence interval of each measure reaches no further from the median
+than the precision allows.
 
 An exact point still needs more runs while its comparison with another protocol is *open*: the
 intervals of both overlap, although their medians differ by more than the precision. Such points are
 *rivals*. The next run goes to the point that is expected to need the most further runs.
 
-The *measures* are the throughput and the 99th percentile of the latency. A run is *valid* if it
-neither failed nor violated safety.
+The measures are the throughput and the 99th percentile of the latency.
 
 `PointPlan` keeps the runs of one point. `PrecisionPlan` hands out the runs of all points.
 """

@@ -1,7 +1,7 @@
 """Shows the progress of a command in the terminal: a bar, and a line for each run that ends.
 
-A command carries out one or more *sweeps*: sets of runs of one suite. The base class
-`SweepProgress` counts their runs and estimates the remaining time. This module only prints.
+The base class `SweepProgress` counts the runs of the command's sweeps, and estimates the remaining
+time. This module only prints.
 """
 
 import math

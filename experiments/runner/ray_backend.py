@@ -1,8 +1,7 @@
 """The backend that carries out runs in real time, with actors on a Ray cluster.
 
-Hosts may be *modelled*: their messages are delayed as if each had a link and a CPU of its own. If
-the real machine cannot keep up with that, the run is repeated with a higher *dilation*, the factor
-by which it is slowed down. Actors are kept from one run to the next, in a pool.
+If the real machine cannot keep up with modelled hosts, the run is repeated with a higher dilation.
+Actors are kept from one run to the next, in a pool.
 """
 
 import logging

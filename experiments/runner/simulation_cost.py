@@ -1,13 +1,10 @@
 """Estimates the CPU time of a simulated run from its settings.
 
 The simulator's time depends on the number of events, and little on the requests in them. So the
-estimate first finds the throughput: the least of what the clients, the offered rate, the window and
-the computed capacity of the hosts allow. From that follows how many batches and *frames* there are
-in a second of virtual time. A frame is the messages that leave together for one peer. Each kind of
-work has a fitted cost, and their sum is multiplied by the virtual time of the run.
-
-*Virtual time* is the clock of the simulated system. The *window* is the number of batches that may
-be open at once, and the *capacity* is the highest throughput that links, CPUs and disks allow.
+estimate first finds the throughput: the least of what the clients, the offered rate, the window
+and the computed capacity of the hosts allow. From that follows how many batches and frames there
+are in a second of virtual time. Each kind of work has a fitted cost, and their sum is multiplied
+by the virtual time of the run.
 
 `python -m tests.benchmarks.time_estimate` compares the estimates with measurements.
 """

@@ -1,16 +1,15 @@
 """Runs suites to their end. The command line, the Python API and the reproduction all call this.
 
-A *suite* describes a set of runs. The steps are: search the peak throughputs if the suite asks for
-them, carry out the runs that its result folder lacks, and collect their rows. Each result is stored
-as it arrives, so the same call resumes an interrupted suite.
+The steps are: search the peak throughputs if a suite asks for them, carry out the runs that its
+result folder lacks, and collect their rows. Each result is stored as it arrives, so the same call
+resumes an interrupted suite.
 
-Each of the first two steps is a *sweep*: a set of runs that are carried out together. A `Command`
-runs one or more suites, whose sweeps share one progress bar, one progress file and the same
-processes. `run_suite` is the short way to run a single suite.
+Each of the first two steps is a sweep. A `Command` runs one or more suites, whose sweeps share one
+progress bar, one progress file and the same processes. `run_suite` is the short way to run a
+single suite.
 
-Some sweeps do not know all their runs in advance. Then a *plan* chooses each next run from the
-results so far. A `PeakPlan` tries settings, in runs called *trials*, until it finds the highest
-throughput. A `PrecisionPlan` repeats runs until their confidence intervals are narrow enough.
+Some sweeps do not know all their runs in advance. They have a `PeakPlan` or a `PrecisionPlan`, see
+`sweep`.
 """
 
 import shlex

@@ -1,13 +1,13 @@
 """Carries out the runs of a suite on a backend, and stores each result as soon as it arrives.
 
 `pending_runs` finds the runs that a result folder lacks, so finished runs are not repeated.
-`run_all` hands them to a `Backend`, which is the simulator or Ray. `row_of` turns each result into
-a *row* of the table of runs: its settings, its metrics, and what has limited its throughput.
+`run_all` hands them to a `Backend`. `row_of` turns each result into a row of the table of runs:
+its settings, its metrics, and what has limited its throughput.
 
-Some suites do not know all their runs in advance, and have a *plan* that chooses each next run from
-the results so far. With `suite.peak`, a `PeakPlan` tries settings, in runs called *trials*, until
-it finds the highest throughput. With `suite.precision`, a `PrecisionPlan` repeats runs until their
-confidence intervals are narrow enough.
+Some suites do not know all their runs in advance, and have a *plan* that chooses each next run
+from the results so far. With `suite.peak`, a `PeakPlan` runs trials until it finds the peak. With
+`suite.precision`, a `PrecisionPlan` repeats runs until their confidence intervals are narrow
+enough.
 
 A run that fails becomes a row with the reason, and the other runs continue.
 """

@@ -5,11 +5,10 @@ with what runs really take, and scales the guesses for all runs of the same `Kin
 reports its progress, so it corrects the guesses even before it ends. `SweepProgress` keeps the sum
 of the guesses for each kind, so an update takes the same time however many runs are left.
 
-A search for the peak throughput consists of *trials*, whose number is not known in advance. So the
-guess for a trial also covers the trials and the runs that are expected to follow it.
+The number of trials in a search for the peak is not known in advance. So the guess for a trial
+also covers the trials and the runs that are expected to follow it.
 
-A run takes place on one of two *backends*: in the simulator, where several runs share the cores, or
-on Ray in real time.
+In the simulator, several runs share the cores. On Ray, a run takes place in real time.
 """
 
 import time

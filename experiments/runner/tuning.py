@@ -1,9 +1,8 @@
 """Finds the settings with the highest throughput under a limit on the latency, for each protocol.
 
-A *suite* describes a set of runs. Its *axes* list the values that each setting may have, and each
-combination of these values is a *point*. Instead of running all points, a search lets Optuna, a
-library for black-box optimization, choose some of them: the *trials*. Each protocol and each *case*
-of the suite (a named set of settings) has a search of its own.
+Instead of running all points of a suite, a search lets Optuna, a library for black-box
+optimization, choose some of them: the trials. Each protocol and each case of the suite has a
+search of its own.
 
 `tune` runs the searches one after the other. In each, a `TuningPlan` chooses a few points,
 `_measure` runs them, and the plan learns from their results before it chooses the next ones.

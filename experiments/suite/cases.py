@@ -1,7 +1,7 @@
 """Renames and merges the cases of a suite whose settings are overridden.
 
-A *case* is a named set of settings, such as "5 hosts" for `replicas = 5, clients = 500`. If a user
-overrides `replicas` with 7, this name would be wrong, so the case gets one that lists its settings.
+Suppose that the case "5 hosts" has `replicas = 5, clients = 500`. If a user overrides `replicas`
+with 7, this name would be wrong, so the case gets one that lists its settings.
 
 A name is taken to *describe* the first settings of its case: as many as distinguish it from all
 other cases. Here that is `replicas`. Further settings, such as `clients`, only go with them, and

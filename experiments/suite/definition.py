@@ -1,7 +1,7 @@
-"""The definition of a suite: a set of runs to measure, as a TOML file describes it.
+"""The definition of a suite, as a TOML file gives it.
 
 A suite has settings that all runs share (`base`), lists of values to combine (`axes`), and named
-sets of settings (`cases`). Each combination is a *point*, which is run `repeats` times.
+sets of settings (`cases`). Each combination is a point, which is run `repeats` times.
 """
 
 import itertools
@@ -36,7 +36,7 @@ def split_description(description: str) -> tuple[str, str]:
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A sweep: each combination of the values of `axes`, over `base`, for each of the `cases`."""
+    """A set of runs: each combination of the values of `axes`, over `base`, for each of `cases`."""
 
     name: str
     """It names the result folder. By default it is the name of the file."""

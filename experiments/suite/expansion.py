@@ -1,7 +1,7 @@
 """Expands a suite into runs, and gives each run its id and its description.
 
-A *point* is one combination of the settings of a suite, and each of its *repeats* is a run. The id
-of a run is a hash of all that defines it. So a run whose id is in a result folder is not repeated.
+The id of a run is a hash of all that defines it. So a run whose id is in a result folder is not
+repeated.
 """
 
 import hashlib

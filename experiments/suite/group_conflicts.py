@@ -1,7 +1,6 @@
 """Finds the settings that cannot be combined with consensus groups, and says what they must be.
 
-*Groups* are shards: independent logs on the same hosts, each with its own leader and its share of
-the keys. `groups` is their number, and `group_replicas` the number of hosts of each.
+`groups` is the number of groups, and `group_replicas` the number of hosts of each.
 
 The user may set either to 0, which stands for `replicas`, the number of all hosts. The properties
 `group_count` and `group_size` are the two settings with that 0 resolved. So the checks use these

@@ -1,9 +1,9 @@
-"""Reads a suite, the description of a set of runs, from a TOML file, and checks it.
+"""Reads a suite from a TOML file, and checks it.
 
-The file has three tables of *settings*, which are the fields of `RunConfig`: `base` has those of
-all runs, `axes` has lists of values to combine, and `cases` has named sets of settings. Further
-keys at its top, such as `repeats`, apply to the whole suite. The user's *overrides* replace
-settings and such keys.
+The file has three tables of settings, which are the fields of `RunConfig`: `base` has those of all
+runs, `axes` has lists of values to combine, and `cases` has named sets of settings. Further keys
+at its top, such as `repeats`, apply to the whole suite. The user's overrides replace settings and
+such keys.
 
 `parse` checks each value by itself. `load_suite` also checks every combination for *conflicts*
 between its settings, so that no error is found only after the first runs.

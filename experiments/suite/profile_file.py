@@ -1,4 +1,4 @@
-"""Reads and writes files with a *profile*: the network, CPU and disk limits of a modelled host.
+"""Reads and writes files with a profile.
 
 The setting `profile` is either the name of a profile that comes with Paxoscope, or a file of the
 user's own, such as `paxoscope calibrate` writes. The file is TOML, with a `name` and the limits.

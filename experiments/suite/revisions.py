@@ -12,9 +12,9 @@ Revision 1 changed the option `elections` of the Raft protocols. There are three
       refuse a candidate with an older log                                only labels old results
     random timeouts, as in the Raft paper                 did not exist   `published`, the default
 
-Revision 2 added the setting `group_leaders`. After a fault, the leadership of a consensus group (a
-shard) either returns to its first host ("balanced", the default), or stays with the host that was
-elected ("sticky"). Before that revision, it always stayed.
+Revision 2 added the setting `group_leaders`. After a fault, the leadership of a group either
+returns to its first host ("balanced", the default), or stays with the host that was elected
+("sticky"). Before that revision, it always stayed.
 
 The module also lists which settings each release had. Older results lack the later settings.
 """

@@ -1,7 +1,7 @@
 """Finds the settings that a real system cannot have, and says what to use instead.
 
-A *real system* is a program such as etcd, which Paxoscope starts and measures from outside. So its
-time, its hosts and its network cannot be modelled, as those of Paxoscope's own protocols are.
+A real system is measured from outside. So its time, its hosts and its network cannot be modelled,
+as those of Paxoscope's own protocols are.
 """
 
 from collections.abc import Iterator

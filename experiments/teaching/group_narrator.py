@@ -1,7 +1,7 @@
-"""Writes the captions of a *play*, a recorded run in the playground, that has several Raft groups.
+"""Writes the captions of a play that has several Raft groups.
 
-A group is an independent log with a share of the keys. `recorded_groups` describes the play. As in
-`narrator`, the playback pauses at the captions in `story`, but not at those in `updates`.
+`recorded_groups` describes the play. As in `narrator`, the playback pauses at the captions in
+`story`, but not at those in `updates`.
 
 A caption has the latest news, as long as it is true. After a fault, it also has the *outlook*:
 which groups can commit. The last caption gives the load of the hosts and the cost of groups.

@@ -1,4 +1,4 @@
-"""Makes the values and messages of a *play*, a recorded run in the playground, fit for readers.
+"""Makes the values and messages of a play fit for readers.
 
 `Naming` calls the values A, B, C and so on, and numbers instances and views as the play shows them.
 `Contents` collects the fields of the messages in two tables, which the browser receives as JSON:

@@ -1,10 +1,10 @@
-"""Writes the captions of a *play*: a recorded run, which the playground shows step by step.
+"""Writes the captions of a play.
 
-The narrator applies the events of the play, in order, to a `Scene`, which is the state of all
-hosts. A caption consists of *claims*: sentences, each with a test of whether it is still true. An
-event brings new claims, from the topics in the package `captions`, and each claim is dropped as
-soon as it is false. The *outlook*, such as whether a leader has a quorum, is derived anew at each
-step. So the captions stay right when a reader changes the faults or the settings.
+The narrator applies the events of the play, in order, to a `Scene`. A caption consists of
+*claims*: sentences, each with a test of whether it is still true. An event brings new claims, from
+the topics in the package `captions`, and each claim is dropped as soon as it is false. The
+*outlook*, such as whether a leader has a quorum, is derived anew at each step. So the captions
+stay right when a reader changes the faults or the settings.
 
 The playback pauses at the captions in `story`. Those in `updates` are shown without a pause. The
 play is a dict, whose fields `recorded_play` and `playground` describe.

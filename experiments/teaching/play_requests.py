@@ -1,8 +1,8 @@
 """Answers the requests of the playground, as JSON: on a server, or where a browser runs Python.
 
-The playground is a web page that shows a *play*: a recorded run of a protocol, message by message.
-A `query` is the query string of its address, and describes a *script*: the hosts, load and faults
-to play. A reader may also edit the `source` of an exercise, and have it played or tested.
+A `query` is the query string of the playground's address, and describes a *script*: the hosts,
+load and faults to play. A reader may also edit the `source` of an exercise, and have it played or
+tested.
 
 An answer with an `error` says in one sentence what is wrong with the request.
 """

@@ -1,8 +1,7 @@
-"""Records a simulation with several Raft groups, and turns it into a *play* for the playground.
+"""Records a simulation with several Raft groups, and turns it into a play for the playground.
 
-A group is an independent log with a share of the keys. A play of groups has the keys that
-`recorded_play` describes, but those about a single log (`states`, `timers`, `owners`) are empty.
-Instead, it has:
+A play of groups has the keys that `recorded_play` describes, but those about a single log
+(`states`, `timers`, `owners`) are empty. Instead, it has:
 
 - groups: the hosts of each group, by its number
 - members: time, host, group, and the `Member` that the host is in this group, or None once the host

@@ -1,6 +1,4 @@
-"""Turns the recording of a simulation into a *play*, which the playground shows in a browser.
-
-The playground is a web page that steps through a run of a protocol, message by message.
+"""Turns the recording of a simulation into a play, which the playground shows in a browser.
 
 `cut_out` returns the play as a dict that JSON can hold, with times in milliseconds. Its keys are:
 

@@ -1,7 +1,8 @@
 """Emulates machines that can be reached by ssh, on which to test Ray's cluster launcher (`ray up`).
 
-They are hosts of a *test bed*: network namespaces of this machine, on one virtual switch. Each runs
-sshd and no Ray. A further host, the *laptop*, stands for the user's machine, and runs the launcher.
+They are hosts of a test bed: network namespaces of this machine, on one virtual switch. Each runs
+sshd and no Ray. A further host, the *laptop*, stands for the user's machine, and runs the
+launcher.
 
 The launcher runs `ray stop`, which ends every Ray that it can see. So each of these hosts has its
 own process namespace, beside its network. It also has its own name, home folder, folder for Ray

@@ -4,10 +4,9 @@
     {"process": 0, "type": "invoke", "f": "cas", "value": [1, 2]}
     INFO  jepsen.util - 0	:invoke	:cas	[1 2]
 
-Jepsen is a tool that tests databases. The forms above are EDN (Clojure's notation for data), JSON,
-and the lines of its log. A client, or `process`, invokes an operation, which then completes as
-`ok`, as `fail`, or as `info` if its outcome is unknown. The *nemesis* is the process that injects
-faults.
+The forms above are EDN (Clojure's notation for data), JSON, and the lines of Jepsen's log.
+A client, or `process`, invokes an operation, which then completes as `ok`, as `fail`, or as `info`
+if its outcome is unknown. The *nemesis* is the process that injects faults.
 
 Events are in the order of real time. Fields that an `Event` lacks are ignored.
 """

@@ -1,10 +1,7 @@
 """Captions about elections: why a host campaigns, why others refuse it, and what a winner finds.
 
-The playground shows a recorded run, a *play*, step by step with a caption. The narrator applies the
-events of the play to a `Scene`, which is the state of all hosts, and passes them to this topic. The
-topic yields `Claim`s: a sentence, and a function `holds` that says whether it is still true. The
-sentences are templates in the module `sentences`, selected by keys such as "elected". Paxos and
-Raft have different sets of `templates`, so a key may be missing. A view is a ballot or a term.
+This topic selects its sentences by keys such as "elected". Paxos and Raft have different sets of
+`templates`, so a key may be missing.
 
 From its base class, the topic has `say`, which fills in a template, `claim`, which makes a claim of
 one, and `once`, which is true only for the first call with the same arguments. In templates, `host`

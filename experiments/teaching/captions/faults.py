@@ -1,10 +1,5 @@
 """Captions about faults: what has failed, or was repaired. It also applies them to the scene.
 
-The playground shows a recorded run, a *play*, step by step with a caption. The narrator applies the
-events of the play to a `Scene`, which is the state of all hosts, and passes them to this topic. The
-topic yields `Claim`s: a sentence, and a function `holds` that says whether it is still true. The
-sentences are templates in the module `sentences`, selected by keys such as "kill".
-
 A fault is three strings: its event, such as "kill", "cut" or "slow"; its target, such as "host-2";
 and a detail in words, such as "from host 1".
 """

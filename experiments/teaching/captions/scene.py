@@ -1,9 +1,8 @@
-"""The state of all hosts at one time of a *play*, a recorded run that the playground shows.
+"""The state of all hosts at one time of a play.
 
 The narrator updates a scene event by event, and derives its captions from it. A scene sees all
-hosts at once. So it knows that a value is *chosen* when a quorum has accepted it, before any host
-has *learned* that. A view is a ballot or a term, values have names such as "A", and times are in
-milliseconds.
+hosts at once. So it knows that a value is chosen when a quorum has accepted it, before any host
+has learned that. Values have names such as "A", and times are in milliseconds.
 """
 
 from collections import defaultdict
@@ -16,7 +15,7 @@ from actors.simulation.recording import ReplicaState
 
 
 class Cell(NamedTuple):
-    """A value in the log of a host."""
+    """A value in the log of a host, with the view in which it was accepted."""
 
     view: View | None
     value: str

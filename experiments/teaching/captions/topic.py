@@ -1,8 +1,7 @@
 """What the topics of the playground's captions share: `Claim`, and the base class `Topic`.
 
-The playground shows a recorded run, a *play*, step by step. A `Scene` is the state of all hosts at
-one time of it. Each subclass of `Topic` watches the scene for one subject, such as elections, and
-makes claims about it. The caption consists of the claims that are still true.
+Each subclass of `Topic` watches the `Scene` for one subject, such as elections, and makes claims
+about it. The caption consists of the claims that are still true.
 """
 
 import re

@@ -1,11 +1,4 @@
-"""Captions that follow values from their proposal until they are chosen and learned, or replaced.
-
-The playground shows a recorded run, a *play*, step by step with a caption. The narrator applies the
-events of the play to a `Scene`, which is the state of all hosts, and passes them to this topic. The
-topic yields `Claim`s: a sentence, and a function `holds` that says whether it is still true. The
-sentences are templates in the module `sentences`, selected by keys such as "proposed". A `Cell`
-is a value in one host's log, with the ballot or term (the view) in which it was accepted.
-"""
+"""Captions that follow proposed values until they are chosen and learned, or replaced."""
 
 from collections.abc import Iterator, Mapping
 from functools import partial

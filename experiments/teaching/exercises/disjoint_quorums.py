@@ -1,10 +1,8 @@
 """Explains a safety violation in a student's Paxos by two quorums that do not intersect.
 
 Paxos is safe because the phase 1 quorum of a new leader shares a replica with each phase 2 quorum
-of an earlier view (ballot). This module reconstructs the quorums from the replay of a test case,
-and finds a pair that breaks this rule. A batch of requests is the value of an instance.
-
-A promise (phase 1b) is a `PrepareOk`, a proposal (2a) a `Propose`, and a vote (2b) an `Accept`.
+of an earlier view. This module reconstructs the quorums from the replay of a test case, and finds
+a pair that breaks this rule. A batch of requests is the value of an instance.
 """
 
 from collections import defaultdict

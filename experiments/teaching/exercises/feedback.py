@@ -1,7 +1,7 @@
 """Turns a failed test case into feedback: what goes wrong, in a student's terms, and when.
 
-A test case is a simulated run with injected faults. Its checkers report each violation, or
-*problem*, as a line of the form "checker: details". `explain` tries three explanations in turn:
+The checkers of a test case report each violation, or *problem*, as a line of the form
+"checker: details". `explain` tries three explanations in turn:
 
 1. If the run stalls, it names the message that a replica waits for.
 2. If the student has defined the quorums and safety is violated, it names two disjoint quorums.

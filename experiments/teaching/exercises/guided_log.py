@@ -6,9 +6,6 @@ JPaxos implementation. At each step they call the student's method if there is o
 what JPaxos does. `GuidedLog` puts them together.
 
 They do not stop a student's unsafe step, because the checkers of the test cases report it.
-
-A view is a ballot. A promise (phase 1b) is a `PrepareOk`, a proposal (2a) a `Propose`, and a vote
-(2b) an `Accept`.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping

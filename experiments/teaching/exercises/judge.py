@@ -1,8 +1,8 @@
 """Judges a student's solution of an exercise: runs test cases, and explains the first failure.
 
-A test case is a simulated run with injected faults, as in `paxoscope check`. Cases have fixed
-seeds, so the same file always gets the same verdict. The judge uses no files, processes or threads,
-so it also works in the playground, the web page that animates a run of a protocol.
+The cases are like those of `paxoscope check`. They have fixed seeds, so the same file always gets
+the same verdict. The judge uses no files, processes or threads, so it also works in the
+playground.
 """
 
 from collections import Counter

@@ -5,8 +5,8 @@ other replicas and waits for their *answers*: a batch and its acknowledgements, 
 votes, or a `Prepare` and its promises. This module finds that exchange in the replay of the case,
 and says for each replica at which step it broke off.
 
-`stalled_batch` serves the primary-backup exercises, and `stalled_view` those on Paxos, where a view
-is a ballot. A replica that is not in `replay.final` has crashed and not restarted.
+`stalled_batch` serves the primary-backup exercises, and `stalled_view` those on Paxos. A replica
+that is not in `replay.final` has crashed and not restarted.
 """
 
 from collections import Counter, defaultdict
