@@ -1,12 +1,12 @@
 """Tells the dashboard which `paxoscope` commands are running, and starts one if no other is.
 
-The *root* is the folder that the dashboard serves. Each command writes its results into a folder
-below it, and is identified by the name of that folder. There are two sources of information:
+Each command writes its results into a folder below the root, and is identified by the name of that
+folder. There are two sources of information:
 
 - `results.background` is the child process that this server has started for a `Task`, if any.
-- `results.watcher` reads the progress file that a command writes during its *sweep*, the execution
-  of its runs. So it also finds commands that were started in a terminal, including those that
-  follow a job on a Ray cluster. It misses `paxoscope tune`, which writes no progress file.
+- `results.watcher` reads the progress file that a command writes during its sweep. So it also finds
+  commands that were started in a terminal, including those that follow a job on a Ray cluster. It
+  misses `paxoscope tune`, which writes no progress file.
 """
 
 import time

@@ -91,7 +91,7 @@ def _requested_name() -> object:
 def _poll_answer(results: ResultIndex, changes: list[Change], folder: str) -> dict[str, Any]:
     """Return the rows of the bar, the tokens of `changes`, and the time until the next poll.
 
-    A token is a hash of what the open page shows. The page updates itself when its token changes.
+    The open page updates itself when its token changes.
     """
     running = activity.running_commands(results)
     rows = [_command_row(command) for command in running]

@@ -1,8 +1,8 @@
 """Runs one `paxoscope` command at a time as a child process of the dashboard's server.
 
 A page describes the command as a `Task`, and `BackgroundCommand` starts, stops and polls its
-process. The command writes an ordinary result folder below the *root*, the folder that the
-dashboard serves. It goes on when the page is closed, but ends with the server.
+process. The command writes an ordinary result folder below the root. It goes on when the page is
+closed, but ends with the server.
 
 So that the next server can resume an interrupted command, `RESUME_FILE` names the command's folder.
 That file holds no command line, so it cannot make a server run anything but a known task.

@@ -1,8 +1,7 @@
 """Components that several pages use: graphs, tables, links, help, alerts and warning badges.
 
-Most functions return a component of Dash or of Mantine (`dmc`), a library of widgets. Each rule in
-`result_checks` tests whether the numbers of a run may mislead. A table of `warnings` has a row for
-each run and each rule that applies to it. The *root* is the folder that the dashboard serves.
+Most functions return a component of Dash or of Mantine (`dmc`), a library of widgets. A table of
+`warnings` has a row for each run and each rule of `result_checks` that applies to it.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence

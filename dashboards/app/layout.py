@@ -1,7 +1,7 @@
 """Lays out the frame around every page: the header with the navigation, and the activity bar.
 
-The activity bar lists the running commands. The frame also holds the hidden components that all
-pages share, and sets the light and the dark theme of Mantine (`dmc`), the library of widgets.
+The frame also holds the hidden components that all pages share, and sets the light and the dark
+theme of Mantine (`dmc`).
 """
 
 from collections.abc import Iterable

@@ -1,7 +1,7 @@
 """Adds the routes from which a reader downloads the HTML report of a result folder.
 
 The report is rendered for each request. In an address, a folder is named by its path relative to
-the folder that the dashboard serves, which itself has the name ".".
+the root, which itself has the name ".".
 """
 
 from io import BytesIO

@@ -1,12 +1,8 @@
 """Finds the result folders below the *root*, the folder that the dashboard serves, and caches them.
 
-A result folder holds the table of *runs*, `RUNS_FILE`, with a row for each measurement. A *point*
-is one combination of settings, and summarises the runs that repeat it. A *reproduction* is a folder
-with several result folders and a scorecard, which has the verdicts on the claims of a paper.
-
-Pages read all of these through one `ResultIndex`, by *name*: the path of a folder relative to the
-root. Names come from links, so those that lead out of the root are refused. A `_CachedFolder` keeps
-the tables of a folder until its table of runs changes.
+Pages read runs, points and reproductions through one `ResultIndex`, by *name*: the path of a folder
+relative to the root. Names come from links, so those that lead out of the root are refused. A
+`_CachedFolder` keeps the tables of a folder until its table of runs changes.
 """
 
 import os
@@ -186,7 +182,7 @@ class ResultIndex:
         return folder
 
     def sweeps(self) -> list[str]:
-        """Return the names of the folders whose sweep (set of runs) is running or was killed."""
+        """Return the names of the folders whose sweep is running or was killed."""
         return list(filter(_is_valid_unicode, self._folders_with(PROGRESS_FILE)))
 
     def progress(self, name: str) -> Progress | None:

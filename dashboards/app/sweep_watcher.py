@@ -1,8 +1,7 @@
 """Tells running sweeps from those that were killed, by the age of their progress files.
 
-A *sweep* executes a set of runs, and rewrites a progress file in its folder while it does so. A
-killed sweep leaves that file behind. So a sweep whose file is older than `STALE_AFTER_S` counts as
-killed.
+A running sweep keeps rewriting a progress file in its folder. A killed sweep leaves that file
+behind. So a sweep whose file is older than `STALE_AFTER_S` counts as killed.
 """
 
 import time

@@ -1,8 +1,7 @@
 """The `paxoscope` commands that a button of the dashboard can start, each as a `Task`.
 
-There is one task for each suite (a set of runs) that ships with Paxoscope, and one for the quick
-reproduction of the S-Paxos paper. The name of a task is also its title, and the name of its result
-folder below the `root`, the folder that the dashboard serves.
+There is one task for each shipped suite, and one for the quick reproduction of the S-Paxos paper.
+The name of a task is also its title, and the name of its result folder below the `root`.
 
 The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
 on the page "Start" would accept that suite.

@@ -2,7 +2,7 @@
 
 `experiments.results.limit_detection` has found the limit. This module adds the evidence: how much
 of their CPU and links the hosts used or, if hosts had no limits of their own, how busy the machine
-was. A run is at its *peak* if it saturated a resource of its hosts.
+was.
 """
 
 import math

@@ -1,6 +1,6 @@
 """Reports in words how long clients wait: after faults, below the peak load, and in each region.
 
-The setting `faults` is a *schedule* such as "1 kill leader; 3 restart host 0".
+The setting `faults` is a schedule such as "1 kill leader; 3 restart host 0".
 """
 
 from collections import Counter

@@ -1,9 +1,6 @@
 """Reports which way to offload a leader is best under each condition, and what it gives up.
 
-A *design* is a protocol with its number of groups (shards). A *point* has the results of one design
-with one combination of settings. The findings follow the figure of `dashboards.plots.designs`, in
-which each *panel* compares all designs under one condition. A panel shows either their peak
-throughput or a *price*, such as the wait after a crash.
+The findings follow the panels of the figure in `dashboards.plots.designs`.
 """
 
 from collections.abc import Sequence

@@ -1,11 +1,10 @@
 """Finds the runs of the last suite in a folder that also has runs with earlier settings.
 
-A *suite* is a file that describes a set of runs: `base` settings, `axes` of values to sweep, and
-named `cases`. A result folder stores only the suite that ran last. A run belongs to that suite if
-each setting that varies in the folder has a value that the suite can produce.
+A result folder stores only the suite that ran last. A run belongs to that suite if each setting
+that varies in the folder has a value that the suite can produce.
 
-With `peak`, a suite searches for the peak throughput, and the search chooses some settings itself.
-`as_asked` replaces these by the placeholders `CHOSEN` or `AUTO`, so that they match any search.
+A search for the peak chooses some settings itself. `as_asked` replaces these by placeholders, so
+that they match any search.
 """
 
 import math

@@ -1,8 +1,6 @@
 """Describes the conditions under which points were measured: their hosts, timeouts and repeats.
 
-A *point* is one combination of settings, and its *repeats* are its runs. The hosts of the replicas
-are of three kinds: *simulated*, *real* processes on Ray, or *modelled*, which are real processes
-whose messages are delayed as if there were a network delay, or a limited link, CPU or disk.
+The hosts are of three kinds: simulated, real processes on Ray, or modelled hosts on Ray.
 """
 
 import math

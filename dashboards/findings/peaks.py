@@ -1,8 +1,7 @@
 """Explains what kept compared points below their peaks, and how to find the peaks.
 
-A *point* is one combination of settings with its results. It is at its *peak* if it saturates a
-resource of its hosts. With `--peak`, Paxoscope searches for such a point by adjusting the load and
-those settings that the user's *suite*, the file that describes the runs, leaves open.
+With `--peak`, Paxoscope searches for a peak by adjusting the load and those settings that the
+user's suite leaves open.
 """
 
 import shlex

@@ -1,12 +1,11 @@
 """Chooses the headline and the figures for a set of results, from a table of questions.
 
-A *study* is the results of one experiment, and its *points* are its combinations of settings. Each
-figure has a test `suits(points)`, such as whether there were faults. These tests reveal which of
-the `QUESTIONS` an experiment was meant to answer.
+Each figure has a test `suits(points)`, such as whether there were faults. These tests reveal which
+of the `QUESTIONS` a study was meant to answer.
 
-`answer` writes the headline, the main finding in words, for the first such question. `of_report`
-collects the figures of all such questions, and `of_paper` adapts that list to a paper. Results
-without a specific question get a headline on their throughput, and the `GENERAL` figures.
+`answer` writes the headline for the first such question. `of_report` collects the figures of all
+such questions, and `of_paper` adapts that list to a paper. Results without a specific question get
+a headline on their throughput, and the `GENERAL` figures.
 """
 
 import math

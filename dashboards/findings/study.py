@@ -1,7 +1,6 @@
 """The input and the output of the functions that summarise results in words.
 
-A `Study` goes in. Its *runs* are single measurements, and its *points* are the combinations of
-settings, each with the medians of its runs. `Findings` come out: a main sentence, and `Fact`s.
+A `Study` goes in, and `Findings` come out: a main sentence, and `Fact`s.
 """
 
 import math

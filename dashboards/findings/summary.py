@@ -2,9 +2,6 @@
 
 `find` chooses the runs that count, compares their protocols, and lets `questions.answer` write the
 findings. It then adds the conditions of the measurement, and reports outages and invalid runs.
-
-`runs` has a row for each measurement. `points` has a row for each combination of settings, with the
-medians of its valid runs. A *suite* is the file that describes the runs.
 """
 
 import math

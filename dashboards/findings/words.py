@@ -1,9 +1,4 @@
-"""Provides the phrases from which findings are written: names of points, values, and who is best.
-
-A *point* is one combination of settings, with the medians of its runs. A *measure* is the name of
-one of its results, such as the throughput. A `Comparison` has the slowest and the fastest protocol
-with equal settings.
-"""
+"""Provides the phrases of findings: names of points, values, and who is best."""
 
 from collections import Counter
 from collections.abc import Sequence

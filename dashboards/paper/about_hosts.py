@@ -1,14 +1,6 @@
 """Writes the sentences of a paper's methods paragraph about the hosts, their network and faults.
 
-A *host* is the machine of one replica. It is *modelled* if its link, CPU or disk is imitated by
-delays. The public functions take a table with one row for each run, whose columns are its settings
-and results. The module `methods` joins the sentences that they yield. The `backend` of a run says
-where it took place: in the simulator, or as processes on Ray, a framework for clusters.
-
-Runs may differ in their settings. So `for_each(runs, keys, describe)` groups them by `keys`, and
-makes a sentence of the clause that `describe` returns for a group, or none if the clause is "".
-A common key is `case`, the name of some settings that an experiment changes together. `values` and
-`count` put the distinct values of a column into words, such as "3 or 5" and "3 or 5 cores".
+The public functions take a table of runs. The module `methods` joins the sentences that they yield.
 """
 
 from collections.abc import Iterator, Sequence
@@ -238,10 +230,7 @@ def faults(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def target_of_leader_faults(runs: pd.DataFrame) -> Iterator[str]:
-    """Say which host a fault of "the leader" hit, in runs with several leaders or none.
-
-    A run with several `groups` has as many independent logs (shards), each with its own leader.
-    """
+    """Say which host a fault of "the leader" hit, in runs with several leaders or none."""
     ambiguous = runs[~have_single_leader(runs) & runs["faults"].str.contains("leader")]
     with_one_group = ambiguous[ambiguous["groups"] == 1]
     if len(with_one_group) < len(ambiguous):

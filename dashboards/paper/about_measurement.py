@@ -1,12 +1,8 @@
 """Writes the sentences of a paper's methods paragraph that say how the results were measured.
 
 Each public function covers one subject, such as the length of the runs or the confidence intervals.
-It takes a table with one row for each run, and yields whole sentences, or none if the subject does
-not apply. The module `methods` joins them. A *point* is one combination of settings, and its
-*repeats* are the runs with these settings. `aggregate_repeats` returns a row for each point.
-
-`values` puts the distinct values of a column into words, such as "3 or 5". `for_each` groups runs,
-and makes a sentence of the clause that a function returns for each group.
+It takes a table of runs, and yields whole sentences, or none if the subject does not apply. The
+module `methods` joins them.
 """
 
 from collections.abc import Iterator

@@ -1,8 +1,7 @@
 """Writes the sentences of a paper's methods paragraph about real systems and real hosts.
 
-A *real system* is a program such as etcd, which Paxoscope starts and measures from outside. A real
-host has a link and cores that are limited in fact, and not by a model. Each function takes a table
-with one row for each run, and `methods` joins the results.
+A real host has a link and cores that are limited in fact, and not by a model. Each function takes a
+table of runs, and `methods` joins the results.
 """
 
 import math

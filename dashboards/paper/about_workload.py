@@ -1,17 +1,12 @@
 """Writes the sentences of a paper's methods paragraph about the clients and their requests.
 
-Most public functions cover one subject each. They take a table with one row for each run, whose
-columns are its settings and results, and yield sentences. The module `methods` joins these.
+Most public functions cover one subject each. They take a table of runs, and yield sentences. The
+module `methods` joins these.
 
-The setting `service` names the replicated state machine: "null", which does no work, "kv", a
-key-value store, or a user's file. Requests to the store are either replayed from the file
-`kv_trace`, or *drawn* at random as the other settings `kv_*` say. The setting `workload` names a
-preset of those from YCSB, the Yahoo! Cloud Serving Benchmark, or is "none".
-
-Runs may differ in their settings. So `for_each(runs, keys, describe)` groups them by `keys`, which
-are column names or boolean series. It makes a sentence of the clause that `describe` returns for a
-group, or none if the clause is "". `values`, `count` and `percent` put the distinct values of a
-column into words, such as "3 or 5", "3 or 5 keys" and "5 or 50%".
+The setting `service` is "null", which does no work, "kv", a key-value store, or a user's file.
+Requests to the store are either replayed from the file `kv_trace`, or *drawn* at random as the
+other settings `kv_*` say. The setting `workload` names a preset of those from YCSB, the Yahoo!
+Cloud Serving Benchmark, or is "none".
 """
 
 from collections.abc import Collection, Iterator
@@ -86,8 +81,8 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
 def independence(runs: pd.DataFrame) -> Iterator[str]:
     """Describe whether clients sent their requests independently of each other, or in lockstep.
 
-    This concerns runs on *modelled* hosts, whose link, CPU or disk is imitated by delays. To save
-    time, the model moves up to `clients / client_groups` requests through a host together.
+    This concerns runs on modelled hosts. To save time, the model moves up to
+    `clients / client_groups` requests through a host together.
     """
     has_modelled_hosts = pd.Series([config_of(run).is_limited for run in runs_in(runs)], runs.index)
     # Old results lack the measure `unanswered`. They also predate the setting `client_groups`,

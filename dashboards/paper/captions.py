@@ -5,10 +5,6 @@ The caption of a figure has three parts:
 1. The `caption` of its plot, a template whose placeholders, such as `{faults}`, `_PHRASES` fills.
 2. The meaning of the marks that this figure has, such as error bars.
 3. The setup: hosts, round trips, load and workload.
-
-`runs` is a table with one row for each run. A *point* is one combination of settings, and its
-*repeats* are the runs with these settings. A run is *valid* if it ended normally and safely.
-`values` and `count` put the distinct values of a column into words, such as "3 or 5 clients".
 """
 
 import re

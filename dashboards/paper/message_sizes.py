@@ -1,7 +1,6 @@
 """Measures the mean sizes of requests and replies, for the methods paragraph of a paper.
 
-The sizes come from the *counters* of a run: a table in which each process reports, interval by
-interval, what it has done. A *client actor* is a process that runs many clients.
+The sizes come from the table `counters` of a run.
 """
 
 import math

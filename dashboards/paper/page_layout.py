@@ -3,8 +3,8 @@
 This is for figures to which `grid_layout` does not apply.
 
 On a screen, Plotly shrinks the panels until the texts fit. Here the texts get their space first,
-and the height of the figure follows. `arrange` has the steps. A *panel* is a subplot with its two
-axes, and a *note* is one of Plotly's annotations, such as the heading of a panel.
+and the height of the figure follows. `arrange` has the steps. A *note* is one of Plotly's
+annotations, such as the heading of a panel.
 
 Plotly calls the axes of the second panel "xaxis2" and "yaxis2" in the layout, but "x2" and "y2"
 where a trace or a note refers to them. The *domain* of an axis is its extent, as shares of the

@@ -1,9 +1,9 @@
 """Writes tables for papers, with units in the header, aligned numbers, and confidence intervals.
 
-`result_table` makes a DataFrame with a row for each *point*, which is one combination of settings.
-Its measured cells are `Estimate`s: the median over the runs of the point, with an interval.
-`to_latex` and `to_markdown` format such a table, after each column has become a `_Column` of texts.
-In these texts, the sign `AT_LEAST` (≥) precedes a number that is only a lower bound.
+`result_table` makes a DataFrame with a row for each point. Its measured cells are `Estimate`s: the
+median over the runs of the point, with an interval. `to_latex` and `to_markdown` format such a
+table, after each column has become a `_Column` of texts. In these texts, the sign `AT_LEAST` (≥)
+precedes a number that is only a lower bound.
 """
 
 import math

@@ -1,8 +1,7 @@
 """Builds the sentences of a paper from clauses about runs, and says for which runs each holds.
 
-`runs` is always a table with one row for each run. Its column `case` has the name that an
-experiment gave to some settings that change together, or "". A sentence that holds for only some
-runs names their cases if it can, as in "In the case “wan”, we modelled ...".
+A sentence that holds for only some runs names their cases if it can, as in "In the case “wan”, we
+modelled ...".
 """
 
 from collections.abc import Callable, Iterator, Sequence

@@ -1,9 +1,7 @@
 """The lessons of the playground: questions, each with a short simulation that answers it.
 
-The playground is a web page that animates a protocol message by message. A *script* has the
-settings and the faults of a simulation, and a *play* is its recording. The answer to a question is
-not stored here. `experiments.teaching.narrator` derives it from the play, so that it stays right
-when a reader changes the script.
+The answer to a question is not stored here. `experiments.teaching.narrator` derives it from the
+play, so that it stays right when a reader changes the script.
 
 `faults` in a script is a list of "<time> <action>", separated by semicolons. A time without a unit
 is in seconds. "cut" disconnects a host, "heal" reconnects all, and "suspect replica 1" makes that

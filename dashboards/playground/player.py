@@ -1,8 +1,8 @@
-"""Provides what an HTML page needs to embed the playground, which animates protocols.
+"""Provides what an HTML page needs to embed the playground.
 
 `script` and `style` return its JavaScript and its CSS, each as one text. `setup` returns its
 lessons and protocols. `record` simulates a lesson in advance, so that a report can show it without
-a server. The recording of one protocol is called a *play*.
+a server.
 """
 
 import re

@@ -1,8 +1,7 @@
 """Draws points as bars in groups, with a bar for each protocol and a number above each bar.
 
-A *point* is a row with one combination of settings and its results. A *measure* is the column of
-one result, and its error bar comes from the columns with the suffixes `_low` and `_high`. The
-column `group` names the group of each bar, as HTML.
+The error bar of a measure comes from the columns with the suffixes `_low` and `_high`. The column
+`group` names the group of each bar, as HTML.
 """
 
 from collections.abc import Iterator, Sequence

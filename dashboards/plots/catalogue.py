@@ -3,10 +3,6 @@
 Reports, papers, the dashboard and the reproduction all take their figures from here. The name of a
 figure is that of its function. To add a figure, write the function and add an `Entry` to
 `_ENTRIES`. Reports show it once `dashboards.findings.questions` also lists it.
-
-`runs` has a row for each measurement, and `points` a row for each combination of settings. A
-*curve* has the points of one protocol that differ in one setting. The *reproduction* repeats the
-experiments of the S-Paxos paper, each from a *suite*, a file that describes runs.
 """
 
 import inspect

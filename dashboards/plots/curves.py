@@ -1,14 +1,11 @@
 """Splits runs or points into curves, and selects them by their settings.
 
-A *point* is one combination of settings, with the medians of its repeated runs. A *curve* has the
-points of one protocol that differ in only one setting, usually the number of clients.
+A *curve* has the points of one protocol that differ in only one setting, usually the number of
+clients.
 
-A *search for the peak* chooses the clients and some other settings itself, until a resource is
-saturated, and also measures a few lower loads. `as_asked` masks what a search has chosen, so that
-only the settings that the user has varied remain.
-
-A *variant* is a protocol together with its number of groups (shards). A *case* is the user's name
-for settings that change together.
+A search for the peak chooses the clients and some other settings itself, and also measures a few
+lower loads. `as_asked` masks what it has chosen, so that only the settings that the user has varied
+remain.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,13 +1,9 @@
 """Plots the ways to offload a leader side by side: their peaks, and what each of them costs.
 
-A *design* is a protocol with its number of groups (shards). A *panel* shows one measure of all
-designs under one condition. The first panels show the peak throughput for each size of requests.
-The others show the *price* of a design: how it does under a condition such as a fault or a
-wide-area network. A *point* has the results of one combination of settings, and these settings say
-to which panel it belongs.
-
-To *offload* a leader is to move work from it to other hosts. A throughput is a *peak* if it
-saturates a resource of the hosts.
+Each `Panel` shows one measure of all designs under one condition. The first panels show the peak
+throughput for each size of requests. The others show the *price* of a design: how it does under a
+condition such as a fault or a wide-area network. The settings of a point say to which panel it
+belongs.
 """
 
 import math

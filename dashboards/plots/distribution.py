@@ -1,9 +1,8 @@
 """Plots the distribution of the latency: of several protocols, or of one run.
 
-A run is divided into *bins* of time. The table `timeline` has the times of the bins, and the table
-`latency` has a histogram for each bin. Only the bins of the *measurement window* count, which lies
-between the warm-up and the cool-down. `distribution` adds histograms up to one row for each
-*bucket* of latencies, with its `count` and the cumulative `share` of the requests.
+The table `timeline` has the times of a run's bins, and the table `latency` has a histogram for
+each. Only the bins of the measurement window count. `distribution` adds histograms up to one row
+for each bucket, with its `count` and the cumulative `share` of the requests.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,7 @@
 """Plots the CPU and network usage of each host, as stacked horizontal bars.
 
-A host runs a replica and, in some protocols, a coordinator, which disseminates requests. These are
-the two *roles*, and the two parts of a bar. The usage comes from `counters`, a table of what each
-process has used over time.
+The two parts of a bar are the two *roles* on a host: its replica and, in some protocols, its
+coordinator. The usage comes from the table `counters`.
 """
 
 from collections.abc import Hashable, Iterator, Mapping, Sequence

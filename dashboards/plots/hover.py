@@ -1,7 +1,4 @@
-"""Writes the labels that appear when the mouse hovers over a point of a figure.
-
-A *point* is a row with one combination of settings, and the medians of its repeated runs.
-"""
+"""Writes the labels that appear when the mouse hovers over a point of a figure."""
 
 import math
 from collections.abc import Mapping, Sequence

@@ -1,11 +1,6 @@
 """Plots latency by clients, throughput or region, without load, and after faults.
 
-Each section has one or two figures. The decorator `theme.plot` gives a figure its title, its
-description, its caption for papers, and the test `suits` of whether it applies to some results.
-
-A *point* is one combination of settings, with the medians of its runs. A *curve* has the points of
-one protocol that differ in a single setting, and becomes one line. A *measure* is the column of a
-result. A *trial* is one of many runs with the same fault at a random time.
+Each section has one or two figures.
 """
 
 import math

@@ -2,9 +2,6 @@
 
 The table of runs has no 90th percentile. It is computed here from the stored histograms, by the
 same rules as the others, so that results of every release have it.
-
-A *point* is one combination of settings, with the medians of its runs. A *curve* has the points of
-one protocol at different loads. The table `latency` has a histogram for each time bin of each run.
 """
 
 import math

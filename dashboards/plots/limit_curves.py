@@ -1,8 +1,7 @@
 """Plots the computed peak throughput against the size of requests or the number of hosts.
 
-An `Advice` is the answer of `paxoscope advise` for the hosts and requests of a planned system. A
-*design* is a protocol, with its settings, that could serve them. Nothing is measured here: the peak
-follows from the resource of the hosts that would be saturated first, which is its *limit*.
+The figures show the designs of an `Advice`. Nothing is measured here: the peak follows from the
+resource of the hosts that would be saturated first.
 """
 
 import plotly.graph_objects as go

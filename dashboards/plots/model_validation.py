@@ -1,11 +1,9 @@
 """Plots two checks of the model that gives each host a limited CPU and network.
 
-`capacity_and_throughput` compares three results for the same hosts: the capacity that is computed
-from their limits, the throughput in the simulator (*virtual time*), and that of real processes on
-Ray. `calibration` shows how much the throughput depends on one assumption of the model: how the CPU
-time of a request is *split* between serving its client and executing it.
-
-A *point* is one combination of settings, with the medians of its runs.
+`capacity_and_throughput` compares three results for the same hosts: their capacity, the throughput
+in the simulator, and that of real processes on Ray. `calibration` shows how much the throughput
+depends on one assumption of the model: how the CPU time of a request is *split* between serving its
+client and executing it.
 """
 
 import math

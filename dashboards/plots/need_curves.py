@@ -1,7 +1,4 @@
-"""Plots the 99th percentile of the latency against the load, for each design of an `Advice`.
-
-A *design* is a way to replicate a service, such as relays. A *need* is a load and a latency.
-"""
+"""Plots the 99th percentile of the latency against the load, for each design of an `Advice`."""
 
 import math
 

@@ -1,8 +1,6 @@
 """Plots the latency of protocols against the offered load, for open-loop clients.
 
-In an open loop, requests arrive at a given rate, whether or not earlier ones were answered. A
-*point* is one combination of settings with its results, and a *curve* has the points of one
-protocol at all rates.
+Each curve has the points of one protocol at all rates.
 """
 
 from typing import Any

@@ -1,9 +1,7 @@
 """Plots the throughput that offloading the leader gains, and the latency that it costs.
 
-To *offload*, or *relieve*, a leader is to move work from it to other hosts, for example to relays.
-The *baseline* is the protocol without offloading. A *gain* is the ratio of a protocol's throughput
-to that of the baseline, with the same network, request size and number of hosts. A *point* is one
-combination of settings, with the medians of its runs.
+To *relieve* a leader is to offload it. Each `Gain` compares a protocol with the baseline, which has
+no offloading. Both have the same network, request size and number of hosts.
 
 The figure has a heat map of gains for each protocol and network, and below them bars of latencies.
 """

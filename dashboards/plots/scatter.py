@@ -1,8 +1,7 @@
 """Plots any measure or setting against any other, from one result folder or several.
 
-This is the figure whose axes the user chooses. A *point* is one combination of settings, with the
-medians of its runs, and a *measure* is one of its results, such as the throughput. A line connects
-the points of one protocol that differ only in the setting `along`.
+This is the figure whose axes the user chooses. A line connects the points of one protocol that
+differ only in the setting `along`.
 """
 
 from collections.abc import Sequence

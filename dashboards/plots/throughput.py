@@ -1,9 +1,4 @@
-"""Plots throughput by clients, replicas, request size or workload, with the computed capacity.
-
-`points` has a row for each combination of settings, with the medians of its runs. The decorator
-`theme.plot` gives a figure its title, its description, its caption for papers, and the test `suits`
-of whether it applies to some points.
-"""
+"""Plots throughput by clients, replicas, request size or workload, with the computed capacity."""
 
 import pandas as pd
 import plotly.graph_objects as go

@@ -1,7 +1,6 @@
 """Turns measured points into Plotly's traces: lines and heat maps.
 
-A *point* is one combination of settings with its results. A `Curve` has the points of one protocol
-that form a line. Its protocol selects the colour, and its `rank` the dashes and the marker.
+The protocol of a `Curve` selects its colour, and its `rank` the dashes and the marker.
 """
 
 from collections.abc import Sequence

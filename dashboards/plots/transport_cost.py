@@ -1,8 +1,8 @@
 """Plots what it costs to send messages as calls of Ray actors, compared with sockets.
 
-`cost_per_curve` prepares a table of *points*, each one combination of settings with the medians of
-its runs. `transport_costs` draws it, with a *curve* for each protocol and transport against the
-number of clients. The backend `null_actor` is a baseline: an actor that does nothing when called.
+`cost_per_curve` prepares a table of points. `transport_costs` draws it, with a curve for each
+protocol and transport against the number of clients. The backend `null_actor` is a baseline: an
+actor that does nothing when called.
 """
 
 from collections.abc import Iterator

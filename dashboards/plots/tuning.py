@@ -1,11 +1,6 @@
 """Plots the effect of settings: batches, windows, pipelining, piggybacking and reads.
 
-`points` has a row for each combination of settings, with the medians of its runs. A *case* is a
-name for settings that change together. The decorator `theme.plot` gives a figure its title, its
-description, its caption for papers, and the test `suits` of whether it applies to some points.
-
-A *curve* has the points of one protocol that differ only in the number of clients. The *window* is
-the number of instances that a leader keeps open at once, which is the depth of its pipeline.
+The points of a curve differ only in the number of clients.
 """
 
 import math

@@ -1,8 +1,6 @@
 """Finds the figures that can be drawn from a result folder, and draws them.
 
-`CATALOGUE` has all figures, each as a `Plot`: a function that draws it. A figure *suits* a folder
-if its runs have what the figure needs, such as several loads. The folder's *main finding*, or
-headline, is the one sentence that sums up its runs, and has one or two figures.
+`CATALOGUE` has all figures, each as a `Plot`. The folder's main finding has one or two of them.
 
 `names` and `figure` serve `Results`, the public API. Reports use `draw_headline` and `draw`.
 """

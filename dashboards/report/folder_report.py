@@ -1,11 +1,7 @@
 """Writes the HTML report of a folder, whichever command has produced that folder.
 
-`render` recognises the kind of folder by its files:
-
-- a calibration, which fits our model of hosts to a real system;
-- the validation, which compares the model's predictions with measurements;
-- a reproduction, which judges the claims of a paper;
-- otherwise the results of a suite, which is a set of runs.
+`render` recognises the kind of folder by its files: a calibration, the validation, a reproduction,
+or otherwise the results of a suite.
 """
 
 from pathlib import Path

@@ -1,7 +1,7 @@
 """Figures that compare the peaks and latencies that our model predicts with those of real systems.
 
-A `Point` is one configuration of a real system, with the model's peak (`model_rps`) and, if it was
-measured, the real one (`measured_rps`). A `Calibration` is a model that was fitted to one system.
+`Point` here is that of `model_errors`, with the model's peak (`model_rps`) and, if it was measured,
+the real one (`measured_rps`).
 """
 
 from collections.abc import Mapping, Sequence

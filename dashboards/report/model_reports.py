@@ -1,7 +1,7 @@
 """Renders the two HTML reports that compare our model of hosts with real systems.
 
-The *validation* sets the peaks and latencies that the model predicts beside measured ones. A
-*calibration* fits the model's costs, such as the CPU time of a request, to one real system.
+One shows a `Calibration`. The other, the validation, sets the peaks and latencies that the model
+predicts beside measured ones.
 """
 
 from pathlib import Path

@@ -1,8 +1,6 @@
 """Computes the part of a reproduction's report that says how its runs were made.
 
-A reproduction repeats the evaluation of a paper on modelled hosts. A *profile* has the CPU costs
-and the network limits of such a host. Each public function returns one item of the report.
-Its argument `runs` is a table with a row for each run, and a column for each setting and result.
+Each public function returns one item of the report. Its argument `runs` is a table of runs.
 """
 
 from collections.abc import Sequence

@@ -1,9 +1,8 @@
-"""Renders the HTML report of a reproduction, which repeats the evaluation of a paper.
+"""Renders the HTML report of a reproduction.
 
-An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites (sets of runs)
-that it is drawn from. A `Score` is our verdict on one claim. `render` collects all these for the
-HTML template. The dashboard uses the other public functions, too. A *point* is one combination of
-settings, with the medians of its runs.
+An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites that it is drawn
+from. `render` collects these and the `Score` of each claim for the HTML template. The dashboard
+uses the other public functions, too.
 
 A reproduction is a folder with one result folder per suite, and these files:
 
@@ -232,8 +231,7 @@ def summary(scores: Sequence[Score]) -> str:
 def outdated_note(scores: Sequence[Score]) -> str:
     """Return a remark if some verdicts are from a release that did not search for peaks, or "".
 
-    A peak is the highest throughput of a protocol. Scores from those releases are recognised by
-    their lack of `evidence`, the data of their figure.
+    Scores from those releases are recognised by their lack of `evidence`.
     """
     if all("evidence" in score for score in scores):
         return ""

@@ -1,8 +1,7 @@
 """Builds the tables of a report, as text: results, constant settings, and machines and versions.
 
-`runs` has a row for each measurement, with its settings and its results. Runs with equal settings
-are the repeats of one *point*, and share a row of `run_table`. `warnings` has a row for each run
-and each rule by which its numbers may mislead.
+The repeats of a point share a row of `run_table`. `warnings` has a row for each run and each rule
+that applies to it.
 """
 
 from collections.abc import Sequence

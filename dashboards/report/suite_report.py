@@ -1,8 +1,7 @@
-"""Renders the HTML report of the result folder of a suite, which is a set of runs.
+"""Renders the HTML report of the result folder of a suite.
 
-`render_folder` collects all that the template `suite.html` shows: the main finding, which sums up
-the runs in a sentence, then notes, warnings, figures and tables. `runs` has a row for each
-measurement. `points` has a row for each combination of settings, with the medians of its runs.
+`render_folder` collects all that the template `suite.html` shows: the main finding, then notes,
+warnings, figures and tables.
 """
 
 from collections.abc import Iterator

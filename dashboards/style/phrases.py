@@ -65,9 +65,8 @@ def either(words: Iterable[str]) -> str:
 def kind_of_intervals(points: pd.DataFrame) -> str:
     """Name the interval around a median of repeats, or return "" if no point was repeated.
 
-    `points` has a row for each combination of settings. The phrase completes a sentence such as
-    "We report the median of the repeats and ...". A point with a `precision` was repeated to narrow
-    its confidence interval.
+    The phrase completes a sentence such as "We report the median of the repeats and ...". A point
+    with a `precision` was repeated to narrow its confidence interval.
     """
     repeats = points.loc[points["repeats"] > 1, "repeats"]
     if repeats.empty:

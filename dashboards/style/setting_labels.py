@@ -1,8 +1,7 @@
 """Formats the settings of runs for legends, panel titles and hover labels.
 
-`key` is the name of a setting, a field of `RunConfig`. A *point* is one combination of settings,
-and its runs are its repeats. `label` and `format_html` return the HTML that Plotly accepts in
-figures. The other texts are plain.
+`key` is the name of a setting, a field of `RunConfig`. `label` and `format_html` return the HTML
+that Plotly accepts in figures. The other texts are plain.
 """
 
 from collections.abc import Iterable, Mapping

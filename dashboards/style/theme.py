@@ -2,9 +2,8 @@
 
 A function that draws a figure is decorated with `plot`. It starts from `figure` or `panels`, and
 takes its axes, lines and markers from the functions here, which return dicts for Plotly. Where a
-function takes a `protocol`, that may also name a `Variant`: a protocol that runs as several groups
-(shards). A *point* is one combination of settings with its results, and a *measure* is one of these
-results, such as the throughput. A `rank` numbers the combinations of settings in a figure, from 0.
+function takes a `protocol`, that may also name a `Variant`. A `rank` numbers the combinations of
+settings in a figure, from 0.
 
 There is a light and a dark template. Colours that a figure sets itself are visible on both:
 see `colour`, `with_opacity`, `MUTED` and `NEUTRAL_BACKGROUND`.

@@ -1,9 +1,8 @@
 """The page "Design", which recommends a way to replicate a service that the reader describes.
 
-The reader's form becomes a `Question`: the hosts, the requests, and what the service needs. Its
-`Advice` compares several *designs*, such as one leader or relays. Their numbers are computed at
-once from the limits of the hosts. The button "Simulate" runs `paxoscope advise` in the background,
-and simulated numbers replace the computed ones.
+The reader's form becomes a `Question`, whose `Advice` compares several designs. Their numbers are
+computed at once from the limits of the hosts. The button "Simulate" runs `paxoscope advise` in the
+background, and simulated numbers replace the computed ones.
 
 `layout` builds the page, and the callbacks in `connect` fill in the answer and its figures.
 """

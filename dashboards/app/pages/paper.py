@@ -1,12 +1,8 @@
 """The page that shows which claims of a paper a reproduction has confirmed.
 
-A *reproduction* is a folder that `paxoscope reproduce` writes. It has a result folder for each
-suite of runs, and a scorecard with a `Score` for each claim: the claimed number, our number, a
-verdict, and the *evidence*, which is the data of a small figure.
-
-Each claim gets a card, and the cards are listed by the `Group` of their claims. A callback draws
-the figure of a card when the reader scrolls to it. Throughout, `name` is the name of the
-reproduction's folder.
+Each claim gets a card with its `Score`, and the cards are listed by the `Group` of their claims. A
+callback draws the figure of a card when the reader scrolls to it. Throughout, `name` is the name of
+the reproduction's folder.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,7 @@
 """Plays the protocols side by side, message by message. Readers inject faults by a click.
 
-A *script* has the settings and the faults of a short simulation, and a *play* is the recording of
-one protocol under it. This module serves the plays, and the JavaScript of `dashboards.playground`
-that draws them. A link with a protocol and a seed shows that test case of `paxoscope check`.
+This module serves the plays, and the JavaScript of `dashboards.playground` that draws them. A link
+with a protocol and a seed shows that case of `paxoscope check`.
 """
 
 from typing import Any

@@ -1,11 +1,10 @@
-"""The page "Run", which shows everything about one measurement.
+"""The page "Run", which shows everything about one run.
 
 From top to bottom, `_page` yields a heading, links to related runs, what limited the throughput (or
 why the run does not count), a tile for each main measure, figures, and tables of the settings.
 
-A `run` is a row of the result folder's table of runs, with its settings and its results. Runs with
-the same settings are the *repeats* of one *point*. `tables_over_time` holds the detailed `_TABLES`
-of the run, by name.
+A `run` is a row of the result folder's table of runs. `tables_over_time` holds the detailed
+`_TABLES` of the run, by name.
 
 The functions that this page calls need the run in different forms: as a pandas row, as a dict of
 the type `Run`, which `as_run` makes of the row, or as `one_run`, a table with only that row.

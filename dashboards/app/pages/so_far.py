@@ -2,9 +2,7 @@
 
 If there are results, `findings` and `paper` lay out these pages. Before that, a page shows the
 state of the command that will produce its results or, if there is none, offers to start one.
-
-The page of the paper needs a *reproduction*: a folder in which `paxoscope reproduce` runs several
-suites, and stores its verdicts on the claims of the paper.
+The page of the paper needs the results of a reproduction.
 """
 
 import os

@@ -1,8 +1,8 @@
 """Two pages from which a reader starts measurements: the welcome, and the page "Start".
 
 `welcome` is the first page of a dashboard without results. `layout` is the page "Start", which also
-has the form of `start_form` and lists the shipped suites. Both have cards. The card of a *task*, a
-command that the dashboard can run, has its duration, a button and its command line.
+has the form of `start_form` and lists the shipped suites. Both have cards. The card of a `Task` has
+its duration, a button and its command line.
 """
 
 from collections.abc import Iterator, Sequence

@@ -1,4 +1,4 @@
-"""Writes the playground, which animates protocols, as a static site for any web server.
+"""Writes the playground as a static site for any web server.
 
 The site needs no Python on the server. It simulates in the browser with Pyodide, a build of Python
 for browsers, and has an editor for exercises, which uses CodeMirror. `write` collects these files:

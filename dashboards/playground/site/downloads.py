@@ -1,8 +1,8 @@
 """Fetches the third-party files that the playground's static site needs, and checks their hashes.
 
-Pyodide is Python for browsers. Its *lock* is a JSON file that lists its packages, each with its
-file name and hash. CodeMirror colours the code in the editor. An ordinary site only links to both.
-An *offline* site includes their files, which come from a CDN or from a local folder.
+Pyodide's *lock* is a JSON file that lists its packages, each with its file name and hash. An
+ordinary site only links to Pyodide and CodeMirror. An *offline* site includes their files, which
+come from a CDN or from a local folder.
 
 Hashes are written as in the attribute `integrity` of HTML, because browsers check them once more.
 """

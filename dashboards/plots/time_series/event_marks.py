@@ -1,8 +1,8 @@
 """Marks events, such as a crash or a new leader, in figures whose horizontal axis is time.
 
 Each event gets a triangle and a vertical line. A fault that lasts also gets a background. `labels`
-finds room for the texts of events above a *panel*, which is one subplot. Most functions return
-dicts for Plotly's `shapes` or `annotations`.
+finds room for the texts of events above a panel. Most functions return dicts for Plotly's `shapes`
+or `annotations`.
 
 Triangles and texts carry the tag `theme.SCREEN_ONLY`, so figures for a paper leave them out.
 """

@@ -1,8 +1,7 @@
 """Selects the runs with faults to plot, and describes their events.
 
 An *event* is an injected fault, such as a killed host, or what follows from one, such as a new
-leader. The *window* of a run is its measured part, after the warm-up. A *point* is one combination
-of settings, and its *repeats* are its runs.
+leader.
 """
 
 import math

@@ -1,8 +1,8 @@
 """Plots throughput and latency over time in runs with faults.
 
 Each run has a row of two panels, with its throughput on the left and its latency on the right.
-Marks show its events, such as a crash or a new leader. Time is divided into *bins* of `BIN_S`, and
-only the *measurement window* is shown, which lies between the warm-up and the cool-down.
+Marks show its events, such as a crash or a new leader. Only the measurement window is shown, in
+bins of `BIN_S`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

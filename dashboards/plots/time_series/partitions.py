@@ -1,6 +1,6 @@
 """Plots the effect of partial partitions: leader changes, waits of clients, and throughput.
 
-In a partial partition, only some links between hosts are cut. Each *case* of the experiment cuts
+In a partial partition, only some links between hosts are cut. Each case of the experiment cuts
 other links, and becomes a group of bars with one bar for each protocol.
 """
 

@@ -1,10 +1,7 @@
 """Plots one run over time: its clients in the left column, its hosts in the right, and its faults.
 
 The section Panels computes the lines of each `Panel`, and the section Drawing adds them to the
-figure. Time is divided into *bins* of `BIN_S`. The table `timeline` has the replies in each bin,
-and `latency` has their histograms. In `counters`, each *actor*, which is a process, reports what it
-has used since its last row, and *gauges* such as the current length of a queue. The
-table `events` has the faults and their consequences, such as a change of the leader.
+figure. The data comes from the tables `timeline`, `latency`, `counters` and `events`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -225,7 +222,7 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
 
 
 def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tuple[Panel, Panel]]:
-    """Yield a row of panels if the run has several groups (shards), each with its own leader.
+    """Yield a row of panels if the run has several groups.
 
     The left panel shows how many groups have a leader, and the right one how many each host leads.
     """

@@ -1,7 +1,6 @@
 """Lists what an axis of the custom figure on the page "Runs" can show: a measure or a setting.
 
-A measure is a result of a run, such as its throughput. A setting is an input, such as its number of
-clients. An `Axis` has the column of either in the table of runs, and its title.
+An `Axis` has the column of either in the table of runs, and its title.
 """
 
 from collections.abc import Mapping

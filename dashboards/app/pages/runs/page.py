@@ -1,15 +1,15 @@
 """Lays out the page "Runs", and connects its table, figure and controls.
 
-The table has a row for each *point* of the chosen result folders: one combination of settings, with
-all runs that repeat it. The figure shows the ticked rows or, if none is ticked, all rows that pass
-the table's filters. A click on a row or a marker opens a run in a drawer.
+The table has a row for each point of the chosen result folders. The figure shows the ticked rows
+or, if none is ticked, all rows that pass the table's filters. A click on a row or a marker opens a
+run in a drawer.
 
 The browser keeps the ids of those rows in the store `runs-shown`, and the values of the controls in
 `runs-choices`. When either changes, a callback redraws the figure, and writes the reader's choices,
 a `RunsState`, into the address of the page.
 
 A *store* is a hidden Dash component that holds a value in the browser. A `ClientsideFunction` names
-a callback in the dashboard's JavaScript. A *sweep* is a set of runs that is being executed.
+a callback in the dashboard's JavaScript.
 """
 
 from collections.abc import Mapping, Sequence

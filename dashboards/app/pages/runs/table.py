@@ -2,12 +2,11 @@
 
 There are three kinds of rows:
 
-- A *point*: one combination of settings, with the medians over the valid runs that repeat it.
+- A `Point`.
 - A run that is not valid, with the reason.
-- A sweep (a set of runs being executed), pinned to the top, with the metrics of its current run.
+- A sweep, pinned to the top, with the metrics of its current run.
 
-A row is a dict, and `columns` says which of its fields are shown. A *measure* is a measured number,
-such as the throughput.
+A row is a dict, and `columns` says which of its fields are shown.
 """
 
 import math
