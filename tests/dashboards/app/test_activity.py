@@ -208,18 +208,15 @@ def test_a_command_that_crashed_can_be_resumed(
     assert activity.resume(results) is None, "a new server would crash it again"
 
 
-def test_a_shipped_suite_is_not_run_over_one_with_other_settings(
-    client: FlaskClient, results: ResultIndex
-) -> None:
+def test_a_shipped_suite_is_not_run_over_one_with_other_settings(results: ResultIndex) -> None:
     store_stopped(results, "demo")
     assert "Resume" in page_text(results, "/live", "folder=demo")
     assert "Resume" in page_text(results, "/start")
     suite_file = store_stopped(results, "demo", "replicas=7") / SUITE_FILE
-    stored = suite_file.read_bytes()
-    assert "Resume" not in page_text(results, "/live", "folder=demo")
-    assert "Resume" not in page_text(results, "/start")
-    assert post(client, "start", "demo") == 400
-    assert suite_file.read_bytes() == stored
+    assert "Resume" not in page_text(results, "/start"), "the card of the shipped suite"
+    assert "Resume" in page_text(results, "/live", "folder=demo")
+    resumed = tasks.task_of_folder("demo", suite_file.parents[1])
+    assert any(str(argument).endswith(SUITE_FILE) for argument in resumed.arguments)
 
 
 def test_the_reproduction_is_started_only_in_a_folder_with_its_options(tmp_path: Path) -> None:
