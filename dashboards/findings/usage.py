@@ -51,15 +51,18 @@ def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostL
 def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     """Return how much the leader and the other hosts of each protocol used of their resources.
 
-    Each shows the resource with its highest utilisation, or the CPU without limits. `runs` are
-    `compared_runs`, and `counters` are their counters.
+    Each shows the resource with its highest utilisation. Without limits, that is the CPU or, if
+    none was counted, the busier link. `runs` are `compared_runs`, and `counters` are theirs.
     """
     capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
     hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
-    # A row for each host of each run, and a column for each resource: in percent, or in cores.
-    usage = hosts[["cpu_cores"]]
+    # A row for each host of each run, and a column for each resource.
     if capacities:
-        usage = 100 * hosts[list(capacities)] / pd.Series(capacities)
+        usage, unit = 100 * hosts[list(capacities)] / pd.Series(capacities), ""
+    elif hosts["cpu_cores"].notna().any():
+        usage, unit = hosts[["cpu_cores"]], "cores"
+    else:
+        usage, unit = hosts[["network_mbit_s_out", "network_mbit_s_in"]], "Mbit/s"
     mean_by_role = usage.groupby([hosts["protocol"], hosts["leads"]]).transform("mean")
     bottleneck_of_host = mean_by_role.fillna(0.0).idxmax(axis=1)
     # From each row, take the column of the busiest resource of its role.
@@ -75,4 +78,4 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     table = medians(means_by_run, keys, ["used"])
     table = table.sort_values(["protocol", "leads"], ascending=[True, False])
     names = " or ".join(table["resource"].unique())
-    return HostLoad(names, "" if capacities else "cores", table)
+    return HostLoad(names, unit, table)

@@ -22,7 +22,7 @@ from dashboards.plots.catalogue import entry_of
 from dashboards.plots.curves import KEYS, at_lowest_load, size_name, varies
 from dashboards.plots.grid import facts_of
 from dashboards.plots.highest_load import at_highest_load
-from dashboards.plots.latency import delay_measure_for
+from dashboards.plots.latency import delay_measures
 from dashboards.plots.relief import baseline_protocol, low_load_points
 from dashboards.plots.view import View
 from dashboards.style import theme
@@ -31,7 +31,7 @@ from dashboards.style.setting_labels import noun
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.results.estimate import Estimate
-from experiments.results.measures import WAIT, in_tables
+from experiments.results.measures import MEAN_LATENCY, WAIT, in_tables
 from experiments.results.peaks import BELOW, has_peaks
 from experiments.results.points import aggregate_repeats, is_valid
 from experiments.results.rows import points_in, runs_in
@@ -86,6 +86,7 @@ def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs or points that have the values which a figure prints."""
     printed = facts_of(figure).get("printed", ())
     where = {each["setting"]: each["value"] for each in printed if each["setting"] in KEYS}
+    where |= facts_of(figure).get("where", {})
     return table[View(where=where).is_shown(table)]
 
 
@@ -134,11 +135,13 @@ def _low_load_phrase(runs: pd.DataFrame) -> str:
 
 def _delays_phrase(runs: pd.DataFrame) -> str:
     """Name what the bars of delays show for these runs."""
-    measures = set(map(delay_measure_for, runs["faults"]))
-    if WAIT not in measures:
-        return "Mean latency"
-    wait = "Longest wait for a reply after a fault"
-    return wait if len(measures) == 1 else f"{wait}, and mean latency"
+    names = {MEAN_LATENCY: "mean latency", WAIT: "longest wait for a reply"}
+    text = " and ".join(names[each] for each in delay_measures(runs["faults"])).capitalize()
+    has_faults = runs["faults"] != ""
+    if not has_faults.any():
+        return text
+    kinds = "with" if has_faults.all() else "with and without"
+    return f"{text} over the whole measurement window, in runs {kinds} faults"
 
 
 def _faults_sentence(runs: pd.DataFrame) -> str:
@@ -228,6 +231,8 @@ def _load_phrase(runs: pd.DataFrame) -> str:
 
 def _clients_phrase(runs: pd.DataFrame) -> str:
     place = where_clients_were(runs_in(runs))
+    if not place and runs["regions"].ne("").all() and runs["client_actors"].eq(1).all():
+        place = "in the region of host 0"
     return f"clients {place}" if place else ""
 
 

@@ -24,6 +24,7 @@ from dashboards.paper.print_style import SMALL_TEXT, TEXT
 from dashboards.paper.text_size import height_of, width_of, wrap
 from dashboards.style import theme
 from dashboards.style.markup import plain_text, plain_values
+from experiments.results.estimate import AT_LEAST
 
 # All sizes are in pixels.
 _GAP = 6
@@ -448,9 +449,14 @@ def _thin_labels(axis: Any, width: float) -> None:
 
 
 def _drop_crowded_numbers(figure: go.Figure, width: float) -> None:
-    """Remove the numbers on bars if they are wider than the bars. `width` is that of a group."""
+    """Remove the numbers on bars if they are wider than the bars. `width` is that of a group.
+
+    The mark of a lower bound stays.
+    """
     numbers = [*figure.select_traces({"type": "scatter", "mode": "text"})]
     bars_per_group = len({trace.offsetgroup for trace in numbers})
     texts = [text for trace in numbers for text in trace.text]
     if texts and max(width_of(text, SMALL_TEXT) for text in texts) > width / bars_per_group:
-        figure.update_traces(visible=False, selector={"type": "scatter", "mode": "text"})
+        for trace in numbers:
+            marks = [AT_LEAST if text.startswith(AT_LEAST) else "" for text in trace.text]
+            trace.update(text=marks, visible=any(marks))

@@ -233,10 +233,6 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
     return bool(points["faults"].any())
 
 
-def _with_faults_if_any(runs: pd.DataFrame) -> pd.DataFrame:
-    return _with_faults(runs) if runs["faults"].any() else runs
-
-
 def _open_loop_runs(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[runs["arrival_rate_rps"] > 0]
 
@@ -329,7 +325,7 @@ _ENTRIES = (
     Entry(tuning.readers, follows=_BARS),
     Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
     Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
-    Entry(latency.delays, shown=_with_faults_if_any, follows=_BARS),
+    Entry(latency.delays, follows=_BARS),
     Entry(throughput.throughput_by_clients),
     Entry(latency.latency_by_clients, follows=_LATENCY_LINES),
     Entry(latency.latency_by_throughput, options=("percentile",), follows=_LATENCY_LINES),

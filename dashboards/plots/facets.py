@@ -24,6 +24,7 @@ from dashboards.plots.marker_labels import label_markers, labels_note
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.results.estimate import AT_LEAST, Estimate
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import cell
 
@@ -32,6 +33,10 @@ Draw = Callable[[Curve, str, str], Sequence[Json]]
 
 _CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
 _CAPACITY_MARK = {"symbol": "line-ew-open", "size": 18}
+_CAPACITY_TIMES_MAX = 5
+"""A limit is left out if it is more than this many times the highest throughput of its panel."""
+
+_BOUND_MEANING = f"{AT_LEAST} marks a lower bound: requests were still waiting when the load ended."
 
 _READABLE_SHARE = 1 / 3
 """Panels share an axis if the values of each reach over at least this much of it."""
@@ -118,6 +123,7 @@ def lines(
         x_axes = _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
 
     subplots = []
+    has_distant_limits = False
     for each, (x_axis, x_scale), (y_axis, y_scale) in zip(cells, x_axes, y_axes, strict=True):
         y = each.shown.y.column
         curves = [c for c in each.panel.curves if len(_numbers(c.rows, [y]))]
@@ -128,7 +134,8 @@ def lines(
         if not is_against_setting:
             label_markers(layout, curves, markers, x_axis, y_axis)
         if has_capacity and y == THROUGHPUT:
-            limited = [c for c in each.panel.curves if len(_numbers(c.rows, ["capacity_rps"]))]
+            limited, distant = _by_capacity(each.panel)
+            has_distant_limits |= bool(distant)
             drawn += [[_capacity_line(curve, x.column)] for curve in limited]
             curves += limited
         if not layout.is_x_numeric:
@@ -142,6 +149,9 @@ def lines(
     known = {CAPACITY_LABEL: _capacity_mark(layout), **marks}
     explained = [mark for kind, mark in known.items() if kind in kinds]
     notes = [*notes, *_gaps(layout, x, measures)]
+    if has_distant_limits:
+        times = f"{_CAPACITY_TIMES_MAX} times the highest throughput of a panel"
+        notes.append(f"Not drawn: computed limits that exceed {times}.")
     if not is_against_setting:
         notes.insert(0, labels_note(layout))
     if has_names:
@@ -166,11 +176,19 @@ def bars(
 
     `numbers` names the column with these texts for a measure. By default they are its medians.
     """
+    cells = _cells(layout, measures, measures_in)
+    bounds = sum(
+        Estimate.of(point, each.shown.y.column).is_lower_bound
+        for each in cells
+        for curve in each.panel.curves
+        for point in curve.records
+    )
     if layout.view.log_y:
         # Bars need a zero, which a logarithmic axis lacks.
+        if bounds:
+            options["notes"] = [*options.get("notes", ()), f"Lower bounds: {bounds} of the values."]
         without_scale = replace(layout, is_x_numeric=False)
         return lines(title, without_scale, measures, measures_in=measures_in, **options)
-    cells = _cells(layout, measures, measures_in)
     ticks = _ticks(layout, cells)
     y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=False))
     tops: defaultdict[str, float] = defaultdict(float)
@@ -188,7 +206,8 @@ def bars(
         place = each.row, each.column, each.labels
         subplots.append(Subplot(*place, traces, _axis_of_names(layout, ticks), axis, "x", y_scale))
     options |= {"barmode": "group", "scattermode": "group"}
-    return draw_grid(title, layout, subplots, **options)
+    marks = [_BOUND_MEANING] if bounds else []
+    return draw_grid(title, layout, subplots, marks=marks, **options)
 
 
 def setting_axis(layout: Layout) -> Axis:
@@ -201,8 +220,14 @@ def setting_axis(layout: Layout) -> Axis:
     if values[0] <= 0:
         return Axis.of(layout.x)
     # Values that grow by factors, such as 1, 2, 4, 8 and 16, crowd the start of a linear axis.
-    grows_by_factors = are_apart(np.log(values)) and not are_apart(values)
+    is_crowded = not are_apart(values) or _least_gap(np.log(values)) >= 2 * _least_gap(values)
+    grows_by_factors = are_apart(np.log(values)) and is_crowded
     return Axis.of(layout.x, is_log=grows_by_factors or values[-1] >= _LOG_SPAN * values[0])
+
+
+def _least_gap(places: Any) -> float:
+    """Return the least distance of ascending places, as a share of their span."""
+    return float(np.diff(places).min() / np.ptp(places)) if len(places) > 1 else 1.0
 
 
 def title_against(layout: Layout, usual_x: str, usual_title: str, measure: str) -> str:
@@ -245,9 +270,20 @@ def _numbers(points: pd.DataFrame, columns: Iterable[str]) -> Any:
 def _y_values(each: _Cell, *, has_capacity: bool) -> Any:
     columns = [each.shown.y.column, *each.shown.further]
     columns += [f"{column}{end}" for column in columns for end in ("_low", "_high")]
-    if has_capacity and columns[0] == THROUGHPUT:
-        columns.append("capacity_rps")
-    return _numbers(each.panel.points, columns)
+    limited = _by_capacity(each.panel)[0] if has_capacity and columns[0] == THROUGHPUT else []
+    limits = [_numbers(curve.rows, ["capacity_rps"]) for curve in limited]
+    return np.concatenate([_numbers(each.panel.points, columns), *limits])
+
+
+def _by_capacity(panel: Panel) -> tuple[list[Curve], list[Curve]]:
+    """Return the curves whose limit is drawn, and those whose limit would flatten the panel."""
+    highest_rps = _numbers(panel.points, [THROUGHPUT]).max(initial=0.0)
+    near: list[Curve] = []
+    distant: list[Curve] = []
+    for curve in panel.curves:
+        if len(limits := _numbers(curve.rows, ["capacity_rps"])):
+            (near if limits.max() <= _CAPACITY_TIMES_MAX * highest_rps else distant).append(curve)
+    return near, distant
 
 
 def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[tuple[Json, str]]:

@@ -9,6 +9,7 @@ The figure is built from dicts in one step, because Plotly validates all of it a
   `y_title`. The texts are plain.
 - `notes`: the lines of plain text above the panels, which are one annotation named `NOTES`.
 - `marks`: sentences that explain the marks that were drawn.
+- `where`, in some figures: the drawn values of settings of which the figure may leave out others.
 """
 
 import textwrap
@@ -195,8 +196,8 @@ def _scales_note(subplots: Sequence[Subplot]) -> str:
     """Return a warning if axes with the same title differ in their ranges, or else ""."""
     scales: defaultdict[tuple[str, str], set[object]] = defaultdict(set)
     for index, each in enumerate(subplots):
-        scales["x", _title_of(each.x)].add(each.x_scale or index)
-        scales["y", _title_of(each.y)].add(each.y_scale or index)
+        scales["x", _title_of(each.x)].add(each.x_scale or tuple(each.x.get("range", [index])))
+        scales["y", _title_of(each.y)].add(each.y_scale or tuple(each.y.get("range", [index])))
     differs = any(title and len(names) > 1 for (_, title), names in scales.items())
     return "The panels have different scales." if differs else ""
 

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from dashboards.findings import Comparison, HostLoad
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import KEYS, LOADS, Curve
+from dashboards.plots.dimensions import letters, repeats_protocol
 from dashboards.plots.facets import Shown, bars, lines
 from dashboards.plots.grid import with_printed_values
 from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
@@ -25,7 +26,7 @@ from experiments.results.intervals import interval
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT
 from experiments.results.points import varying_settings
-from experiments.results.rows import as_point, cell
+from experiments.results.rows import Point, as_point, cell
 from experiments.suite import AUTO
 
 _HEIGHT_PIXELS = 330
@@ -196,14 +197,21 @@ def compared_settings(comparison: Comparison, points: pd.DataFrame) -> str:
     layout = place_settings(points, x="", directions=[])
     pair = comparison.slower, comparison.faster
     phrases = []
-    for key in (each.setting for each in layout.printed):
+    for key in (*layout.in_legend, *(each.setting for each in layout.printed)):
         texts = [setting_labels.phrase(key, cell(p, key), [p["service"]]) for p in pair]
         if texts[0] == texts[1]:
             phrases.append(texts[0])
         else:
-            names = (theme.short_name(point["protocol"]) for point in pair)
-            phrases += [f"{name} with {text}" for name, text in zip(names, texts, strict=True)]
+            phrases += map(_of_protocol, pair, texts)
     return "; ".join(filter(None, [*phrases, layout.tuning]))
+
+
+def _of_protocol(point: Point, setting: str) -> str:
+    """Return a setting in words with the protocol of its point, or "" if it adds nothing."""
+    name = theme.short_name(point["protocol"])
+    if repeats_protocol(setting, point["protocol"]):
+        return ""
+    return setting if letters(name) in letters(setting) else f"{name} with {setting}"
 
 
 def _format_percent(row: Mapping[Any, Any]) -> str:

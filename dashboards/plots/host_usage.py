@@ -8,11 +8,13 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import Curve, varies
+from dashboards.plots.facets import can_share
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
 from dashboards.plots.highest_load import (
@@ -63,6 +65,8 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
             column = len(resources) * panel.column + index
             subplots.append(_subplot(panel, column, bars, resource, limit))
             limits.append(limit)
+    for index in range(len(resources)):
+        _share_range(subplots[index :: len(resources)])
     most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
     figure = draw_grid(
         usage_of_hosts.title,
@@ -137,6 +141,14 @@ def _subplot(
     y = theme.categories(bars["label"]) | {"range": [bars["label"].nunique() - 0.5, -1.5]}
     traces = list(_usage_bars(bars, resource)) if len(bars) else []
     return Subplot(panel.row, column, panel.labels, traces, x, y, "", f"{panel.row} {panel.column}")
+
+
+def _share_range(subplots: Sequence[Subplot]) -> None:
+    """Give the panels of one resource the same range, if all stay readable."""
+    ends = [subplot.x["range"][1] for subplot in subplots]
+    if can_share([np.array([end]) for end in ends]):
+        for subplot in subplots:
+            subplot.x["range"] = [0, max(ends)]
 
 
 def _legend(used: pd.DataFrame) -> Iterator[go.Scatter]:

@@ -4,7 +4,7 @@ Each section has one or two figures.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -29,7 +29,7 @@ from dashboards.plots.distribution import (  # Released programs import it from 
     latency_distribution as latency_distribution,  # noqa: PLC0414
 )
 from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
-from dashboards.plots.grid import Subplot, draw_grid, with_printed_values
+from dashboards.plots.grid import Subplot, draw_grid, facts_of, with_printed_values
 from dashboards.plots.guides import halo, legend_entry
 from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings, usual_load
@@ -221,6 +221,11 @@ def delay_measure_for(faults: str) -> str:
     return WAIT if faults and not only_slows(faults) else MEAN_LATENCY
 
 
+def delay_measures(schedules: Iterable[str]) -> list[str]:
+    """Return the measures of some schedules of faults. The empty one is compared by the others'."""
+    return sorted({delay_measure_for(faults) for faults in schedules if faults} or {MEAN_LATENCY})
+
+
 def is_about_latency(points: pd.DataFrame) -> bool:
     """Return whether the load of all points is meant to stay below their peaks."""
     return all(map(measures_latency, points_in(points)))
@@ -242,13 +247,21 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
     suits=_has_few_delays,
 )
 def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot a bar for each point with faults or, if there are none, for each point."""
-    if faults := sorted(set(points["faults"]) - {""}):
-        view = replace(view, where={"faults": faults, **view.where})
-    measures = sorted({*map(delay_measure_for, points["faults"][view.is_shown(points)])})
-    directions: list[Direction] = ["columns", "rows"] if len(measures) == 1 else ["columns"]
+    """Plot a bar for each point. Those without faults give way if they would displace others."""
+    schedules = points["faults"][view.is_shown(points)]
+    has_one_measure = len(delay_measures(schedules)) == 1
+    directions: list[Direction] = ["columns", "rows"] if has_one_measure else ["columns"]
     layout = place_settings(points, view, directions=directions)
-    return bars(delays.title, layout, [Shown(Axis.of(measure)) for measure in measures])
+    if faults := sorted(set(schedules) - {""}):
+        only_faults = replace(view, where={"faults": faults, **view.where})
+        of_faults = place_settings(points, only_faults, directions=directions)
+        has_faults = layout.points["faults"] != ""
+        if has_faults.all() or has_faults.sum() < len(of_faults.points):
+            layout = of_faults
+    drawn = sorted(set(layout.points["faults"]))
+    measures = [Shown(Axis.of(measure)) for measure in delay_measures(drawn)]
+    figure = bars(delays.title, layout, measures)
+    return figure.update_layout(meta={**facts_of(figure), "where": {"faults": drawn}})
 
 
 # --- Over many trials ---------------------------------------------------------------------------

@@ -119,6 +119,8 @@ class Layout:
     """What a search for peaks has chosen, in words, or ""."""
     view: View
     colour: str = PROTOCOL
+    in_legend: Sequence[str] = ()
+    """The further settings that the legend may name beside the protocol."""
 
     @property
     def shape(self) -> tuple[int, int]:
@@ -205,6 +207,7 @@ def place_settings(
         is_x_numeric=bool(x) and sweep.has_scale(x, shown),
         tuning=tuning if "tuned" in drawn and drawn["tuned"].all() else "",
         view=view,
+        in_legend=sweep.in_legend,
     )
 
 
@@ -263,16 +266,23 @@ class _Sweep:
         """The protocol of each row, and its companions."""
         return list(zip(*map(self.column, self.dimensions[PROTOCOL].keys), strict=True))
 
+    @cached_property
+    def in_legend(self) -> list[str]:
+        """The companions of the protocol, except for those that a search chooses."""
+        return [
+            key
+            for key in self.dimensions[PROTOCOL].companions
+            if key not in _UNSAID_IN_LEGENDS and not {CHOSEN, AUTO} & set(self.column(key))
+        ]
+
     def legend(self, position: int) -> str:
         """Return the name of a row's curve, as plain text."""
         protocol = self.column(PROTOCOL)[position]
         name = theme.short_name(protocol)
         keys = []
-        for key in self.dimensions[PROTOCOL].companions:
+        for key in self.in_legend:
             value = self.column(key)[position]
-            if key in _UNSAID_IN_LEGENDS or value == "" or {CHOSEN, AUTO} & set(self.column(key)):
-                continue
-            if key == "case" and repeats_protocol(value, protocol):
+            if value == "" or (key == "case" and repeats_protocol(value, protocol)):
                 continue
             if key == "case" and letters(name) in letters(value):
                 name = ""  # The case names its protocol.

@@ -41,6 +41,12 @@ _TUNABLE = (
 )
 """The settings among which the figure looks for the best. Others are conditions, with panels."""
 
+_FRONTIER = "Pareto frontier"
+_FRONTIER_MEANING = (
+    "Steps show the Pareto frontier: no other settings of the protocol reach more throughput at "
+    "this latency or a lower one."
+)
+
 
 def has_many_settings(points: pd.DataFrame) -> bool:
     """Return whether there are more than 12 curves, as after `paxoscope tune`."""
@@ -56,11 +62,9 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
 
 @theme.plot(
     "Highest throughput at each latency",
-    "Each marker is one combination of settings: point at it to see them. The line is the Pareto "
-    "frontier: no other settings of the protocol reach more throughput at this latency or a lower "
-    "one.",
+    "Each marker is one combination of settings: point at it to see them.",
     caption="Throughput against the 99th percentile of the latency, with a marker for each "
-    "combination of settings. Solid lines show the Pareto frontier of each protocol.",
+    "combination of settings.",
     suits=has_many_settings,
 )
 def best_settings(
@@ -86,7 +90,11 @@ def best_settings(
         place = panel.row, panel.column, panel.labels
         traces = _search_traces(panel, p99_ms_max)
         subplots.append(Subplot(*place, traces, x_axis, y_axis, "x", "y" if is_shared else ""))
-    legend, marks = [legend_entry("Pareto frontier", line={})], []
+    legend, marks = [], []
+    drawn = (trace for subplot in subplots for trace in subplot.traces)
+    if any(trace.get("meta") == _FRONTIER and len(trace["x"]) > 1 for trace in drawn):
+        legend.append(legend_entry(_FRONTIER, line={}))
+        marks.append(_FRONTIER_MEANING)
     if math.isfinite(p99_ms_max):
         legend.append(halo(None, None, theme.MUTED, "best"))
         marks.append("A dashed line shows the latency bound, and a pale disc the best within it.")
@@ -136,7 +144,7 @@ def _pareto_frontier(curve: Curve, by_latency: pd.DataFrame) -> go.Scatter:
         "shape": "hv",
     }  # A staircase: across, then up.
     frontier = guide(best[_LATENCY], best[THROUGHPUT], name, line=steps)
-    return frontier.update(legendgroup=name, showlegend=False)
+    return frontier.update(legendgroup=name, showlegend=False, meta=_FRONTIER)
 
 
 def _mark_best(curve: Curve, points: pd.DataFrame) -> go.Scatter:
@@ -231,6 +239,10 @@ def ablation(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 # --- Reads --------------------------------------------------------------------------------------
 
 
+_BARS_IN_HALF_MAX = 10
+"""The numbers of more bars would overlap in a panel of half the width."""
+
+
 def has_readers(points: pd.DataFrame) -> bool:
     """Return whether `reads_from` varies, and nothing else but the protocol and the clients."""
     swept = swept_settings(points)
@@ -266,13 +278,15 @@ def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     suits=has_own_latencies,
 )
 def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median latency of reads and of writes, side by side."""
+    """Plot the median latency of reads and of writes, side by side if they have room."""
     layout = place_settings(_with_reads(points), view, directions=["rows"], at_load="lowest")
     measures = [
         Shown(Axis.of(f"{kind}_ms_p50", MEASURES[_MEDIAN].title), f"{kind}s")
         for kind in ("read", "write")
     ]
-    return bars(reads_and_writes.title, layout, measures, measures_in="columns")
+    has_room = all(len(panel.points) <= _BARS_IN_HALF_MAX for panel in layout.panels)
+    title = reads_and_writes.title
+    return bars(title, layout, measures, measures_in="columns" if has_room else "rows")
 
 
 def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:

@@ -32,6 +32,7 @@ _IN_LATEX = str.maketrans(
         "<": r"\textless{}",
         ">": r"\textgreater{}",
         "|": r"\textbar{}",
+        "\N{GREATER-THAN OR EQUAL TO}": r"$\geq$",
     }
 )
 

@@ -16,6 +16,8 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import readers, reads_and_writes
 from dashboards.report import figures
 from dashboards.style import theme
+from dashboards.style.markup import latex_text
+from experiments.results.estimate import AT_LEAST
 from experiments.results.points import aggregate_repeats
 from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.result_set import results_with_faults, runs_of
@@ -113,3 +115,21 @@ def test_the_grey_of_a_fault_is_explained_once() -> None:
         captions.of_figure(runs_with_faults, runs_with_faults(*tables), tables.runs).count("grey")
         == 1
     )
+
+
+def test_the_setup_places_clients_whose_region_has_several_names() -> None:
+    runs = runs_of(clients=(3,), repeats=1).assign(client_actors=1)
+    both = pd.concat([runs.assign(regions=each) for each in ("aws-2020", "aws-2021")])
+    assert "host 0" in caption(delays, both.reset_index(drop=True))
+
+
+def test_a_lower_bound_keeps_its_mark_on_narrow_bars_and_is_explained() -> None:
+    runs = runs_of(clients=(1, 2, 3, 4, 5, 6), repeats=1)
+    runs = runs.assign(faults="1 kill host leader", unavailability_s=0.005, unanswered=0)
+    assert AT_LEAST not in caption(delays, runs)
+    runs.loc[0, "unanswered"] = 1
+    printed = for_paper(delays(aggregate_repeats(runs)), 8.4)
+    numbers = [each for each in printed.select_traces({"mode": "text"}) if each.visible]
+    assert [text for each in numbers for text in each.text if text] == [AT_LEAST]
+    assert AT_LEAST in caption(delays, runs)
+    assert latex_text(caption(delays, runs)).isascii()

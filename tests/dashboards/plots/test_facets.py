@@ -2,9 +2,11 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from dashboards.plots.builders import CAPACITY_LABEL
 from dashboards.plots.grid import facts_of
 from dashboards.plots.latency import latency_by_throughput
 from dashboards.plots.layout import View
+from dashboards.plots.scatter import custom
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.style import theme
 from experiments.results.intervals import ENDS
@@ -37,7 +39,7 @@ def test_a_description_names_only_the_marks_that_were_drawn() -> None:
     plot = throughput_by_clients
     plain = two_cases(1)
     assert plot.describe(plot(plain)) == plot.description
-    assert "limit" in plot.describe(plot(plain.assign(capacity_rps=1e6, bottleneck="CPU")))
+    assert "limit" in plot.describe(plot(plain.assign(capacity_rps=3e5, bottleneck="CPU")))
     assert theme.ERROR_BARS not in plot.description
     assert theme.ERROR_BARS in plot.describe(plot(aggregate_repeats(runs_of(repeats=3))))
 
@@ -53,3 +55,21 @@ def test_a_protocol_is_not_hidden_by_another_with_the_same_results() -> None:
     alone = aggregate_repeats(runs_of(("jpaxos",), clients=(10, 100), repeats=1))
     below, above = throughput_by_clients(pd.concat([alone, alone.assign(protocol="raft")])).data
     assert below.marker.size > above.marker.size
+
+
+@pytest.mark.parametrize(("times", "is_drawn"), [(2, True), (100, False)])
+def test_a_distant_limit_is_named_instead_of_drawn(times: int, *, is_drawn: bool) -> None:
+    points = two_cases(1)
+    limited = points.assign(capacity_rps=times * points["throughput_rps"].max(), bottleneck="CPU")
+    figure = throughput_by_clients(limited)
+    assert any(trace.meta == CAPACITY_LABEL for trace in figure.data) == is_drawn
+    assert any(CAPACITY_LABEL in note for note in facts_of(figure)["notes"]) != is_drawn
+
+
+@pytest.mark.parametrize(("windows", "kind"), [((1, 2, 8), "log"), ((2, 4, 6), None)])
+def test_values_that_crowd_a_linear_axis_get_a_logarithmic_one(
+    windows: tuple[int, ...], kind: str | None
+) -> None:
+    one = aggregate_repeats(runs_of(clients=(10,), repeats=1))
+    points = pd.concat([one.assign(window=each) for each in windows], ignore_index=True)
+    assert custom(points, x="window").layout.xaxis.type == kind

@@ -1,3 +1,4 @@
+import pandas as pd
 import pytest
 
 from dashboards.plots.host_usage import PANELS, usage_of_hosts
@@ -107,3 +108,12 @@ def test_limits_that_differ_between_hosts_are_not_marked() -> None:
     runs["egress_mbit_s"] = (runs["protocol"] == "jpaxos").map({True: 100.0, False: 90.0})
     counters = counters_of(runs).assign(network_bytes_out=1e6)
     assert not usage_of_hosts(runs, counters).layout.shapes
+
+
+def test_panels_with_equal_ranges_do_not_warn_of_their_scales() -> None:
+    runs = runs_of(("jpaxos",), clients=(1_000,), repeats=1)
+    other = runs.assign(window=77, run_id=runs["run_id"] + "-other")
+    both = pd.concat([runs, other], ignore_index=True)
+    assert not any(
+        "scales" in n for n in usage_of_hosts(both, counters_of(both)).layout.meta["notes"]
+    )

@@ -330,5 +330,16 @@ def test_regions_have_a_panel_for_each_value_of_another_setting() -> None:
 
 
 def test_delays_name_the_only_fault_of_a_sweep() -> None:
-    points = aggregate_repeats(results_with_faults("", "2 kill host leader").runs)
+    points = aggregate_repeats(results_with_faults("2 kill host leader").runs)
     assert "2 kill host leader" in delays(points).layout.meta["notes"][0]
+
+
+@pytest.mark.parametrize(("fault_count", "bar_count"), [(1, 4), (12, 24)])
+def test_delays_show_runs_without_faults_unless_they_displace_others(
+    fault_count: int, bar_count: int
+) -> None:
+    one = aggregate_repeats(runs_of(("jpaxos",), clients=(10, 20), repeats=1))
+    schedules = ["", *(f"{at + 1} kill host leader" for at in range(fault_count))]
+    tables = [one.assign(faults=each, unavailability_s=0.5) for each in schedules]
+    figure = delays(pd.concat(tables, ignore_index=True))
+    assert sum(len(trace.x) for trace in figure.select_traces({"type": "bar"})) == bar_count

@@ -25,7 +25,8 @@ def points() -> pd.DataFrame:
     """Return both protocols with 3, 5 and 7 replicas. Each point has its own limit."""
     table = aggregate_repeats(runs_of(replicas=(3, 7, 5), clients=(1_000,)))
     return table.assign(
-        capacity_rps=table["throughput_rps"] * table["replicas"], bottleneck="CPU of the leader"
+        capacity_rps=table["throughput_rps"] * table["replicas"] / 2,
+        bottleneck="CPU of the leader",
     )
 
 

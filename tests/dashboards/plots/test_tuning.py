@@ -16,6 +16,7 @@ from dashboards.plots.tuning import (
 from dashboards.style import theme
 from dashboards.style.markup import plain_text
 from dashboards.style.phrases import READS
+from experiments.results.intervals import ENDS
 from experiments.results.peaks import AT, BELOW
 from experiments.results.points import aggregate_repeats
 from experiments.suite import load_suite
@@ -203,3 +204,19 @@ def test_reads_after_a_search_are_drawn_at_the_lowest_load_of_each_curve() -> No
     points = aggregate_repeats(runs.assign(peak_role=roles, write_ms_p50=runs["clients"]))
     *_, jpaxos, spaxos = reads_and_writes(points).select_traces({"type": "bar"})
     assert (list(jpaxos.y), list(spaxos.y)) == ([3], [5])
+
+
+@pytest.mark.parametrize("windows", [(1,), (1, 2)])
+def test_a_frontier_is_explained_only_if_it_is_drawn(windows: tuple[int, ...]) -> None:
+    one = aggregate_repeats(runs_of(("jpaxos",), clients=(100,), repeats=1))
+    tables = [one.assign(window=n, latency_ms_p99=1.0 * n, throughput_rps=9.0 * n) for n in windows]
+    figure = best_settings(pd.concat(tables, ignore_index=True))
+    assert ("Pareto frontier" in [trace.name for trace in figure.data]) == (len(windows) > 1)
+    assert ("Pareto" in best_settings.describe(figure)) == (len(windows) > 1)
+
+
+def test_many_bars_of_reads_and_writes_get_the_whole_width() -> None:
+    one = aggregate_repeats(runs_of(clients=(10,), repeats=1))
+    one = one.assign(**{f"{k}_ms_p50{e}": 1.0 for k in ("read", "write") for e in ENDS})
+    points = pd.concat([one.assign(window=each) for each in range(1, 7)], ignore_index=True)
+    assert list(reads_and_writes(points).layout.meta["shape"]) == [2, 1]
