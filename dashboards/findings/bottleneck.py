@@ -13,6 +13,7 @@ import pandas as pd
 
 from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
+from experiments.analysis.at_capacity import is_at_capacity
 from experiments.results.host_resources import RESOURCE_OF_USAGE, has_real_hosts, is_real
 from experiments.results.host_usage import usage_by_host
 from experiments.results.limit_detection import doubt_about
@@ -55,6 +56,8 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
     if cause_of(run) is Cause.UNDETERMINED and (doubt := doubt_about(run)):
         reason = doubt_in_words(doubt)
         return BottleneckSummary(f"The bottleneck is unknown, because {reason}", sentences)
+    if is_at_capacity(run):
+        return BottleneckSummary("The run reached the computed capacity of its hosts", sentences)
     limit = limit_in_words(run)
     if is_peak(run):
         return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)

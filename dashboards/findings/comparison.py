@@ -15,10 +15,11 @@ import pandas as pd
 
 from dashboards.findings.sweep import Settings, Sweep
 from dashboards.plots.curves import Curve
+from experiments.analysis.at_capacity import is_at_capacity
 from experiments.results.estimate import Contrast, contrast
 from experiments.results.gains import Gain, Peak, compare_peaks, is_held_back
 from experiments.results.host_resources import own_capacities
-from experiments.results.limits import Cause, Limit, is_peak
+from experiments.results.limits import Cause, Limit, busiest_resource, is_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.peaks import AT, has_peaks
 from experiments.results.rows import Point, RunOrPoint, cell, points_in
@@ -193,8 +194,15 @@ def limiting_point(curve: Curve, along: str) -> Point:
     If its `compared_point` saturates no resource, that is the last one, because a limit shows best
     under the highest load.
     """
-    compared = compared_point(curve, along)
-    return compared if is_peak(compared) else curve.records[-1]
+    compared = with_true_limit(compared_point(curve, along))
+    return compared if is_peak(compared) else with_true_limit(curve.records[-1])
+
+
+def with_true_limit(point: Point) -> Point:
+    """Return a point whose limit is its busiest resource, if it `is_at_capacity`."""
+    if not is_at_capacity(point):
+        return point
+    return {**point, "limited_by": busiest_resource(point).cause.value}
 
 
 def peak_of(curve: Curve, along: str) -> Peak:

@@ -14,7 +14,7 @@ from dashboards.findings.measured_conditions import conditions_of, where_clients
 from dashboards.findings.study import Fact, Findings, Study
 from dashboards.findings.sweep import EACH_POINT, Sweep
 from dashboards.findings.sweep_words import SweepWords
-from dashboards.findings.value_answer import Quantity, as_fact, of_values
+from dashboards.findings.value_answer import Quantity, as_fact, of_values, ranges_in_words
 from dashboards.findings.words import (
     lowest_in_words,
     name_of,
@@ -32,12 +32,12 @@ from dashboards.style.theme import Plot
 from experiments.analysis.fault_words import first_verb
 from experiments.analysis.wording import sentences
 from experiments.results import store
-from experiments.results.estimate import leading, ranked
+from experiments.results.estimate import is_at_most, leading, ranked
 from experiments.results.latency_tables import latency_by_region
 from experiments.results.limits import is_peak
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.offered_load import sustained_load
-from experiments.results.points import is_valid
+from experiments.results.points import POINT, is_valid, varying
 from experiments.results.rows import Point, points_in
 from experiments.results.variants import with_variants
 from experiments.results.word_lists import listed
@@ -52,6 +52,17 @@ _FAULT_NOUNS = {
 """The noun for each verb of a schedule of faults."""
 
 _MEDIAN_LATENCY = "latency_ms_p50"
+_TAIL_LATENCY = "latency_ms_p99"
+
+_LONGEST_WAIT = Quantity(WAIT, "longest wait for a reply")
+
+_NOTICED_TIMES = 1.5
+"""A longest wait is a single request, so it can exceed that of another run so much by chance."""
+
+_WHOLE_WINDOW = "The values cover the whole measurement window, not only the time after a fault."
+
+_DISTURBANCES = ("loss_fraction", "jitter_ms")
+"""The settings that delay only some requests, so that they show in the tail of the latency."""
 
 _PARTS_OF_WAIT = (
     Quantity("leaderless_s", "time until a new leader takes over", "for"),
@@ -60,50 +71,128 @@ _PARTS_OF_WAIT = (
 
 
 def after_faults(study: Study) -> Findings:
-    """Compare what clients notice of faults: the longest wait, or the latency after slowdowns."""
+    """Compare what clients notice of faults: the longest wait, or the latency with slowdowns."""
     faulty = study.points[study.points["faults"] != ""]
     has_outage = faulty["faults"].map(delay_measure_for) == WAIT
-    if has_outage.any():
-        points, quantity = faulty[has_outage], Quantity(WAIT, "longest wait for a reply")
+    stopped, slowed = faulty[has_outage], faulty[~has_outage]
+    if stopped.empty:
+        findings = _of_slowdowns(slowed, study)
+    elif slowed.empty:
+        findings = _of_outages(stopped, study)
     else:
-        points, quantity = faulty, Quantity.of(MEAN_LATENCY)
+        findings = _of_both(stopped, slowed, study)
+    whole_window = "" if _has_failovers(faulty) else _WHOLE_WINDOW
+    return findings._replace(
+        plot=_figure_of_faults(faulty, findings.varied),
+        conditions=sentences(conditions_of(points_in(faulty)), whole_window),
+    )
+
+
+def _of_both(stopped: pd.DataFrame, slowed: pd.DataFrame, study: Study) -> Findings:
+    """Lead with the outages, unless clients did not notice them. The other kind gets a fact."""
+    if _is_unnoticed(stopped, study):
+        findings = _of_slowdowns(slowed, study)
+        waits = ranges_in_words(Sweep.of(stopped, EACH_POINT), WAIT)
+        text = sentences(
+            f"The {_LONGEST_WAIT.name} is {waits}.", _without_faults(stopped, study, WAIT)
+        )
+        other = Fact(
+            _fault_title(stopped), "Waits are not much longer than without faults", text, {}
+        )
+        return findings._replace(facts=[other, *findings.facts])
+    findings = _of_outages(stopped, study)
+    tail = as_fact(_fault_title(slowed), Sweep.of(slowed, EACH_POINT), Quantity.of(_TAIL_LATENCY))
+    return findings._replace(facts=[*tail, *findings.facts])
+
+
+def _of_outages(points: pd.DataFrame, study: Study) -> Findings:
+    """Report the longest waits. Protocols are not ranked by waits that no fault has caused."""
     sweep = Sweep.of(points, EACH_POINT)
-    findings = of_values(sweep, quantity, _fault_title(points))
-    reason, facts = findings.reason, list(findings.facts)
+    findings = of_values(sweep, _LONGEST_WAIT, _fault_title(points))
+    sentence, reason, facts = findings.sentence, findings.reason, list(findings.facts)
+    if _is_unnoticed(points, study):
+        sentence = sentences(sentence, "That is not much longer than without faults.")
+        reason, facts = _without_faults(points, study, WAIT), []
     for part in _parts_of_wait(sweep):
         if len(sweep.combinations) == 1:
             reason = sentences(reason, part.text)
         else:
             facts.append(part)
     facts += as_fact("Throughput, faults included", sweep, Quantity.of(THROUGHPUT))
-    if len(points) < len(faulty):
-        slowed = faulty[~has_outage]
-        latency = Quantity.of(MEAN_LATENCY)
-        facts += as_fact(_fault_title(slowed), Sweep.of(slowed, EACH_POINT), latency)
-    return findings._replace(
-        reason=reason,
-        facts=facts,
-        plot=_figure_of_faults(faulty, sweep),
-        conditions=conditions_of(points_in(faulty)),
-        varied=sweep.varied,
-    )
+    return Findings(sentence, reason, facts, varied=sweep.varied)
 
 
-def _figure_of_faults(faulty: pd.DataFrame, sweep: Sweep) -> Plot[...] | None:
+def _of_slowdowns(points: pd.DataFrame, study: Study) -> Findings:
+    """Report the tail latency if runs without faults put it in scale, or else the mean latency."""
+    sweep = Sweep.of(points, EACH_POINT)
+    usual = _without_faults(points, study, _TAIL_LATENCY)
+    measure = _TAIL_LATENCY if usual else MEAN_LATENCY
+    findings = of_values(sweep, Quantity.of(measure), _fault_title(points))
+    facts = [*findings.facts, *_other_latency(sweep, measure)]
+    facts += as_fact("Throughput, faults included", sweep, Quantity.of(THROUGHPUT))
+    sentence = sentences(findings.sentence, usual)
+    return Findings(sentence, findings.reason, facts, varied=sweep.varied)
+
+
+def _other_latency(sweep: Sweep, measure: str) -> Iterator[Fact]:
+    """Yield the tail latency or, if that is the `measure` of the main sentence, the mean."""
+    if measure == _TAIL_LATENCY:
+        return as_fact("Mean latency", sweep, Quantity.of(MEAN_LATENCY))
+    return as_fact("Tail latency", sweep, Quantity.of(_TAIL_LATENCY))
+
+
+def _controls(faulty: pd.DataFrame, study: Study) -> pd.DataFrame | None:
+    """Return for each point the one that differs only in having no faults; None if one lacks it."""
+    settings = [key for key in POINT if key not in ("faults", "case", "protocol")]
+    keys = ["protocol", *varying(study.points, settings)]
+    fault_free = study.points[study.points["faults"] == ""].drop_duplicates(keys)
+    controls = faulty[keys].merge(fault_free, on=keys)
+    return controls if len(controls) == len(faulty) else None
+
+
+def _is_unnoticed(faulty: pd.DataFrame, study: Study) -> bool:
+    """Return whether each point has a control, and waited not much longer than that."""
+    controls = _controls(faulty, study)
+    if controls is None or faulty["outage"].any():
+        return False
+    pairs = zip(points_in(controls), points_in(faulty), strict=True)
+    return all(is_at_most(point, WAIT, _NOTICED_TIMES * control[WAIT]) for control, point in pairs)
+
+
+def _without_faults(faulty: pd.DataFrame, study: Study, measure: str) -> str:
+    """Return a sentence on a measure in the controls of some points; "" without controls."""
+    controls = _controls(faulty, study)
+    if controls is None:
+        return ""
+    distinct = controls.drop_duplicates(list(POINT))
+    ranges = ranges_in_words(Sweep.of(distinct, EACH_POINT), measure)
+    return f"Without faults, it is {ranges}." if ranges else ""
+
+
+def _has_failovers(points: pd.DataFrame) -> bool:
+    """Return whether each point has lost its leader, so that its longest wait followed a fault."""
+    return bool(points["leaderless_s"].notna().all())
+
+
+def _figure_of_faults(faulty: pd.DataFrame, varied: Sequence[str]) -> Plot[...] | None:
     """Return the bars of the waits if settings vary, unless the question has a better figure."""
-    return delays if sweep.varied and not (has_trials(faulty) or has_partitions(faulty)) else None
+    return delays if varied and not (has_trials(faulty) or has_partitions(faulty)) else None
 
 
 def _fault_title(points: pd.DataFrame) -> str:
-    """Return a title such as "After a crash". If the points have a single case, it names that."""
+    """Return a title such as "After a crash". If the points have a single case, it names that.
+
+    The measures cover the whole window, so only a failover justifies the word "after".
+    """
+    opening = "After" if _has_failovers(points) else "In runs with"
     nouns = {_FAULT_NOUNS.get(first_verb(faults), "fault") for faults in points["faults"]}
     fault = nouns.pop() if len(nouns) == 1 else "fault"
     case = points["case"].iloc[0] if points["case"].nunique() == 1 else ""
     names_the_fault = case.endswith((*_FAULT_NOUNS.values(), "fault"))  # As in "leader crash".
     if names_the_fault:
         article = "an" if case[0] in "aeiou" else "a"
-        return f"After {article} {case}"
-    return f"After a {fault} ({case})" if case else f"After a {fault}"
+        return f"{opening} {article} {case}"
+    return f"{opening} a {fault} ({case})" if case else f"{opening} a {fault}"
 
 
 def _parts_of_wait(sweep: Sweep) -> Iterator[Fact]:
@@ -137,12 +226,14 @@ def below_the_peak(study: Study) -> Findings | None:
         )
     # The figure of several offered loads shows percentiles, and the others show the mean.
     measure = _MEDIAN_LATENCY if has_offered_loads(study.points) else MEAN_LATENCY
+    if measure == MEAN_LATENCY and _varies_disturbance(sweep):
+        measure = _TAIL_LATENCY
     findings = of_values(sweep, Quantity.of(measure), condition)
     reason = findings.reason
     if len(sweep.combinations) == 1 and len(points) > 1:
         peers = [curve.records[0] for curve in sweep.curves]
         reason = sentences(f"{lowest_in_words(peers, measure)}.", reason)
-    facts = [*findings.facts, *as_fact("Tail latency", sweep, Quantity.of("latency_ms_p99"))]
+    facts = [*findings.facts, *_other_latency(sweep, measure)]
     if study.sweep.along == "clients":  # In an open loop, the throughput is the offered load.
         facts += as_fact("Throughput", sweep, Quantity.of(THROUGHPUT))
     plot = delays if sweep.varied and measure == MEAN_LATENCY else None
@@ -152,7 +243,7 @@ def below_the_peak(study: Study) -> Findings | None:
 def _asks_for_latency(study: Study) -> bool:
     """Return whether the load is light, or is an offered rate or in regions.
 
-    A single offered rate and regions ask for the throughput if they show peaks.
+    A single offered rate, regions and `_DISTURBANCES` ask for the throughput if they show peaks.
     """
     sweep = study.sweep
     has_peak = [
@@ -163,7 +254,13 @@ def _asks_for_latency(study: Study) -> bool:
         has_latencies = has_offered_loads(study.points) and sustained_load(study.points).any()
         return bool(has_latencies) or not all(has_peak)
     is_in_regions = bool(study.points["regions"].any()) and not any(has_peak)
-    return is_in_regions or is_about_latency(study.points)
+    has_one_load = all(len(curve.records) == 1 for curve in sweep.curves)
+    is_about_tail = _varies_disturbance(sweep) and has_one_load and not any(has_peak)
+    return is_in_regions or is_about_tail or is_about_latency(study.points)
+
+
+def _varies_disturbance(sweep: Sweep) -> bool:
+    return any(key in _DISTURBANCES for key in sweep.varied)
 
 
 def by_region(study: Study) -> Findings | None:

@@ -154,6 +154,9 @@ def _range(spread: GainSpread) -> str:
             return smallest._replace(bound="at least").in_words
         return largest._replace(bound="at most").in_words
     opening = "" if smallest.bound == "exact" else "from "
+    if largest.bound == "at least" and spread.known[-1].gain.bound == "exact":
+        # Another gain may be higher. As a bound, this one would be rounded unlike in its fact.
+        return f"{opening}{_number(smallest)} to {_number(spread.known[-1].gain)} or more times"
     return f"{opening}{_number(smallest)} to {_number(largest)} times"
 
 

@@ -10,12 +10,14 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from dashboards.findings import facts
+from dashboards.findings.choices import CHOICES, best_choices
 from dashboards.findings.comparison import (
     LOADS,
     Comparison,
     compared_point,
     limiting_point,
     reached_peak,
+    with_true_limit,
 )
 from dashboards.findings.gain_answer import of_gains
 from dashboards.findings.gain_spread import gain_spreads
@@ -31,7 +33,7 @@ from dashboards.findings.peaks import (
 )
 from dashboards.findings.study import Fact, Findings, Study
 from dashboards.findings.sweep import EACH_POINT, Combination, Settings, Sweep
-from dashboards.findings.sweep_words import SweepWords, upper_first
+from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
 from dashboards.findings.value_answer import Quantity, as_fact, of_values
 from dashboards.findings.words import (
     name_of,
@@ -46,6 +48,7 @@ from dashboards.findings.words import (
 )
 from dashboards.plots.curves import at_lowest_load
 from dashboards.style import phrases
+from experiments.analysis.at_capacity import is_at_capacity
 from experiments.analysis.wording import sentences
 from experiments.results.estimate import in_words, ranked
 from experiments.results.limit_words import limit_in_words
@@ -55,6 +58,8 @@ from experiments.results.peaks import BELOW, has_peaks
 from experiments.results.points import is_valid
 from experiments.results.rows import Point, cell
 from experiments.results.word_lists import listed
+
+_AT_CAPACITY = "A run at the computed capacity counts as a peak, whichever limit the table names."
 
 
 def of_throughput(study: Study) -> Findings:
@@ -73,7 +78,8 @@ def of_throughput(study: Study) -> Findings:
         findings = _of_combinations(sweep, study)
     if study.is_tuned:
         return findings
-    conditions = sentences(conditions_of(findings.points), _loads_sentence(sweep))
+    at_capacity = _AT_CAPACITY if any(map(is_at_capacity, findings.points)) else ""
+    conditions = sentences(conditions_of(findings.points), _loads_sentence(sweep), at_capacity)
     has_light_part = len(sweep.combinations) < len(study.sweep.combinations)
     latency = _latency_of_light_part(study.sweep, sweep) if has_light_part else ()
     return findings._replace(conditions=conditions, facts=[*findings.facts, *latency])
@@ -125,10 +131,11 @@ def _loads_sentence(sweep: Sweep) -> str:
 def _of_combinations(sweep: Sweep, study: Study) -> Findings:
     """Sum up several combinations, by their gains if any is known."""
     spreads = gain_spreads(sweep)
+    choices = sentences(*best_choices(sweep)) if len(sweep.protocols) > 1 else ""
     if spreads and spreads[0].known:
-        findings = of_gains(sweep, spreads, study.folder)
+        findings = _with_choices(of_gains(sweep, spreads, study.folder), sweep, choices)
     else:
-        findings = _of_throughputs(sweep, study)
+        findings = _of_throughputs(sweep, study, choices)
     further = list(_latency_at_lowest_load(sweep))
     if main := findings.comparison:
         own = facts.of_comparison(main, has_least_load=not further)
@@ -141,12 +148,26 @@ def _of_combinations(sweep: Sweep, study: Study) -> Findings:
     )
 
 
-def _of_throughputs(sweep: Sweep, study: Study) -> Findings:
-    """Report the throughputs themselves, and why they give no ratio of peaks."""
+def _with_choices(gains: Findings, sweep: Sweep, choices: str) -> Findings:
+    """Add the sentences on the best `CHOICES`. If nothing else varies, the gains come second."""
+    if choices and set(sweep.varied) <= set(CHOICES) and len(sweep.combinations) > NAMED_MAX:
+        sentence = of_values(sweep, _throughput_in(sweep)).sentence
+        reason = sentences(choices, gains.sentence, gains.reason)
+        return gains._replace(sentence=sentence, reason=reason)
+    return gains._replace(reason=sentences(choices, gains.reason))
+
+
+def _throughput_in(sweep: Sweep) -> Quantity:
+    """Return the throughput, under the name that the points of a sweep deserve."""
     peaks = [reached_peak(limiting_point(curve, sweep.along)) for curve in sweep.curves]
     has_loads = any(len(curve.records) > 1 for curve in sweep.curves)
     name = "peak throughput" if all(peaks) else "highest throughput" if has_loads else "throughput"
-    findings = of_values(sweep, Quantity(THROUGHPUT, name))
+    return Quantity(THROUGHPUT, name)
+
+
+def _of_throughputs(sweep: Sweep, study: Study, choices: str) -> Findings:
+    """Report the throughputs themselves, and why they give no ratio of peaks."""
+    findings = of_values(sweep, _throughput_in(sweep))
     caveat = ""
     if len(sweep.protocols) > 1 and not study.comparisons:
         or_search = "" if has_peaks(study.points) else ", or use --peak"
@@ -156,7 +177,9 @@ def _of_throughputs(sweep: Sweep, study: Study) -> Findings:
         )
     elif len(sweep.protocols) > 1:
         caveat = "The peaks cannot be compared yet."
-    reason = sentences(findings.reason, caveat, saturated(sweep), missed_peaks(sweep, study.folder))
+    reason = sentences(
+        findings.reason, choices, caveat, saturated(sweep), missed_peaks(sweep, study.folder)
+    )
     return findings._replace(reason=reason, facts=[*findings.facts, *peaks_fact(sweep)])
 
 
@@ -220,7 +243,8 @@ def _of_comparison(comparisons: Sequence[Comparison], study: Study) -> Findings:
 
 def _of_best_point(study: Study) -> Findings:
     """Return the findings of a single curve, or of the best point of a tuned study."""
-    best = ranked(with_names(study.points), THROUGHPUT)[0]
+    measured = ranked(with_names(study.points), THROUGHPUT)[0]
+    best = with_true_limit(measured)
     sentence = f"{name_of(best)} reaches {in_words(best, THROUGHPUT)}."
     reason = ""
     p99_ms_max = accepted_p99_ms(study.folder)  # The user's bound on the latency, or inf.
@@ -232,7 +256,7 @@ def _of_best_point(study: Study) -> Findings:
     elif cause_of(best) is not Cause.UNKNOWN:
         advice = how_to_reach_peaks([best], study.folder)
         reason = sentences(what_limited([named(best, "It")]), advice)
-    return Findings(sentence, reason, conditions=conditions_of([best]), points=[best])
+    return Findings(sentence, reason, conditions=conditions_of([best]), points=[measured])
 
 
 def _sentence_and_reason(main: Comparison, study: Study, opening: str) -> tuple[str, str]:

@@ -22,6 +22,8 @@ from experiments.results.variants import Variant
 from experiments.results.word_lists import listed
 from experiments.suite.run_config import config_of
 
+_BESIDE_HOST_0 = "beside host 0"
+
 _UNITS = {
     "link": "{} Mbit/s",
     "uplink": "{} Mbit/s up",
@@ -56,14 +58,17 @@ def conditions_of(points: Sequence[Point], about: str = "") -> str:
 
 
 def where_clients_were(points: Sequence[RunOrPoint]) -> str:
-    """Return a phrase such as "in Ireland"; "" unless all points have the same such phrase."""
+    """Return a phrase such as "in Ireland" or "beside host 0" that holds for all points; or ""."""
     deployments = {(point["regions"], point["client_actors"]) for point in points}
     hosts = max(point["replicas"] for point in points)
     phrases = {
         regions_of_clients(placement(regions, hosts, client_actors)) if regions else ""
         for regions, client_actors in deployments
     }
-    return phrases.pop() if len(phrases) == 1 else ""
+    if len(phrases) == 1:
+        return phrases.pop()
+    is_beside_host_0 = all(regions and actors == 1 for regions, actors in deployments)
+    return _BESIDE_HOST_0 if is_beside_host_0 else ""
 
 
 def regions_of_clients(places: Placement) -> str:
@@ -89,7 +94,7 @@ def _regions_sentence(points: Sequence[Point]) -> str:
     if not clients:
         return f"{opening} were in several regions, and the places of the clients varied."
     has_one_place = all(point["client_actors"] == 1 for point in in_regions)
-    beside = ", beside host 0" if has_one_place else ""
+    beside = f", {_BESIDE_HOST_0}" if has_one_place and clients != _BESIDE_HOST_0 else ""
     return f"{opening} were in several regions, and the clients were {clients}{beside}."
 
 

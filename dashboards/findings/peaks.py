@@ -30,7 +30,7 @@ from experiments.suite.run_config import THROTTLES
 
 NO_PEAK = "Peak not reached"
 
-_HELD_BACK = "the given clients and windows (well below the computed capacity)"
+_HELD_BACK = "(below the computed capacity, so other settings may reach more)"
 
 _NAMED_IN_FACT_MAX = 12
 """The fact on missed peaks names up to so many combinations for each protocol."""
@@ -49,7 +49,8 @@ def what_limited(points: Sequence[Point]) -> str:
 
 
 def _limit_below_peak(point: Point) -> str:
-    return _HELD_BACK if is_held_back(point) else limit_in_words(point)
+    limit = limit_in_words(point)
+    return f"{limit} {_HELD_BACK}" if is_held_back(point) else limit
 
 
 def missed_peaks(sweep: Sweep, folder: Path | None) -> str:

@@ -45,7 +45,12 @@ _TRENDS_MAX = 4
 _NOTABLE_LEAD_TIMES = 1.25
 """A smaller lead is named only if a protocol has it in at least half of the combinations."""
 
+_OVERLOADS_LENGTH_MAX = 110
+"""The main sentence only counts the overloads if naming them takes more characters."""
+
 _RATE = "arrival_rate_rps"
+
+_WITHOUT_OVERLOAD = "where no protocol is overloaded"
 
 
 class Quantity(NamedTuple):
@@ -73,22 +78,27 @@ class _Value(NamedTuple):
 def of_values(sweep: Sweep, quantity: Quantity, condition: str = "") -> Findings:
     """Report a quantity for each protocol. `condition` opens the sentence, as "After a crash"."""
     words = SweepWords(sweep)
-    by_protocol = _values_by_protocol(sweep, quantity.measure)
+    measure = quantity.measure
+    by_protocol = _values_by_protocol(sweep, measure)
     opening = upper_first(f"{condition} {words.where(words.shared())}".strip())
     claim = f"the {quantity.name} {_predicate(sweep, by_protocol, quantity, words)}"
     sentence = f"{opening}, {claim}." if opening else f"{upper_first(claim)}."
     if len(sweep.combinations) == 1:
-        details = [_values_in_between(sweep, quantity.measure)]
+        details = [_values_in_between(sweep, measure)]
     else:
-        # The range of a protocol lacks its overloads, and may so look better than that of another.
-        sentence = sentences(sentence, _without_value(sweep, quantity, words))
+        overloads = _without_value(sweep, quantity, words)
+        is_long = len(overloads) > _OVERLOADS_LENGTH_MAX
+        sentence = sentences(sentence, _overload_counts(sweep, measure) if is_long else overloads)
         details = [
-            _further_values(sweep, by_protocol, quantity.measure),
-            _extremes(by_protocol, words, opening=_apart_from_overloads(sweep, quantity.measure)),
-            *_trends(sweep, by_protocol, quantity.measure, words),
-            _winners(sweep, quantity, words),
-            words.gaps(),
+            _further_values(sweep, measure),
+            _extremes(sweep, measure, words),
+            *_trends(sweep, by_protocol, measure, words),
         ]
+        winners = _winners(sweep, quantity, words)
+        if overloads:  # They weigh more than the values that remain.
+            details = [winners, overloads if is_long else "", *details, words.gaps()]
+        else:
+            details += [winners, words.gaps()]
     reason = sentences(*details, words.own_settings())
     return Findings(sentence, reason, list(_facts(sweep, by_protocol, quantity, words)))
 
@@ -110,6 +120,12 @@ def as_fact(title: str, sweep: Sweep, quantity: Quantity) -> Iterator[Fact]:
     text = sentences(f"The {quantity.name} {values}.", _without_value(sweep, quantity, words))
     shared = words.shared()
     yield Fact(", ".join(filter(None, [title, words.where(shared)])), value, text, shared)
+
+
+def ranges_in_words(sweep: Sweep, measure: str) -> str:
+    """Return the range of each protocol, such as "2.00 to 4.10 ms with Raft"; "" without values."""
+    names = list(_values_by_protocol(_common_part(sweep, measure), measure))
+    return _spans(sweep, names, measure) if names else ""
 
 
 def points_of(sweep: Sweep, combination: Combination) -> list[Point]:
@@ -161,7 +177,22 @@ def _predicate(
         ((protocol, only),) = by_protocol.items()
         unless = _unless_overloaded(sweep, protocol, measure)
         return f"{link} {protocol_name(protocol)} is {_span(only, measure)}{unless}, {scope}"
-    return f"is {_spans(sweep, by_protocol, _in_sentence(by_protocol), measure)}, {scope}"
+    common = _common_part(sweep, measure)
+    names = _in_sentence(_values_by_protocol(common, measure))
+    return f"is {_spans(sweep, names, measure)}, {scope}"
+
+
+def _common_part(sweep: Sweep, measure: str) -> Sweep:
+    """Return the combinations that overload no protocol, or `sweep` if one has no value there.
+
+    A range without the overloads of only its own protocol would favour the weakest protocol.
+    """
+    overloaded = [settings for some in _overloads(sweep, measure).values() for settings in some]
+    if not overloaded or len(sweep.protocols) == 1:
+        return sweep
+    common = sweep.only([each for each in sweep.combinations if each.settings not in overloaded])
+    has_all = len(_values_by_protocol(common, measure)) == len(sweep.protocols)
+    return common if has_all else sweep
 
 
 def _in_sentence(by_protocol: Mapping[str, Sequence[_Value]]) -> list[str]:
@@ -169,14 +200,15 @@ def _in_sentence(by_protocol: Mapping[str, Sequence[_Value]]) -> list[str]:
     return protocols if len(protocols) <= _IN_SENTENCE_MAX else [protocols[0], protocols[-1]]
 
 
-def _spans(
-    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], names: Sequence[str], measure: str
-) -> str:
-    return listed(
+def _spans(sweep: Sweep, names: Sequence[str], measure: str) -> str:
+    common = _common_part(sweep, measure)
+    by_protocol = _values_by_protocol(common, measure)
+    spans = listed(
         f"{_span(by_protocol[name], measure)} with {protocol_name(name)}"
-        + _unless_overloaded(sweep, name, measure)
+        + _unless_overloaded(common, name, measure)
         for name in names
     )
+    return spans if common is sweep else f"{spans} {_WITHOUT_OVERLOAD}"
 
 
 def _unless_overloaded(sweep: Sweep, protocol: str, measure: str) -> str:
@@ -209,9 +241,10 @@ def _values_in_between(sweep: Sweep, measure: str) -> str:
     return f"In between, it is {listed(values_of([point], measure) for point in ordered[1:-1])}."
 
 
-def _further_values(sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str) -> str:
+def _further_values(sweep: Sweep, measure: str) -> str:
+    by_protocol = _values_by_protocol(_common_part(sweep, measure), measure)
     further = [name for name in by_protocol if name not in _in_sentence(by_protocol)]
-    return f"It is {_spans(sweep, by_protocol, further, measure)}." if further else ""
+    return f"It is {_spans(sweep, further, measure)}." if further else ""
 
 
 def _apart_from_overloads(sweep: Sweep, measure: str) -> str:
@@ -219,8 +252,15 @@ def _apart_from_overloads(sweep: Sweep, measure: str) -> str:
     return "Apart from overloads, it" if _overloads(sweep, measure) else "It"
 
 
-def _extremes(by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords, opening: str) -> str:
+def _extremes(sweep: Sweep, measure: str, words: SweepWords) -> str:
     """Return where the quantity is highest and lowest; "" if the main sentence has said so."""
+    common = _common_part(sweep, measure)
+    if len(sweep.protocols) > 1 and _overloads(common, measure):
+        return ""  # The protocols have their values in different combinations.
+    by_protocol = _values_by_protocol(common, measure)
+    opening = _apart_from_overloads(sweep, measure)
+    if common is not sweep:
+        opening = f"{upper_first(_WITHOUT_OVERLOAD)}, the {MEASURES[measure].name}"
     varying = [values for values in by_protocol.values() if not is_flat([*map(_bounded, values)])]
     everywhere = [value for values in by_protocol.values() for value in values]
     if not varying or len(everywhere) <= NAMED_MAX:
@@ -279,14 +319,17 @@ def _places_by_winner(sweep: Sweep, measure: str) -> tuple[dict[str, list[Settin
 
 
 def _places_behind_a_tie(sweep: Sweep, measure: str) -> dict[str, list[Settings]]:
-    """Return where each protocol is clearly behind several that tie for the best."""
+    """Return all places where a protocol is clearly behind, if anywhere it is behind a tie."""
     places = defaultdict(list)
+    behind_a_tie = set()
     for combination in sweep.combinations:
         points = points_of(sweep, combination)
-        if len(leading(points, measure)) > 1:
-            for point in behind(points, measure):
-                places[name_of(point)].append(combination.settings)
-    return dict(sorted(places.items(), key=lambda item: -len(item[1])))
+        for point in behind(points, measure):
+            places[name_of(point)].append(combination.settings)
+            if len(leading(points, measure)) > 1:
+                behind_a_tie.add(name_of(point))
+    by_count = sorted(places.items(), key=lambda item: -len(item[1]))
+    return {name: some for name, some in by_count if name in behind_a_tie}
 
 
 def _has_notable_lead(sweep: Sweep, some: Sequence[Settings], measure: str) -> bool:
@@ -357,6 +400,15 @@ def _without_value(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
         where = _from_which_load(sweep, some, words) or words.places(some, everywhere="throughout")
         statements.append(f"{protocol_name(protocol)} is overloaded {where}.")
     return sentences(*statements)
+
+
+def _overload_counts(sweep: Sweep, measure: str) -> str:
+    """Return a sentence such as "Raft is overloaded in 3 and JPaxos in 1 of 6 combinations"."""
+    counts = [
+        f"{protocol_name(protocol)} {'' if index else 'is overloaded '}in {len(some)}"
+        for index, (protocol, some) in enumerate(_overloads(sweep, measure).items())
+    ]
+    return f"{listed(counts)} of {len(sweep.combinations)} combinations."
 
 
 def _from_which_load(sweep: Sweep, some: Sequence[Settings], words: SweepWords) -> str:

@@ -118,11 +118,14 @@ def best_in_words(points: Sequence[Point], measure: str) -> str:
     if tied and len(points) == 2:
         return UNCLEAR if is_noise else SAME
     within = "within their noise" if is_noise else f"within {SAME_SHARE:.0%}"
-    names = [name_of(point) for point in behind(points, measure)]
+    losers = behind(points, measure)
+    names = [
+        name_of(loser) for loser in losers if all(is_ahead(each, loser, measure) for each in tied)
+    ]
     lead = f", ahead of {listed(names)}" if 0 < len(names) <= 2 else ""
     if len(tied) > 1:
         return f"{len(tied) + 1} of {len(points)} tie for the best, {within}{lead}"
-    if len(names) > 2:
+    if len(names) == len(losers) > 2:
         lead = ", ahead of the others"
     return f"{name_of(best)} and {name_of(tied[0])} tie, {within}{lead}" if tied else ""
 

@@ -46,8 +46,8 @@ _KINDS: list[dict[str, list[Any]]] = [
 
 _SETTINGS = [*_AXES, "clients", "arrival_rate_rps", "dissemination_window", "batch_delay_ms"]
 _NUMBER = re.compile(r"(?<![\w.])(\d+(?:,\d{3})*(?:\.(\d+))?)(?!\d|th\b)( k\b| M\b|%)?")
-_RATIO = re.compile(r"( to (at least |at most )?[\d.]+)? times")
-_COUNT = re.compile(r"( of \d+)? (combinations|comparisons|peaks)")
+_RATIO = re.compile(r"( to (at least |at most )?[\d.]+)?( or more)? times")
+_COUNT = re.compile(r"((,| and) [^,.]+? in \d+)*( of \d+)? (combinations|comparisons|peaks)")
 
 
 def drawn_axes(draw: Draw, count: int, values: int) -> dict[str, list[Any]]:

@@ -31,7 +31,6 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.findings import Comparison, Fact, Findings
 from dashboards.findings.comparison import protocols_of
 from dashboards.playground.lessons import REQUEST_BYTES
-from dashboards.plots.curves import matching
 from dashboards.report.illustrations import main_figure, usage_figure
 from dashboards.report.reproduction_report import published_claims
 from dashboards.style import theme
@@ -39,7 +38,6 @@ from experiments.advice.answer import stored_advice
 from experiments.results.peaks import CHOSEN
 from experiments.results.reproduction_files import read_scores
 from experiments.results.store import ResultsError
-from experiments.results.variants import with_variants
 from experiments.suite import AUTO
 
 _PLAIN_LINK = {"color": "inherit", "textDecoration": "none"}
@@ -160,16 +158,10 @@ def _headline(findings: Findings, href: str) -> Any:
 
 
 def _warnings(results: ResultIndex, name: str) -> pd.DataFrame:
-    """Return the warnings about the points on which the headline rests.
-
-    Warnings about other runs would seem to cast doubt on the headline, which does not use them.
-    """
+    """Return the warnings about the runs that the page shows: all but those of earlier settings."""
     warnings = results.warnings([name])
-    used = results.findings(name).points
-    if not used:
-        return warnings
-    points = matching(with_variants(results.points([name])), pd.DataFrame(used))
-    return warnings[warnings["point"].isin(points.index)]
+    compared = results.findings(name).runs
+    return warnings if compared is None else warnings[warnings["run_id"].isin(compared["run_id"])]
 
 
 def _cards(results: ResultIndex, name: str) -> list[Any]:

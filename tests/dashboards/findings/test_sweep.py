@@ -126,9 +126,9 @@ def test_an_open_loop_gets_latencies_and_says_where_it_is_overloaded() -> None:
         return sustained | {"overloaded": 0.0, "latency_ms_p50": latency_ms}
 
     found = findings_of(sweep_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]))
-    assert facts(found.sentence)[:6] == ["3.00", "6.00", "JPaxos", "3.00", "10.0", "S-Paxos"]
+    assert facts(found.sentence)[:6] == ["3.00", "6.00", "JPaxos", "3.00", "6.00", "S-Paxos"]
     assert "JPaxos is overloaded from 200 requests/s on with 5 hosts" in found.sentence
-    assert "Apart from overloads, it is highest" in found.reason
+    assert "10.0" not in found.sentence, "both ranges cover the same points"
 
 
 def test_points_without_faults_are_reported_beside_the_faults() -> None:
@@ -152,7 +152,7 @@ def test_bounds_that_hardly_differ_are_not_ranked() -> None:
 def test_a_bound_within_a_range_makes_its_end_a_bound() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
     found = findings_of(below_peak(runs, "protocol == 'spaxos' and replicas == 5"))
-    assert "2.0 to at least 6 times" in found.sentence
+    assert "2.0 to 6.0 or more times" in found.sentence
 
 
 def failover(timeouts_ms: list[float], faults: list[str]) -> Findings:
@@ -218,3 +218,93 @@ def test_a_slow_decline_after_a_rise_is_no_growth() -> None:
     rates = {1: 100.0, 2: 300.0, 4: 290.0, 8: 280.0, 16: 270.0}
     runs = sweep_of(protocol=["jpaxos"], window=list(rates))
     assert "grows" not in findings_of(runs.assign(throughput_rps=runs["window"].map(rates))).reason
+
+
+@pytest.mark.parametrize(("busiest_share", "is_peak"), [(0.85, True), (0.7, False)])
+def test_busy_hosts_at_their_capacity_are_at_their_peak(
+    busiest_share: float, is_peak: bool
+) -> None:
+    runs = below_peak(sweep_of(gain_by_hosts), "protocol == 'jpaxos'")
+    runs = runs.assign(capacity_rps=[302.0, 600.0], busiest_share=busiest_share, egress_mbit_s=10.0)
+    assert ("2.0" in numbers(findings_of(runs).sentence)) == is_peak
+    assert ("client-bound" in set(check_results(runs)["rule"])) != is_peak
+
+
+def test_a_saturated_resource_is_named_even_below_the_capacity() -> None:
+    runs = sweep_of(gain_by_hosts).assign(capacity_rps=[310.0, 1000.0])
+    assert "S-Paxos was limited by the CPU" in findings_of(runs).reason
+
+
+def latencies(**by_protocol: list[float]) -> Findings:
+    """Return the findings of mean latencies with a single client, on 3, 5 and 7 hosts."""
+
+    def results(protocol: str, replicas: int) -> dict[str, Any]:
+        return {"latency_ms_mean": by_protocol[protocol][(replicas - 3) // 2]}
+
+    runs = sweep_of(results, protocol=list(by_protocol), replicas=[3, 5, 7])
+    return findings_of(runs.assign(clients=1, limited_by="clients"))
+
+
+def test_a_protocol_is_behind_a_single_winner_as_it_is_behind_a_tie() -> None:
+    found = latencies(jpaxos=[10, 10, 10], raft=[10, 10, 20], spaxos=[30, 30, 30])
+    assert "S-Paxos is clearly behind the best in every combination." in found.reason
+
+
+def test_a_tie_is_ahead_only_of_those_that_each_of_its_members_beats() -> None:
+    found = latencies(jpaxos=[10, 10, 10], raft=[10.8, 10, 10], spaxos=[11.2, 30, 30])
+    assert ["S-Paxos" in fact.value for fact in found.facts[:2]] == [False, True]
+
+
+def follower_faults(*faults: str) -> Findings:
+    """Only a slow follower has an effect, and only on S-Paxos."""
+
+    def results(protocol: str, faults: str, **_: Any) -> dict[str, Any]:
+        p99_ms = 7.0 if protocol == "jpaxos" else 80.0 if "slow" in faults else 5.0
+        return {"latency_ms_p99": p99_ms, "unavailability_s": p99_ms / 1e3}
+
+    return findings_of(sweep_of(results, faults=faults, replicas=[3, 5]))
+
+
+def test_protocols_are_not_ranked_by_a_wait_that_they_also_have_without_faults() -> None:
+    found = follower_faults("", "1 kill host follower")
+    assert "without faults" in found.sentence
+    assert "ahead" not in found.reason
+
+
+def test_an_outage_counts_even_if_the_wait_without_faults_is_a_bound() -> None:
+    runs = sweep_of(faults=["", "1 kill host leader"])
+    runs = runs.assign(unavailability_s=[0.01, 0.5] * 2, unanswered=[1.0, 0.0] * 2)
+    assert "without faults" not in findings_of(runs).sentence
+
+
+def test_a_wait_is_not_said_to_follow_a_fault_unless_the_leader_was_lost() -> None:
+    assert "After" not in follower_faults("1 kill host follower").sentence
+    assert "After" in failover([300.0], ["kill"]).sentence
+
+
+def test_the_fault_that_clients_notice_leads() -> None:
+    found = follower_faults("", "1 kill host follower", "1 slow host follower by 50ms")
+    assert re.search(r"slowdown.*80\.0 ms with S-Paxos.*Without faults.*5\.00", found.sentence)
+
+
+def test_a_sweep_of_the_window_names_the_best_one() -> None:
+    def results(protocol: str, window: int) -> dict[str, Any]:
+        return {"throughput_rps": 100.0 * window if protocol == "jpaxos" else 900.0}
+
+    found = findings_of(sweep_of(results, window=[1, 2, 4]))
+    assert facts(found.sentence) == ["900", "S-Paxos", "100", "400", "JPaxos"]
+    assert facts(found.reason)[:5] == ["JPaxos", "400", "4", "100", "1"]
+
+
+def test_a_sweep_of_losses_without_peaks_gets_the_tail_latency() -> None:
+    def results(loss_fraction: float, **_: Any) -> dict[str, Any]:
+        return {"latency_ms_p99": 30 + 5000 * loss_fraction, "limited_by": "clients"}
+
+    found = findings_of(sweep_of(results, loss_fraction=[0.0, 0.01, 0.05]))
+    assert {"30.0", "280"} <= set(numbers(found.sentence))
+    assert "--peak" not in found.reason
+
+
+def test_clients_beside_the_first_host_of_different_regions_have_one_place() -> None:
+    runs = sweep_of(regions=["aws-2020", "aws-2021"]).assign(limited_by="clients", client_actors=1)
+    assert "clients were beside host 0." in findings_of(runs).conditions
