@@ -178,8 +178,8 @@ def _predicate(
         unless = _unless_overloaded(sweep, protocol, measure)
         return f"{link} {protocol_name(protocol)} is {_span(only, measure)}{unless}, {scope}"
     common = _common_part(sweep, measure)
-    names = _in_sentence(_values_by_protocol(common, measure))
-    return f"is {_spans(sweep, names, measure)}, {scope}"
+    by_name = _in_sentence(_values_by_protocol(common, measure))
+    return f"is {_spans(sweep, by_name, measure)}, {scope}"
 
 
 def _common_part(sweep: Sweep, measure: str) -> Sweep:

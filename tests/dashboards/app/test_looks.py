@@ -162,7 +162,8 @@ SHOWN_TICKS = """() => [...document.querySelectorAll(".xtick text")]
 
 def test_tick_labels_do_not_overprint_on_a_phone(browser: Browser, tmp_path: Path) -> None:
     """In the dashboard and in a report. A wider window has all labels again."""
-    write_results(tmp_path / "one", runs_of(clients=(3, 100, 4000), repeats=1))
+    clients = 3, 5, 8, 15, 30, 50, 100, 200, 300, 500, 1000, 2000, 4000  # Too many to be the ticks.
+    write_results(tmp_path / "one", runs_of(clients=clients, repeats=1))
     figure = embed_figure(figure_of(tmp_path / "one", "throughput_by_clients"))
     report = f"<!doctype html><script>{plotly_script.text()}</script>{figure}"
     with open_site(browser, tmp_path) as site:

@@ -96,7 +96,7 @@ def parts(chosen: Selection) -> dict[str, Any]:
         "selectors": list(controls.selectors(chosen, figure)),
         "comparison": _comparison(chosen),
         "command": _command(chosen),
-        "warnings": components.warnings_alert(_warnings(chosen, points), all_runs),
+        "warnings": components.warnings_alert(_warnings(chosen), all_runs),
     }
 
 
@@ -142,8 +142,8 @@ def _command(chosen: Selection) -> str:
     return shlex.join(command)
 
 
-def _warnings(chosen: Selection, points: pd.DataFrame) -> pd.DataFrame:
-    """Return the warnings about the drawn points, for the chosen percentile."""
+def _warnings(chosen: Selection) -> pd.DataFrame:
+    """Return the warnings about the selected points, for the chosen percentile."""
     column = PERCENTILES.get(chosen.state.percentile, PERCENTILE)
     warnings = chosen.results.warnings(chosen.state.folders, column)
-    return warnings[warnings["point"].isin(points.index)]
+    return warnings[warnings["point"].isin(chosen.points.index)]
