@@ -56,7 +56,7 @@ def limit_in_words(row: RunOrPoint) -> str:
 def _offered_rate_in_words(row: RunOrPoint) -> str:
     rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
     # So close to saturation, a short run cannot tell which of the two is the limit.
-    if row["busiest_share"] >= SATURATED_SHARE:
+    if row.get("busiest_share", 0.0) >= SATURATED_SHARE:
         return f"{rate} or the nearly saturated {busiest_resource(row).name}"
     return rate
 

@@ -63,8 +63,9 @@ def test_two_timeouts_have_two_bars(tmp_path: Path) -> None:
     base = {"network_delay_ms": 5, "clients": 3, "warmup_s": 0.3, "duration_s": 3}
     cases = {"a": {"faults": "0.3 cut host 0"}, "b": {"faults": "0.3 cut host 0 one-way"}}
     _, results = stored(tmp_path, base, axes={"suspect_timeout_ms": [300, 2000]}, cases=cases)
-    _, waits, _ = results.figure("costs_of_broken_links").select_traces({"type": "bar"})
-    assert sorted(waits.y)[:2] == pytest.approx([0.34, 2.04], abs=0.03)
+    bars = [*results.figure("costs_of_broken_links").select_traces({"type": "bar"})]
+    waits = bars[2:4]  # The middle row of panels, with a column for each timeout.
+    assert [min(each.y) for each in waits] == pytest.approx([0.34, 2.04], abs=0.03)
 
 
 def test_a_fit_tells_unlike_runs_apart_or_refuses_them() -> None:
