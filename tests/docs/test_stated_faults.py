@@ -93,7 +93,7 @@ def test_the_throughput_with_one_broken_link(tmp_path: Path):
     table = rows(section(read("internals/claims.md"), "One broken link"))
     stated = {name: row[1:4] for row in table for name in re.findall(r"`(\w+)`", row[0])}
     faults = ["", "2 cut host 0 from host 2", "2 cut host 1 from host 2"]
-    settings = {"replicas": 3, "clients": 6, "network_delay_ms": 10, "duration_s": 30}
+    settings = {"replicas": 3, "clients": 6, "window": 8, "network_delay_ms": 10, "duration_s": 30}
     protocols = ["jpaxos", "raft", "pigpaxos", "pigraft", "spaxos"]  # Those of the findings.
     results = paxoscope.run(
         "partial_partitions",
