@@ -186,10 +186,10 @@ def test_whatever_links_break_a_leader_that_can_decide_stays(
 
 
 def cost_of_cut(
-    protocol: str, replicas: int, link: tuple[ReplicaId, ReplicaId], seconds: float
+    protocol: str, replicas: int, link: tuple[ReplicaId, ReplicaId], seconds: float, **more: int
 ) -> tuple[float, float]:
     """Return the share of the throughput that is left, and the longest time without a reply."""
-    limits: dict[str, Any] = {**PROFILES["ethernet-100mbit"], "network_delay_ms": 10}
+    limits: dict[str, Any] = {**PROFILES["ethernet-100mbit"], "network_delay_ms": 10, **more}
     config = WorkloadConfig(
         **limits, protocol=protocol, replicas=replicas, clients=2 * replicas, client_timeout_ms=500
     )
@@ -218,7 +218,8 @@ def cost_of_cut(
 def test_one_broken_link_has_a_bounded_cost(
     protocol: str, share_min: float, silence_max_s: float, replicas: int, link: tuple[int, int]
 ) -> None:
-    share, silence_s = cost_of_cut(protocol, replicas, link, seconds=4)
+    # A fault regroups the requests. With a smaller window, more batches would then wait for it.
+    share, silence_s = cost_of_cut(protocol, replicas, link, seconds=4, window=2 * replicas)
     assert share > share_min
     assert silence_s < silence_max_s
 
