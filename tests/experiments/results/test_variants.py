@@ -1,7 +1,5 @@
 """Tests of how readers tell a protocol with groups from the plain one."""
 
-import re
-
 import pandas as pd
 import pytest
 
@@ -34,7 +32,8 @@ def _runs(*cases: str) -> pd.DataFrame:
 @pytest.mark.parametrize("cases", [("", "", ""), ("a", "b", "c")], ids=["axis", "cases"])
 def test_each_kind_of_groups_is_a_line_with_its_own_name_and_colour(cases: tuple[str, ...]) -> None:
     lines = with_data(throughput_by_clients(aggregate_repeats(_runs(*cases))))
-    assert sorted(re.sub(", [abc]$", "", line.name) for line in lines) == NAMES
+    named = [f"{name}, {case}" if case else name for name, case in zip(NAMES, cases, strict=True)]
+    assert sorted(line.name for line in lines) == sorted(named)
     assert len({line.line.color for line in lines}) == 3
 
 
