@@ -233,6 +233,7 @@ class CompartmentalizedReplica(JPaxosReplica):
     def _reply_after_restore(self, replies: RequestBatch) -> None:
         """Reply to all clients if this proxy had to answer requests that the snapshot may cover."""
         if self._me in self._routes.repliers.values():
+            self._sessions.release(replies)
             self._sessions.answer(replies)
         else:
             super()._reply_after_restore(replies)

@@ -215,8 +215,8 @@ def restarted_without_log() -> RestartableSystem:
     return nodes
 
 
-def test_a_proxy_replies_to_requests_that_a_snapshot_covers() -> None:
-    """The leader relies on its reply."""
+def with_a_proxy_that_needs_a_snapshot() -> tuple[RestartableSystem, tuple[int, int]]:
+    """Return such a system with a proposal on its way to replica 2, and the proposed request."""
     nodes, back = restarted_without_log(), replica(2)
     nodes.expire(back, HEARTBEAT)
     nodes.deliver(Alive, to=R0)
@@ -227,8 +227,29 @@ def test_a_proxy_replies_to_requests_that_a_snapshot_covers() -> None:
             break
         nodes.settle_for_clients()
     assert nodes.replicas[2].ordering.executed == 0
-    assert replied(nodes.pass_time(1.0)) == [(1, sequence)]
+    return nodes, (1, sequence)
+
+
+def test_a_proxy_replies_to_requests_that_a_snapshot_covers() -> None:
+    """The leader relies on its reply."""
+    nodes, request = with_a_proxy_that_needs_a_snapshot()
+    assert replied(nodes.pass_time(1.0)) == [request]
     assert nodes.replicas[2].counts()["snapshots_installed"] == 1
+
+
+def test_a_request_that_a_proxy_answers_after_a_snapshot_is_no_longer_pending() -> None:
+    """A proxy has pending requests once it leads, and they count towards backpressure."""
+    nodes, request = with_a_proxy_that_needs_a_snapshot()
+    nodes.settle_for_clients()
+    new_leader = nodes.replicas[2]
+    new_leader.suspect_leader(nodes.now)
+    nodes.drain(replica(2))
+    nodes.ask(2, request)
+    assert new_leader.gauges()["pending_requests"] == 1
+    sent = nodes.settle_for_clients(without=lambda each: type(each.message) in {Propose, Relay})
+    assert replied(sent) == [request]
+    assert new_leader.counts()["snapshots_installed"] == 1
+    assert new_leader.gauges()["pending_requests"] == 0
 
 
 def test_a_replica_does_not_repeat_replies_of_others_after_a_snapshot() -> None:
