@@ -253,7 +253,7 @@ class Router:
         self._now = now
         uses_own_hosts = self._reads_elsewhere or not self._follows_leader
         if uses_own_hosts:
-            self.ask_again(self._own_hosts.ask_failed())  # A reply shows that a host is back.
+            self._ask_failed_hosts()
         silent_since = now - self._timeouts.timeout_s
         if self._follows_leader:
             self._retry_at_leader(silent_since)
@@ -284,22 +284,33 @@ class Router:
         self._timeouts.back_off(clients)
         self._resend(clients)
 
+    def _ask_failed_hosts(self) -> None:
+        """Repeat a request at the own hosts that have failed. A reply shows that one is back."""
+        if hosts := self._own_hosts.ask_failed():
+            clients = self._clients_in_group()
+            if self._reads_elsewhere:  # Only the leader replies to writes.
+                clients = clients[self._requests.is_read[clients]]
+            self._repeat_latest(clients, hosts)
+
     def ask_again(self, hosts: Iterable[int]) -> None:
-        """Have the client that sent last repeat its request at each of these hosts.
+        """Have the client that sent last repeat its request at each of these hosts."""
+        self._repeat_latest(self._clients_in_group(), hosts)
+
+    def _clients_in_group(self) -> U32s:
+        """Return this actor's clients whose last request belongs to this router's group."""
+        share = self._requests.share
+        return _clients_where(self._is_in_group()[share]) + U32.type(share.start)
+
+    def _repeat_latest(self, clients: U32s, hosts: Iterable[int]) -> None:
+        """Send the latest request of these clients, if there are any, to each of the hosts.
 
         A host ignores the request once its client has sent a newer one. The client that sent last
         has the best chance of a reply before that.
         """
-        requests = self._requests
-        candidates = requests.share.start + np.flatnonzero(self._is_in_group()[requests.share])
-        if not len(candidates):
-            return  # All clients have gone on to other groups.
-        sent_at = self._timeouts.sent_at[candidates]
-        if self._reads_elsewhere:
-            # Only the leader replies to writes, so prefer a read: writes count as sent at time 0.
-            sent_at *= requests.is_read[candidates]
-        for host in hosts:
-            self._repeat(candidates[np.argmax(sent_at)], host)
+        if len(clients):
+            latest = clients.item(np.argmax(self._timeouts.sent_at[clients]))
+            for host in hosts:
+                self._repeat(latest, host)
 
     def _repeat(self, client: int, host: int) -> None:
         """Send the last request of one client to `host` again."""

@@ -338,11 +338,15 @@ def test_clients_return_to_their_host_when_it_replies_again() -> None:
     assert client_actor.reply(coordinator(0), (0, 2)) == {coordinator(0): [(0, 3)]}
 
 
-@pytest.mark.parametrize("seed", [1, 2])
-def test_a_replica_that_has_failed_is_asked_for_reads(seed: int) -> None:
-    """Only the leader replies to other requests, so the clients might never return."""
+@pytest.mark.parametrize(
+    ("seed", "get_fraction", "expected"), [(1, 0.2, [Reads]), (2, 0.2, [Reads]), (1, 0.0, [])]
+)
+def test_a_replica_that_has_failed_is_asked_only_for_reads(
+    seed: int, get_fraction: float, expected: list[type]
+) -> None:
+    """Only the leader replies to other requests, so the clients would ask for ever."""
     config = WorkloadConfig(
-        clients=20, service="kv", kv_get_fraction=0.2, reads_from="any_replica", seed=seed
+        clients=20, service="kv", kv_get_fraction=get_fraction, reads_from="any_replica", seed=seed
     )
     clients = ClientPool(0, config, KvWorkload(config), "replica", "leader")
     clients.start(1.0)
@@ -351,7 +355,7 @@ def test_a_replica_that_has_failed_is_asked_for_reads(seed: int) -> None:
     clients.on_disconnect(replica(1), 1.0)
     clients.on_timer(RETRY, 1.5)
     asked = [each for each in clients.drain() if isinstance(each, Send) and replica(1) in each.to]
-    assert [type(each.message) for each in asked] == [Reads]
+    assert [type(each.message) for each in asked] == expected
 
 
 def test_a_silent_host_is_asked_ever_more_rarely() -> None:
