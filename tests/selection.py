@@ -1,7 +1,7 @@
 """Chooses the tests of `make test`. With `--long`, as in `make test-long`, all tests run.
 
-A test that is marked `long` repeats at a higher cost what another one covers. Of the variants of a
-test that is marked `sampled(every=5, first=2)`, only the third, the eighth and so on are short.
+It leaves out the tests that are marked `long`. Of the variants of a test that is marked
+`sampled(every=5, first=2)`, it runs only the third, the eighth and so on.
 """
 
 from collections import Counter

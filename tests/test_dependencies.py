@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from importlib import metadata
 
 import grimp
+import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
@@ -39,6 +40,7 @@ def test_the_product_imports_only_its_dependencies() -> None:
     assert undeclared(PRODUCT, PROJECT["dependencies"] + ONLY_IN_NOTEBOOKS) == {}
 
 
+@pytest.mark.long
 def test_the_tests_and_the_manual_import_only_what_developers_install() -> None:
     requirements = PROJECT["dependencies"] + PROJECT["optional-dependencies"]["dev"]
     assert undeclared(["docs", "tests"], requirements) == {}

@@ -61,6 +61,7 @@ def test_a_protocol_in_the_current_folder_works_with_list_and_check() -> None:
     assert "no failure" in CliRunner().invoke(app, ["check", *options]).output
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("_own_folder")
 def test_the_example_needs_six_messages_and_replicates_until_one_is_lost() -> None:
     assert message_counts.count(NAME, "all", 3).network_messages == 6

@@ -154,7 +154,7 @@ def test_every_error_that_a_program_may_catch_is_exported() -> None:
         ("from paxoscope import run", "typer ray"),
     ],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=4)
 def test_an_import_loads_no_slow_package_that_it_does_not_need(
     tmp_path: Path, statement: str, unwanted: str
 ) -> None:
@@ -166,6 +166,7 @@ def test_an_import_loads_no_slow_package_that_it_does_not_need(
 # --- Stored results -----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_results_keep_their_folder_when_the_working_directory_changes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -179,6 +180,7 @@ def test_results_keep_their_folder_when_the_working_directory_changes(
     assert [*tmp_path.rglob("report.html")] == [tmp_path / "here" / "out" / "report.html"]
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("wrong", [{"outcome": "no quorum"}, {"safety": "two values"}])
 def test_results_with_a_failed_or_unsafe_run_are_false(
     tmp_path: Path, wrong: dict[str, str]
@@ -230,6 +232,7 @@ def suite(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path("small.toml")
 
 
+@pytest.mark.long
 def test_the_results_are_those_of_the_call_and_finished_runs_are_not_repeated(suite: Path) -> None:
     both = paxoscope.run(suite, clients=np.linspace(5, 10, 2), case="near")
     assert both
@@ -240,6 +243,7 @@ def test_the_results_are_those_of_the_call_and_finished_runs_are_not_repeated(su
     assert len(paxoscope.load("results/small").runs) == 4
 
 
+@pytest.mark.long
 def test_cases_that_the_settings_make_impossible_are_left_out(
     suite: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
@@ -283,6 +287,7 @@ paxoscope.run("small.toml", clients=[5], parallel=1)
 """
 
 
+@pytest.mark.long
 def test_an_interrupted_program_keeps_finished_runs_and_shows_how_to_resume(suite: Path) -> None:
     """The program has no guard against being imported by the worker processes."""
     Path("program.py").write_text(STOPPED, encoding="utf-8")
@@ -297,6 +302,7 @@ def test_an_interrupted_program_keeps_finished_runs_and_shows_how_to_resume(suit
     assert len(paxoscope.runs("results/small")) == 1
 
 
+@pytest.mark.long
 def test_a_program_ends_with_one_line_if_it_does_not_catch_an_invalid_setting(suite: Path) -> None:
     ended = run(suite.parent, "import paxoscope\npaxoscope.run('small.toml', client=5)")
     reason = "small.toml: 'client': no such setting; did you mean clients?"
@@ -322,6 +328,7 @@ def test_an_own_protocol_is_tested_by_its_file(
     assert str(found) == "1 case, no failure"
 
 
+@pytest.mark.long
 def test_a_check_with_failures_is_false_and_prints_its_summary(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:

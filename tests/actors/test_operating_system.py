@@ -175,6 +175,7 @@ def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
     assert without_linux(tmp_path, command).stdout
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
     source = (ROOT / "experiments/teaching/exercises/files/small_quorum.py").read_text()
@@ -187,6 +188,7 @@ def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
     assert not re.search("MB|MemoryError|crashed", unsolved["reason"])
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("command", ["up", "list"])
 def test_the_test_bed_refuses_in_one_line_without_linux(tmp_path: Path, command: str) -> None:
     (line,) = without_linux(tmp_path, f"testbed {command}", code=2).stderr.splitlines()

@@ -55,6 +55,7 @@ def runs_of(folder: Path, case: str) -> pd.DataFrame:
     return runs[runs["case"] == case]
 
 
+@pytest.mark.sampled(every=3)
 @CASES
 def test_figures_and_their_texts_mark_only_a_single_leader(folder: Path, case: str) -> None:
     runs = runs_of(folder, case)

@@ -34,8 +34,8 @@ OWN_PROTOCOLS = {
 def pages_to_run() -> Iterator[Any]:
     for page in USERS_PAGES:
         if blocks(page.read_text(), "sh"):
-            is_short = page.parent.name == "start" or page.stem == "failover"
-            yield pytest.param(page, id=name_of(page), marks=() if is_short else pytest.mark.long)
+            marks = () if page.stem == "failover" else pytest.mark.long
+            yield pytest.param(page, id=name_of(page), marks=marks)
 
 
 @pytest.mark.slow

@@ -58,6 +58,7 @@ def open_first_hit(page: Page, words: str) -> None:
     page.wait_for_url(lambda url: "search.html" not in url)
 
 
+@pytest.mark.long
 def test_a_search_for_failover_finds_its_guide_with_a_command(page: Page) -> None:
     open_first_hit(page, "failover")
     assert "/docs/guides/failover.html" in page.url
@@ -85,6 +86,7 @@ QUESTIONS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("question", QUESTIONS)
 def test_one_of_the_first_two_hits_answers_a_question(page: Page, question: str) -> None:
     page.get_by_placeholder("Search").fill(question)
@@ -95,6 +97,7 @@ def test_one_of_the_first_two_hits_answers_a_question(page: Page, question: str)
     assert not any("CHANGELOG" in each for each in first)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "found"), [("limited_by", "columns"), ("suspect_timeout_ms", "settings")]
 )

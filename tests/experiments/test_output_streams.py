@@ -73,6 +73,7 @@ def test_a_command_goes_on_without_its_output_and_reports_a_loss(
     assert capsys.readouterr().err.count("\n") == (0 if is_pipe else 1)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_run_in_an_ascii_locale_writes_its_report(tmp_path: Path) -> None:
     (tmp_path / "suite.toml").write_text(SUITE, encoding="utf-8")

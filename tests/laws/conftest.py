@@ -1,10 +1,10 @@
-"""Gives each law its seeds: a few in `make test`, more with `--long`, or those of `--laws`."""
+"""Gives each law its seeds: one in `make test`, more with `--long`, or those of `--laws`."""
 
 import pytest
 
 from tests.laws.drawn import Draw
 
-SHORT, LONG = 2, 10
+SHORT, LONG = 1, 10
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

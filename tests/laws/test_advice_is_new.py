@@ -31,6 +31,7 @@ def test_advice_is_new(draw: Draw) -> None:
             assert str(run.get(setting)).removesuffix(".0") != value, summary.name
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(("name", "setting", "value"), ADVISED)
 def test_no_rule_advises_what_is_in_force(
     name: str, setting: str, value: int | str, monkeypatch: pytest.MonkeyPatch

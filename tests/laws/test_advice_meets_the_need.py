@@ -88,6 +88,7 @@ def gains_little_over_a_setting(advice: Advice, design: Design) -> bool:
     return any(worst_ms(rival) <= similar_ms for rival in cheap_designs(question, advice.designs))
 
 
+@pytest.mark.long
 @pytest.mark.timeout(1800)  # Some seeds take five minutes of CPU, which other tests share.
 def test_the_recommended_design_is_the_least_that_meets_the_need(
     draw: Draw, tmp_path: Path

@@ -67,6 +67,7 @@ def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
         assert Trial({}, 1.0, point[P99], point).is_within(1e6) == is_known
 
 
+@pytest.mark.long
 def test_every_output_marks_a_lower_bound(tmp_path: Path) -> None:
     load = {"network_delay_ms": 5, "clients": 3, "warmup_s": 0.3, "duration_s": 1.5}
     outage = {"faults": "0.3 pause host 0; 0.3 pause host 1", "cooldown_s": 0.3}

@@ -26,6 +26,7 @@ def test_chance_is_seen(draw: Draw) -> None:
         assert results(**settings | {"seed": 2}) == pytest.approx(first, nan_ok=True), settings
 
 
+@pytest.mark.long
 def test_an_election_of_raft_is_random() -> None:
     load = {"protocol": "raft", "network_delay_ms": 5, "clients": 3, "warmup_s": 0.5}
     failover = load | {"duration_s": 4, "faults": "0.5 kill host 0"}
@@ -39,6 +40,7 @@ def test_an_election_that_nobody_wins_is_random_too() -> None:
     assert is_random(point(protocol="raft", network_delay_ms=5, faults=faults), leader_changes=0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "pigraft", "sraft"])
 def test_an_election_in_turn_is_not_random(protocol: str) -> None:
     load = {"protocol": protocol, "network_delay_ms": 5, "clients": 3, "warmup_s": 0.5}

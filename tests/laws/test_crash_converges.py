@@ -33,6 +33,7 @@ def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
     assert rate_after(f"0 kill host {host}", settings) == pytest.approx(expected, rel=0.1), settings
 
 
+@pytest.mark.sampled(every=3, first=1)
 @pytest.mark.parametrize("fault", ["kill host 2", "kill host 0", "pause host 2", "cut host 2"])
 def test_a_leader_spends_its_uplink_only_on_the_follower_that_reads(fault: str) -> None:
     """One copy of 1,000 bytes on 1.6 Mbit/s: 200 requests/s, and half of that for two copies."""
@@ -42,6 +43,7 @@ def test_a_leader_spends_its_uplink_only_on_the_follower_that_reads(fault: str) 
     assert rate_after(f"0 {fault}", hosts | load | timeouts) == pytest.approx(200, rel=0.1)
 
 
+@pytest.mark.long
 def test_a_short_pause_changes_nothing_afterwards_even_if_headers_are_half_of_the_bytes() -> None:
     hosts = {"protocol": "multipaxos", "profile": "tcp-10mbit", "egress_mbit_s": 1}
     load = {"clients": 30, "window": 30, "request_bytes": 100, "warmup_s": 0.5, "duration_s": 1}

@@ -69,12 +69,14 @@ def test_known_costs_are_found(draw: Draw, tmp_path: Path) -> None:
     assert mistakes(tmp_path, hosts, cases=cases) == {}, hosts
 
 
+@pytest.mark.long
 def test_a_sync_is_not_taken_for_the_time_to_write(tmp_path: Path) -> None:
     hosts = {"protocol": "raft", "profile": "tcp-100mbit", "request_bytes": 16_000, "window": 8}
     disk = {"crash_model": "full", "disk_sync_ms": 5, "disk_mb_s": 4, "batch_bytes_max": 65_507}
     assert mistakes(tmp_path, hosts | disk, axes={"clients": [1, 100]}) == {}
 
 
+@pytest.mark.long
 def test_groups_do_not_count_for_the_bandwidth_of_a_disk(tmp_path: Path) -> None:
     hosts = {"protocol": "raft", "profile": "tcp-100mbit", "replicas": 5, "request_bytes": 2000}
     disk = {"crash_model": "full", "disk_mb_s": 1, "clients": 100}

@@ -56,6 +56,7 @@ def test_the_named_limit_is_a_cause(draw: Draw) -> None:
     assert run["busiest_share"] >= SATURATED_SHARE or is_at_capacity(run) or not limits.is_peak(run)
 
 
+@pytest.mark.long
 def test_a_window_limits_if_larger_batches_take_longer() -> None:
     relays = {"protocol": "pigraft", "protocol_options": "relay_groups=1", "replicas": 5}
     load = {"request_bytes": 4000, "clients": 35, "warmup_s": 0.2, "duration_s": 0.6}
@@ -63,6 +64,7 @@ def test_a_window_limits_if_larger_batches_take_longer() -> None:
     assert row(config, with_cause=True)["limited_by"] == "window"
 
 
+@pytest.mark.long
 def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -> None:
     """Each host of Mencius receives 4,008 bytes and their headers: 2,980 fill 100 Mbit/s."""
     load = {"request_bytes": 4000, "clients": 1000, "warmup_s": 1.5, "duration_s": 4}
@@ -71,6 +73,7 @@ def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -
     assert limit_name(found) == "downlink of every host"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("design", [{"clients": 4}, {"clients": 100, "groups": 0}])
 def test_a_busy_cpu_is_no_peak_if_many_more_clients_would_fill_the_batches(design: dict) -> None:
     """They reach 833 and 3,590 requests/s, and with enough clients 1,672 and 4,548."""
@@ -80,6 +83,7 @@ def test_a_busy_cpu_is_no_peak_if_many_more_clients_would_fill_the_batches(desig
     assert not limits.is_peak(row(point(**hosts, **costs, **load, **design), with_cause=True))
 
 
+@pytest.mark.long
 def test_an_experiment_measures_the_workload_and_not_the_loading_of_its_store() -> None:
     """Twice the clients give 1.72 times the throughput, and eight times the window 1.02."""
     store = {"service": "kv", "kv_writes": "put", "kv_keys": 250, "kv_get_fraction": 0.9}

@@ -57,6 +57,7 @@ def looks_like_two(values: Sequence[str]) -> bool:
     return any(part[0] != "0" for value in values for part in value.split(",")[1:])
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("read", [by_set, by_form])
 def test_a_list_of_numbers_is_its_values(draw: Draw, read: Callable[[str, str], Suite]) -> None:
     accepted = 0

@@ -47,12 +47,14 @@ def test_the_methods_have_every_setting() -> None:
     assert left_out(hosts | load, [*KINDS]) == []
 
 
+@pytest.mark.long
 def test_the_methods_have_the_settings_of_groups() -> None:
     hosts = {"protocol": "raft", "groups": 3, "network_delay_ms": 20, "suspect_timeout_ms": 300}
     load = {"clients": 3, "duration_s": 2, "faults": "0.2 cut host leader; +0.8 heal"}
     assert left_out(hosts | load, ["groups", "group_replicas", "group_leaders"]) == []
 
 
+@pytest.mark.sampled(every=17)
 @pytest.mark.parametrize("key", [k for k in HostLimits.__struct_fields__ if k not in _NOT_MODELLED])
 def test_each_limit_of_hosts_is_in_words(key: str) -> None:
     """If this fails, give the field `InWords` and a trait, or a sentence in `about_hosts`."""

@@ -53,6 +53,7 @@ def test_the_search_fills_the_batches_of_groups_on_a_busy_cpu() -> None:
     assert peak["limited_by"] == "CPU"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("protocol", "client_us", "execution_us"),
     [("pigraft", 400, 0), ("pigraft", 200, 200), ("pigraft", 10, 400), ("raft", 10, 400)],
@@ -68,6 +69,7 @@ def test_no_guess_beats_the_search_by_5_percent_on_a_busy_cpu(
     assert 1.05 * peak["throughput_rps"] >= 1e6 / (client_us + execution_us)
 
 
+@pytest.mark.long
 def test_a_search_keeps_the_latency_well_below_a_fixed_duration() -> None:
     """A disk of 2 MB/s writes at most 995 requests of 2,010 bytes in a second."""
     disk = {"crash_model": "full", "disk_sync_ms": 12, "disk_mb_s": 2, "network_delay_ms": 0.5}

@@ -50,12 +50,14 @@ def test_a_peak_of_advice_is_within_the_capacity(draw: Draw) -> None:
     assert share_of_capacity(suite_of_peaks(hosts), design) <= GAIN
 
 
+@pytest.mark.long
 def test_a_short_run_counts_no_further_burst_of_replies() -> None:
     """The leader sends 6 copies of 6,008 bytes at 200 Mbit/s: 693 requests/s, and not 785."""
     suite = suite_of_peaks({"replicas": 7, "link_mbit_s": 200, "request_bytes": 6000})
     assert 0.95 <= share_of_capacity(suite, "one leader") <= GAIN
 
 
+@pytest.mark.long
 def test_bursts_that_are_no_whole_rounds_do_not_count_either() -> None:
     """With 140 clients, the links have time for four rounds, and Mencius counts 580 replies."""
     hosts = {"profile": "ethernet-10mbit", "network_delay_ms": 10, "requests_per_frame_max": 128}

@@ -33,6 +33,7 @@ def test_time_scales(draw: Draw) -> None:
     assert any(scaled == pytest.approx(each, rel=0.1) for each in rates)
 
 
+@pytest.mark.long
 def test_groups_on_slow_cpus_fill_their_batches() -> None:
     """A host serves a fifth of the clients and executes all: 1 / (100 + 50 µs) is 6,667/s."""
     hosts = {"protocol": "raft", "groups": 0, "replicas": 5, "network_delay_ms": 0.5}

@@ -59,6 +59,7 @@ def test_unlike_runs_are_never_pooled(draw: Draw, tmp_path: Path) -> None:
     assert not results or pooling(results) == [], (key, base)
 
 
+@pytest.mark.long
 def test_two_timeouts_have_two_bars(tmp_path: Path) -> None:
     base = {"network_delay_ms": 5, "clients": 3, "warmup_s": 0.3, "duration_s": 3}
     cases = {"a": {"faults": "0.3 cut host 0"}, "b": {"faults": "0.3 cut host 0 one-way"}}
@@ -68,6 +69,7 @@ def test_two_timeouts_have_two_bars(tmp_path: Path) -> None:
     assert [min(each.y) for each in waits] == pytest.approx([0.34, 2.04], abs=0.03)
 
 
+@pytest.mark.long
 def test_a_fit_tells_unlike_runs_apart_or_refuses_them() -> None:
     """Only settings that lead up to a peak may differ within one. The highest run then counts."""
     settings = {"protocol": "raft", "profile": "tcp-10mbit", "clients": 3, "duration_s": 0.1}

@@ -47,7 +47,7 @@ def test_an_old_name_leads_to_the_same_module_as_the_new_one() -> None:
         "import dashboards.report.player; dashboards.report.player.script",
     ],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=4)
 def test_an_old_import_may_be_the_first_of_a_program(statement: str) -> None:
     subprocess.run([sys.executable, "-W", "error", "-c", statement], check=True)
 

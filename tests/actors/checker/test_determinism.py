@@ -32,7 +32,7 @@ def digest(protocol: str, hash_seed: int) -> str:
     ).stdout
 
 
-@pytest.mark.sampled(every=4, first=1)
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "compartmentalized", "mandator"])
 def test_equal_seeds_give_equal_events_in_every_process(protocol: str) -> None:
     assert digest(protocol, hash_seed=1) == digest(protocol, hash_seed=2)

@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 MUTANTS = [each for each in vars(groups).values() if isinstance(each, Mutant)]
 
 
+@pytest.mark.sampled(every=5, first=1)
 @pytest.mark.parametrize("scenario", ["groups", "groups-restarts"])
 @pytest.mark.parametrize("protocol", ["raft", "pigpaxos", "spaxos"])
 def test_only_protocols_whose_clients_go_to_a_leader_form_groups(
@@ -29,6 +30,7 @@ def test_only_protocols_whose_clients_go_to_a_leader_form_groups(
         assert bool(outcome.coverage["cases with groups"]) == (protocol != "spaxos")
 
 
+@pytest.mark.sampled(every=8)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_several_cases_of_the_default_check_find_a_bug_of_groups(mutant: Mutant) -> None:
     seeds = signature(paxoscope.check).parameters["seeds"].default

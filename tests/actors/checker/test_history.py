@@ -402,7 +402,7 @@ def recorded_system(config: WorkloadConfig, network: Network) -> tuple[System, R
 @pytest.mark.parametrize("protocol", replicated_protocols())
 @pytest.mark.parametrize("service", ["null", "kv"])
 @pytest.mark.parametrize("seed", range(2))
-@pytest.mark.sampled(every=5, first=1)
+@pytest.mark.sampled(every=20, first=1)
 def test_the_history_of_a_system_that_loses_its_leader_is_complete(
     protocol: str, service: str, seed: int
 ) -> None:

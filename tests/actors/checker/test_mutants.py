@@ -74,6 +74,7 @@ def test_assertions_are_disabled_only_within_the_context() -> None:
         entry.accept(1, b"b")
 
 
+@pytest.mark.sampled(every=13)
 @pytest.mark.parametrize("name", QUICK)
 def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
     mutant = _named(name)
@@ -90,6 +91,7 @@ def test_every_mutant_is_found(mutant: Mutant) -> None:
     assert find_failing_seed(mutant) is not None
 
 
+@pytest.mark.sampled(every=11, first=6)
 @pytest.mark.parametrize(
     ("name", "protocol"),
     [
@@ -147,6 +149,7 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
     assert run_case(failed).problems == []
 
 
+@pytest.mark.sampled(every=12, first=8)
 @pytest.mark.parametrize(
     ("name", "protocol"),
     [
@@ -181,6 +184,7 @@ def test_several_of_the_first_300_cases_find_a_mutant(name: str, protocol: str, 
     assert [run_case(case).problems for case in failed] == count * [[]]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["answer-of-an-earlier-term", "snapshot-without-its-leader"])
 def test_several_cases_of_the_default_check_find_a_mutant_of_an_extra_scenario(name: str) -> None:
     """Such a scenario runs once in a rotation, so the first 300 cases have it only eight times."""
@@ -208,6 +212,7 @@ def test_a_key_lost_in_a_snapshot_is_found_before_any_client_reads_it() -> None:
         assert any({*map(checker_of, each)} == {"state", "verdict"} for each in found)
 
 
+@pytest.mark.long
 def test_a_key_lost_in_a_snapshot_is_found_although_a_later_write_restores_it() -> None:
     with _named("snapshot-short-of-a-key").patched():
         found = (run_case(Case(seed, "spaxos", 5, "full")).problems for seed in range(SEEDS_MAX))
@@ -223,6 +228,7 @@ def _is_chosen(entry: Entry, quorums: Quorums) -> bool:
     return entry.votes.view == entry.accepted_view and quorums.can_decide(entry.votes.voters)
 
 
+@pytest.mark.long
 def test_the_search_is_deterministic() -> None:
     mutant = _named("accept-in-lower-view")
     assert (

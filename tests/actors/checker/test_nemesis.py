@@ -134,7 +134,7 @@ def _draw_faults(scenario: str, seed: int, protocol: str, replicas: int) -> list
 @pytest.mark.parametrize(
     "scenario", [scenario for scenario in SCENARIOS if scenario not in ("all", "none")]
 )
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.sampled(every=20, first=9)
 def test_every_scenario_has_faults_and_only_some_have_attacks(scenario: str, replicas: int) -> None:
     drawn = [_draw_faults(scenario, seed, "spaxos", replicas) for seed in range(SEEDS)]
     assert all(drawn)
@@ -155,7 +155,7 @@ def test_the_scenario_none_has_no_faults() -> None:
     ("protocol", "scenario"),
     [*product(["jpaxos", "spaxos"], ATTACK_SCENARIOS), *product(["mencius"], OWNER_SCENARIOS)],
 )
-@pytest.mark.sampled(every=5, first=2)
+@pytest.mark.sampled(every=30, first=2)
 def test_attacks_finish_and_some_go_as_planned(protocol: str, scenario: str) -> None:
     """Otherwise a fault waits for a condition that never holds."""
     found: Counter[str] = Counter()

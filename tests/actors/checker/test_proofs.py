@@ -84,6 +84,7 @@ def test_a_wrong_state_is_proven_by_the_snapshot_that_was_installed() -> None:
     assert len(shown) > len(proof_of(violation))
 
 
+@pytest.mark.long
 def test_an_exception_in_a_group_is_proven_by_the_snapshots_of_its_host() -> None:
     violation, _ = next(failures(groups.checkpoint_of_the_host, "error"))
     *snapshots, exception = proof_of(violation)

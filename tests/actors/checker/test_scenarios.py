@@ -16,6 +16,7 @@ from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.messages import Message, Requests
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.paxos.replicated_log import ReplicatedLog
+from actors.protocols.registry import replicated_protocols
 from actors.protocols.spaxos.coordinator import SPaxosCoordinator
 from actors.protocols.spaxos.payloads import Payloads
 from actors.protocols.types import Instance, NodeId
@@ -30,9 +31,16 @@ COVERED = (
 )
 
 
+@pytest.mark.parametrize("protocol", replicated_protocols())
+def test_every_protocol_passes_its_first_cases(protocol: str) -> None:
+    for seed, scenario in enumerate(SCENARIOS_IN_TURN[:3]):
+        case = Case(seed, protocol, 3, scenario)
+        assert run_case(case).problems == [], case
+
+
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-@pytest.mark.sampled(every=7, first=4)
+@pytest.mark.sampled(every=21, first=4)
 def test_three_replicas_pass_all_checks(protocol: str, scenario: str) -> None:
     for seed in range(SEEDS):
         case = Case(seed, protocol, 3, scenario)
@@ -42,7 +50,7 @@ def test_three_replicas_pass_all_checks(protocol: str, scenario: str) -> None:
 @pytest.mark.parametrize(
     "protocol", ["jpaxos", "spaxos", "pigpaxos", "mandator", "compartmentalized"]
 )
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.long
 def test_five_and_seven_replicas_pass_all_checks(protocol: str) -> None:
     for seed, (scenario, replicas) in enumerate(zip(SCENARIOS_IN_TURN, cycle((5, 7)))):
         case = Case(seed, protocol, replicas, scenario)
@@ -171,6 +179,7 @@ def test_some_attacks_cause_ids_to_be_ordered_twice() -> None:
     assert any(outcome.coverage["ids ordered twice"] for outcome in runs)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "mencius"])
 def test_the_extra_scenarios_of_a_protocol_raise_no_false_alarm(protocol: str) -> None:
     for seed, scenario in enumerate(extra_scenarios(protocol)):

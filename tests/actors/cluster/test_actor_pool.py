@@ -66,6 +66,7 @@ def backend(live: RayBackend) -> RayBackend:
     return live
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_other_points_reuse_processes_but_repeats_of_one_point_do_not(backend: RayBackend) -> None:
     first = processes_after(backend)
@@ -75,6 +76,7 @@ def test_other_points_reuse_processes_but_repeats_of_one_point_do_not(backend: R
     assert not processes_after(backend, seed=7) & first
 
 
+@pytest.mark.long
 @pytest.mark.ray
 def test_a_run_leaves_nothing_in_its_processes(live: RayBackend) -> None:
     settings = {"protocol": "spaxos", "crash_model": "full", "network_delay_ms": 1.0}

@@ -146,6 +146,7 @@ def test_acknowledged_requests_survive_a_restart_of_all_hosts(live: RayBackend) 
     assert {address for address, count in incarnations.items() if count == 2} == restarted
 
 
+@pytest.mark.long
 def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: RayBackend) -> None:
     faults = "0.2 pause host 1; +1.5 resume it; +0.5 kill host 2"
     settings = {"egress_mbit_s": 100.0, "request_bytes": 10_000, "suspect_timeout_ms": 30_000.0}
@@ -159,6 +160,7 @@ def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: Ray
     assert modelled.sum() == pytest.approx(leader["network_bytes_out"].sum(), rel=0.05)
 
 
+@pytest.mark.long
 def test_a_run_waits_for_a_replica_that_needs_several_timeouts_to_catch_up(
     live: RayBackend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -222,6 +224,7 @@ def _is_paused(actor: psutil.Process) -> bool:
     return False
 
 
+@pytest.mark.long
 def test_an_unexpected_death_of_an_actor_ends_the_run_and_names_it(live: RayBackend) -> None:
     """Paused processes end too, although Ray cannot end them."""
     with pytest.raises(ClusterError, match=r"^replica-1 died: its process has crashed") as raised:
@@ -253,6 +256,7 @@ async def test_a_cluster_that_cannot_start_names_the_reason(live: RayBackend) ->
     assert_nothing_is_left()
 
 
+@pytest.mark.long
 @in_event_loop
 async def test_actors_refuse_to_run_if_their_code_differs_from_the_driver(
     live: RayBackend, monkeypatch: pytest.MonkeyPatch
@@ -264,6 +268,7 @@ async def test_actors_refuse_to_run_if_their_code_differs_from_the_driver(
     assert_nothing_is_left()
 
 
+@pytest.mark.long
 @in_event_loop
 async def test_pinned_hosts_leave_the_other_cores_to_the_clients() -> None:
     first_core, *other_cores = physical_cores()

@@ -44,6 +44,7 @@ def test_an_agent_empties_its_directory_after_a_run_and_removes_it_at_shutdown()
     asyncio.run(test())
 
 
+@pytest.mark.long
 def test_an_agent_removes_only_the_directories_of_killed_agents(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

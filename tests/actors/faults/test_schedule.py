@@ -234,6 +234,7 @@ WORDS = [
 ]
 
 
+@pytest.mark.long
 @given(st.text() | st.lists(st.sampled_from(WORDS)).map(" ".join))
 def test_any_text_is_parsed_or_refused_in_one_printable_line(text: str) -> None:
     try:

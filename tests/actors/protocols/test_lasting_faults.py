@@ -74,6 +74,7 @@ def test_the_source_keeps_the_snapshot_between_the_queries_of_a_recovering_recei
 # --- Batches --------------------------------------------------------------------------------------
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("protocol", DISSEMINATING)
 @pytest.mark.parametrize("misses_instances", [True, False])
 def test_a_follower_that_cannot_send_stops_growing_and_catches_up_later(

@@ -89,6 +89,7 @@ def test_earlier_losses_do_not_delay_the_fetch_of_a_batch(protocol: str) -> None
         nodes.serve(0, (2, sequence))
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("protocol", ["jpaxos", "pigraft"])
 @pytest.mark.parametrize("outage_s", [10, 15, 20, 25])
 def test_on_slow_links_replies_resume_a_few_round_trips_after_an_outage(

@@ -40,6 +40,7 @@ PROTOCOL = Protocol("loner", "a test", Loner, clients="nearest", crash_models=("
 '''
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize("scenario", [each for each in SCENARIOS if each != "all"])
 def test_each_scenario_judges_a_replica_that_inherits_nothing(
     monkeypatch: pytest.MonkeyPatch, scenario: str

@@ -316,6 +316,7 @@ def key_of(command: bytes) -> int:
     return int.from_bytes(command[3:7], "little")
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     ("name", "expected"),
     {

@@ -11,6 +11,7 @@ from actors.services.kv import KvService, KvWorkload, Status
 from actors.services.kv_filling import FILLING_SHARE_MAX, filling_requests, filling_share
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     "settings",
     [

@@ -10,6 +10,7 @@ from tests.support.simulated import measure, point
 HOSTS = {"replicas": 5, "network_delay_ms": 1, "warmup_s": 0.2, "duration_s": 0.5}
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     "design",
     [
@@ -35,6 +36,7 @@ def test_the_latency_is_that_long_after_a_crash() -> None:
     assert measure(**hosts, hosts_down="1")["latency_ms_p50"] == after_crash
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("limits", "peak_rps"),
     [

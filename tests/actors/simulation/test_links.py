@@ -58,7 +58,7 @@ def run_with_cut_link(protocol: str, host: int, seconds: float) -> tuple[System,
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.parametrize(("host", "seconds"), [(0, 1.5), (1, 0.5)])
-@pytest.mark.sampled(every=4)
+@pytest.mark.long
 def test_throughput_recovers_after_a_link_is_restored(
     protocol: str, host: int, seconds: float
 ) -> None:

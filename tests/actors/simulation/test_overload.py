@@ -31,7 +31,7 @@ def leader_capacity_rps(config: WorkloadConfig) -> float:
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "mandator", "compartmentalized"])
-@pytest.mark.sampled(every=3)
+@pytest.mark.long
 def test_requests_that_clients_repeat_do_not_stop_the_replies_to_others(protocol: str) -> None:
     """Hosts once ordered all copies again, and meanwhile nobody got an answer."""
     system = overloaded(protocol=protocol, clients=2000, client_timeout_ms=200)
@@ -52,7 +52,7 @@ def test_a_full_network_does_not_change_the_leader() -> None:
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "raft"])
 @pytest.mark.parametrize("replicas", [5, 7])
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.long
 def test_a_large_window_is_no_slower_on_a_slow_network(protocol: str, replicas: int) -> None:
     """Copies of proposals, and the queue before the replies, once took two thirds of it."""
     system = overloaded(protocol=protocol, replicas=replicas, clients=4000, window=10)

@@ -56,7 +56,7 @@ def test_a_view_started_before_a_crash_gets_a_leader(protocol: str) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_a_view_that_only_a_partitioned_replica_knows_gets_a_leader(protocol: str) -> None:
     system = _system(protocol, _slow_network(), crash_model="epoch", replicas=5)
     system.world.network.cut |= {(_replica(1), _replica(other)) for other in (0, 2, 4)}

@@ -69,6 +69,7 @@ def test_equal_runs_have_equal_metrics(protocol: str) -> None:
             assert np.array_equal(column, same)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_the_latency_of_an_unloaded_request_is_the_sum_of_its_hops(protocol: str) -> None:
     """CPU and bandwidth are unlimited, so each hop takes 1 ms.
@@ -84,7 +85,7 @@ def test_the_latency_of_an_unloaded_request_is_the_sum_of_its_hops(protocol: str
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_clients_wait_less_than_the_timeout_for_a_new_leader(protocol: str) -> None:
     settings = config(protocol, clients=20, suspect_timeout_ms=1000, client_timeout_ms=2000)
     schedule = FaultSchedule(parse("0.5 kill host leader"), window_s=2.0, replicas=3)
@@ -174,7 +175,7 @@ FULL_NETWORK = WorkloadConfig(
     ],
     ids=["busy leader", "full network", "full network of pigpaxos", "full network of 21 hosts"],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=4, first=2)
 def test_a_leader_stays_however_many_clients_it_has(settings: WorkloadConfig) -> None:
     measurements = simulate_run(settings, 2.0)
     views = [
@@ -187,6 +188,7 @@ def test_a_leader_stays_however_many_clients_it_has(settings: WorkloadConfig) ->
     assert table.completed.sum() >= settings.clients
 
 
+@pytest.mark.long
 def test_a_run_whose_leaders_are_too_busy_says_how_to_keep_them(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -235,6 +237,7 @@ def _mean_ms(load_s: float, **noise: float) -> float:
     return float(1e3 * table.latency_sum_s.sum() / table.completed.sum())
 
 
+@pytest.mark.long
 def test_jitter_delays_requests_and_replies() -> None:
     assert _mean_ms(60.0, jitter_ms=2) == pytest.approx(10 + 2 * 2, rel=0.05)
 
@@ -255,6 +258,7 @@ def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
     assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.15)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("cores", [2, 4])
 def test_with_several_cores_raft_reaches_the_peak_that_its_uplink_allows(cores: int) -> None:
     """If a small entry overtook a large one on another core, followers would reject it."""
@@ -264,6 +268,7 @@ def test_with_several_cores_raft_reaches_the_peak_that_its_uplink_allows(cores: 
     assert run["throughput_rps"] == pytest.approx(two_copies_rps, rel=0.05)
 
 
+@pytest.mark.long
 def test_the_latency_under_an_open_loop_does_not_depend_on_how_often_clients_are_reused() -> None:
     """If the clients of one host came to follow each other, that host would get bursts."""
     hosts = {"protocol": "spaxos", "network_delay_ms": 0.1, "cpu_us_per_client_request": 1000}
@@ -279,6 +284,7 @@ def test_a_tick_of_arrivals_adds_half_of_itself_to_the_latency() -> None:
     assert run["latency_ms_mean"] == pytest.approx(4 * 5 + 10 / 2, rel=0.03)
 
 
+@pytest.mark.long
 def test_a_request_does_not_queue_while_a_core_is_idle() -> None:
     """The load keeps three of eight cores busy."""
     load = {"arrival_rate_rps": 3000, "window": 64, "warmup_s": 0.1, "duration_s": 0.3}

@@ -82,7 +82,7 @@ def assert_settles_safely(system: System) -> None:
 @pytest.mark.parametrize("n", [1, 3])
 @all_acceptors
 @pytest.mark.parametrize("network", NETWORKS)
-@pytest.mark.sampled(every=7, first=1)
+@pytest.mark.sampled(every=14, first=1)
 def test_all_clients_make_progress(
     protocol: str, n: int, accept_to: AcceptTo, network: str
 ) -> None:
@@ -159,6 +159,7 @@ def test_the_number_of_messages_for_one_request_matches_the_formulas(
 # --- With faults --------------------------------------------------------------------------------
 
 
+@pytest.mark.sampled(every=3)
 @both_protocols
 @both_sizes
 @pytest.mark.parametrize("network", ["sound", "nasty"])
@@ -173,6 +174,7 @@ def test_clients_make_progress_after_the_leader_crashes(
     assert set(system.replicas) == set(range(1, n))
 
 
+@pytest.mark.sampled(every=2)
 @both_protocols
 @all_acceptors
 def test_clients_make_progress_after_the_maximum_number_of_crashes(
@@ -186,6 +188,7 @@ def test_clients_make_progress_after_the_maximum_number_of_crashes(
     assert_settles_safely(system)
 
 
+@pytest.mark.sampled(every=3)
 @both_protocols
 @both_sizes
 @pytest.mark.parametrize("cut_off", [0, 1])
@@ -223,6 +226,7 @@ def test_clients_make_progress_only_with_a_majority(protocol: str, accept_to: Ac
     assert_settles_safely(system)
 
 
+@pytest.mark.sampled(every=2)
 @both_protocols
 @pytest.mark.parametrize("n", [3, 5])
 def test_clients_make_progress_despite_false_suspicions(protocol: str, n: int) -> None:
@@ -263,6 +267,7 @@ def test_only_the_same_seed_gives_the_same_run(protocol: str) -> None:
 # --- Large messages -----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_replies_larger_than_a_frame_are_split() -> None:
     """The replies to a batch of small reads may be larger than a frame (S-Paxos, kv)."""
     config = WorkloadConfig(

@@ -217,6 +217,7 @@ def has_trusted_values(message: Message) -> bool:
     return isinstance(message, Propose | CatchUpResponse | Suggest | Skip | Fill)
 
 
+@pytest.mark.sampled(every=6)
 @pytest.mark.parametrize("kind", ACTORS)
 @settings(max_examples=40)
 @given(
@@ -240,6 +241,7 @@ def test_no_message_of_a_peer_stops_a_node(kind: str, sent: list[tuple[int, Mess
     run(kind, test)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_frame_may_hold_very_many_messages() -> None:
     alive = encode(Alive(0, 0, 0))

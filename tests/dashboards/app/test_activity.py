@@ -132,6 +132,7 @@ def test_one_command_runs_at_a_time_and_is_stopped_only_by_its_name(
     assert (results.background.running, results.background.failure) == (None, None)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_failure_stays_in_the_bar_until_it_is_dismissed(
     client: FlaskClient, results: ResultIndex
@@ -262,6 +263,7 @@ def test_nothing_is_resumed_in_a_copy_or_while_another_sweep_runs(
 # --- What pages show ----------------------------------------------------------------------------
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", ["/", "/runs"])
 def test_results_are_preliminary_until_their_command_has_finished(
     path: str, results: ResultIndex, root: Path

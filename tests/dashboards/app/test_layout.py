@@ -38,7 +38,7 @@ def sample(monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 @pytest.mark.parametrize("path", server.PAGES)
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.long
 def test_a_page_has_a_title_fits_the_window_and_loads_nothing_remote(site: Site, path: str) -> None:
     requested: list[str] = []
     site.page.on("request", lambda request: requested.append(request.url))
@@ -63,6 +63,7 @@ def test_the_header_links_to_other_pages(site: Site) -> None:
     expect(page.get_by_text("Nothing to show yet")).to_be_visible()
 
 
+@pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize("width", [320, 390])
 def test_no_link_of_the_header_is_cut_off_on_a_phone(site: Site, width: int) -> None:
     site.page.set_viewport_size({"width": width, "height": 800})
@@ -80,7 +81,7 @@ def test_no_link_of_the_header_is_cut_off_on_a_phone(site: Site, width: int) -> 
         ("**/scripts/stage.js", "/playground", ".stage .host"),
     ],
 )
-@pytest.mark.sampled(every=3)
+@pytest.mark.long
 def test_a_page_recovers_if_the_server_drops_while_it_loads(
     site: Site, lost: str, path: str, shown: str
 ) -> None:
@@ -90,12 +91,14 @@ def test_a_page_recovers_if_the_server_drops_while_it_loads(
     site.errors.clear()
 
 
+@pytest.mark.long
 def test_an_unknown_address_shows_an_error(site: Site) -> None:
     page = site.open("/nowhere")
     expect(page.get_by_text("There is no such page.")).to_be_visible()
     expect(page).to_have_title("Not found - Paxoscope")
 
 
+@pytest.mark.long
 def test_the_keyboard_skips_to_the_content(site: Site) -> None:
     page = site.open("/paper")
     expect(page.get_by_text("Nothing to show yet")).to_be_visible()

@@ -160,6 +160,7 @@ SHOWN_TICKS = """() => [...document.querySelectorAll(".xtick text")]
     .map(label => [label.textContent, label.getBoundingClientRect()])"""
 
 
+@pytest.mark.long
 def test_tick_labels_do_not_overprint_on_a_phone(browser: Browser, tmp_path: Path) -> None:
     """In the dashboard and in a report. A wider window has all labels again."""
     clients = 3, 5, 8, 15, 30, 50, 100, 200, 300, 500, 1000, 2000, 4000  # Too many to be the ticks.

@@ -54,7 +54,7 @@ def page(browser: Browser) -> Iterator[Page]:
 
 
 @pytest.mark.parametrize("strips", [True, False])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, strips: bool) -> None:
     errors: list[object] = []
     page.on("pageerror", lambda error: errors.append(error.message))
@@ -100,6 +100,7 @@ def test_a_page_below_an_unknown_prefix_names_the_option(page: Page, port: int) 
         expect(page.get_by_role("alert")).to_contain_text("--prefix /rnode/7/")
 
 
+@pytest.mark.long
 def test_every_link_of_every_page_has_the_prefix(root: Path, tmp_path: Path) -> None:
     shutil.copytree(root / "before", tmp_path / "before")
     write_reproduction(tmp_path)
@@ -122,6 +123,7 @@ def test_every_link_of_every_page_has_the_prefix(root: Path, tmp_path: Path) -> 
         assert [path for path in paths if not path.startswith(f"{PREFIX}/")] == []
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("passed_on", ["", PREFIX])
 def test_a_redirect_keeps_the_scheme_the_host_and_the_prefix(root: Path, passed_on: str) -> None:
     client = server.create(ResultIndex(root), Access(prefix=PREFIX)).server.test_client()

@@ -111,6 +111,7 @@ def test_links_that_hide_results_are_named_or_followed(tmp_path: Path) -> None:
     assert (sorted(following.readable()), following.skipped_links()) == (["a", "b/one"], [])
 
 
+@pytest.mark.long
 def test_repeats_are_counted_separately_for_each_folder(tmp_path: Path) -> None:
     for name in "abc":
         (tmp_path / name).mkdir()
@@ -138,6 +139,7 @@ def test_equal_run_ids_in_two_folders_have_separate_warnings(tmp_path: Path) -> 
     assert set(warnings[warnings["rule"] == "no-warmup"]["folder"]) == {"cold"}
 
 
+@pytest.mark.long
 def test_folders_with_different_frame_limits_have_a_warning_together(tmp_path: Path) -> None:
     for frame in (1, 128):
         runs = runs_of(clients=(1,)).assign(requests_per_frame_max=frame)
@@ -155,6 +157,7 @@ def test_folders_with_different_frame_limits_have_a_warning_together(tmp_path: P
     assert results.warnings(["gone"], "latency_ms_p99").empty
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize(
     "name",
     [
@@ -198,6 +201,7 @@ def test_links_out_of_the_root_are_not_followed(tmp_path: Path) -> None:
         store.events(results.path("one"))
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("inner", ["scorecard.json", "messages/counts.parquet", "srds12_clients"])
 def test_a_reproduction_with_a_link_out_of_the_root_is_refused(tmp_path: Path, inner: str) -> None:
     root, secret = tmp_path / "root", tmp_path / "secret"
@@ -215,6 +219,7 @@ def test_a_reproduction_with_a_link_out_of_the_root_is_refused(tmp_path: Path, i
         results.reproduction("rep")
 
 
+@pytest.mark.long
 def test_folders_with_broken_links_are_ignored(tmp_path: Path) -> None:
     record(tmp_path / "one")
     for name in ("runs.parquet", "scorecard.json"):
@@ -247,11 +252,13 @@ def test_a_missing_column_is_reported(tmp_path: Path) -> None:
         assert f"lacks the column {key}" in problems["old"]
 
 
+@pytest.mark.long
 def test_pages_need_only_the_required_columns(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(1, 10))[list(store.RUNS_COLUMNS)])
     render_pages(ResultIndex(tmp_path), "one")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("value", "rate_rps"), [(np.nan, 0.0), (0.0, 0.0), (0.0, 1e4)])
 def test_missing_or_zero_measures_break_no_page(
     tmp_path: Path, value: float, rate_rps: float
@@ -262,11 +269,13 @@ def test_missing_or_zero_measures_break_no_page(
     render_pages(ResultIndex(tmp_path), "one")
 
 
+@pytest.mark.long
 def test_an_unknown_backend_breaks_no_page(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(1, 10)).assign(backend="<b>of tomorrow</b>"))
     render_pages(ResultIndex(tmp_path), "one")
 
 
+@pytest.mark.long
 def test_a_deleted_folder_is_no_longer_shown(tmp_path: Path) -> None:
     record(tmp_path / "one")
     results = ResultIndex(tmp_path)
@@ -276,6 +285,7 @@ def test_a_deleted_folder_is_no_longer_shown(tmp_path: Path) -> None:
     assert runs_page.table.table_rows(results, ["one"]) == []
 
 
+@pytest.mark.long
 def test_a_point_keeps_its_name_when_runs_are_added(tmp_path: Path) -> None:
     record(tmp_path / "one", clients=(100,))
     results = ResultIndex(tmp_path)
@@ -287,6 +297,7 @@ def test_a_point_keeps_its_name_when_runs_are_added(tmp_path: Path) -> None:
         assert (after.loc[name, ["protocol", "clients"]] == row[["protocol", "clients"]]).all()
 
 
+@pytest.mark.long
 def test_the_same_point_of_two_folders_has_two_names(tmp_path: Path) -> None:
     for name in ("one", "other"):
         record(tmp_path / name, clients=(1, 10))

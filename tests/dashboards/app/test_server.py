@@ -142,6 +142,7 @@ def _assert_harmless(site: Site) -> None:
     assert site.page.locator("img[src=x], [onerror], [href^='javascript:']").count() == 0
 
 
+@pytest.mark.long
 def test_markup_in_results_is_shown_as_text(browser: Browser, hostile: Path) -> None:
     dialogs: list[str] = []
     runs = pd.read_parquet(hostile / "hostile" / "runs.parquet")
@@ -170,6 +171,7 @@ def test_an_unexpected_error_is_shown_on_the_page(
     assert "the page Failing cannot be shown" in caplog.text
 
 
+@pytest.mark.long
 def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
     browser: Browser, root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -219,10 +221,12 @@ def test_a_report_of_an_invalid_folder_is_not_found(client: FlaskClient, name: s
     assert "root:" not in answer.text
 
 
+@pytest.mark.long
 def test_a_root_that_holds_results_itself_has_a_report(root: Path) -> None:
     assert report_of_the_root(root / "before") == "attachment; filename=paxoscope.html"
 
 
+@pytest.mark.long
 def test_a_root_that_is_a_reproduction_has_a_report(tmp_path: Path) -> None:
     assert report_of_the_root(write_reproduction(tmp_path)) == "attachment; filename=paxoscope.html"
 
@@ -315,6 +319,7 @@ def test_the_server_answers_once_its_address_is_printed_and_ends_cleanly(
     assert command.ended() == (130, "paxoscope: interrupted\n")
 
 
+@pytest.mark.long
 def test_the_server_ends_only_after_the_pages_that_it_reads_ahead(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -287,6 +287,7 @@ def test_protocols_with_different_settings_are_not_compared() -> None:
     assert "times" not in found.sentence
 
 
+@pytest.mark.long
 def test_after_tuning_the_best_accepted_settings_of_each_protocol_are_compared(
     tmp_path: Path,
 ) -> None:

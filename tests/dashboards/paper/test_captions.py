@@ -41,6 +41,7 @@ def test_the_captions_of_the_catalogue_use_exactly_the_known_phrases() -> None:
     assert {*used} == {*captions._PHRASES}
 
 
+@pytest.mark.long
 def test_only_the_marks_that_a_figure_has_are_explained() -> None:
     plain = caption(throughput_by_clients, runs_of(repeats=1))
     assert "limit" not in plain.partition("Setup")[0]

@@ -37,6 +37,7 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path / "results"
 
 
+@pytest.mark.long
 def test_the_figure_of_the_headline_is_among_the_files(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     runs = runs.assign(window=runs["repeat"] + 1, repeat=0, limited_by="clients")
@@ -68,6 +69,7 @@ def test_the_caption_of_the_table_names_the_protocols_that_were_run(tmp_path: Pa
         assert "growing load" not in text
 
 
+@pytest.mark.long
 def test_files_are_written_again_with_their_width_once_there_are_new_results(
     folder: Path, drawn: list[float]
 ) -> None:
@@ -80,6 +82,7 @@ def test_files_are_written_again_with_their_width_once_there_are_new_results(
     assert drawn == [17.0, 17.0]
 
 
+@pytest.mark.long
 def test_a_figure_that_is_too_high_for_one_column_spans_two(
     folder: Path, drawn: list[float], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,6 +92,7 @@ def test_a_figure_that_is_too_high_for_one_column_spans_two(
     assert r"\begin{figure}" not in (folder / "paper" / "results.tex").read_text()
 
 
+@pytest.mark.long
 def test_a_paper_about_ycsb_has_a_figure_of_throughput_and_no_lease(tmp_path: Path) -> None:
     """Reads of whole records are slower than small updates, which is no reason to show no more."""
     runs = runs_of().assign(**WORKLOADS["ycsb-a"], workload="ycsb-a", **READS_ARE_SLOWER)
@@ -101,6 +105,7 @@ def test_a_paper_about_ycsb_has_a_figure_of_throughput_and_no_lease(tmp_path: Pa
     assert "leader answers" not in text
 
 
+@pytest.mark.long
 def test_a_sweep_of_replicas_is_drawn_by_replicas(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3, 5), clients=(100,)))
     document.write(tmp_path, tmp_path / "paper", 8.4)
@@ -108,6 +113,7 @@ def test_a_sweep_of_replicas_is_drawn_by_replicas(tmp_path: Path) -> None:
     assert drawn == {"throughput_by_replicas", "latency", "usage_of_hosts", "latency_cdf"}
 
 
+@pytest.mark.long
 def test_a_sweep_of_another_setting_is_drawn_along_it_as_in_the_report(tmp_path: Path) -> None:
     runs = runs_of(clients=(100,), repeats=1)
     parts = [runs.assign(window=each, run_id=runs["run_id"] + str(each)) for each in (2, 4, 8)]

@@ -66,6 +66,7 @@ def test_nine_panels_keep_their_places_and_say_everything_once() -> None:
     assert sorted(texts_of(printed)) == sorted([*labels, first["x_title"], first["y_title"], notes])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("width_cm", [8.4, pytest.param(5, marks=pytest.mark.long)])
 def test_each_panel_has_labels_on_its_scales_or_beside_a_neighbour(width_cm: float) -> None:
     for figure in grids():
@@ -86,6 +87,7 @@ def test_a_computed_limit_does_not_get_the_symbol_of_a_measurement() -> None:
     assert limits == {"line-ew-open"}
 
 
+@pytest.mark.long
 def test_too_many_panels_for_a_page_are_reported() -> None:
     points = aggregate_repeats(grid_runs(request_bytes=range(1000, 1012)))
     figure = throughput_by_clients(points, View(columns="request_bytes", rows="replicas"))

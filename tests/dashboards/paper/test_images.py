@@ -112,6 +112,7 @@ def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None
         assert_is_legible(page, images.for_paper(figure, width_cm))
 
 
+@pytest.mark.long
 def test_no_text_is_cut_on_a_machine_without_a_font_like_helvetica(
     page: Page, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -120,6 +121,7 @@ def test_no_text_is_cut_on_a_machine_without_a_font_like_helvetica(
         assert_is_legible(page, images.for_paper(figure, 8.4))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("width_cm", [8.4, pytest.param(17, marks=pytest.mark.long)])
 def test_no_text_of_a_grid_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
     for figure in grids():
@@ -138,6 +140,7 @@ def assert_is_legible(page: Page, drawn: go.Figure) -> None:
     assert {*legend_of(drawn)} - {None} <= {each["text"] for each in texts}
 
 
+@pytest.mark.long
 def test_the_figures_of_the_headline_name_their_protocols(page: Page, tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(clients=(10, 1000)))
     for name in ("throughput", "host_usage"):
@@ -171,6 +174,7 @@ def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
     assert_is_legible(page, drawn)
 
 
+@pytest.mark.long
 def test_long_headings_of_runs_with_faults_leave_the_titles_of_columns_free(page: Page) -> None:
     runs, *tables = results_with_faults(*list(SCENARIOS)[:4])
     longer = runs.assign(suspect_timeout_ms=300.0 + runs.index)
@@ -179,6 +183,7 @@ def test_long_headings_of_runs_with_faults_leave_the_titles_of_columns_free(page
     assert not images.height_problem(drawn)
 
 
+@pytest.mark.long
 def test_the_legend_takes_less_than_a_sixth_of_the_height(page: Page) -> None:
     points = aggregate_repeats(runs_of(("jpaxos", "spaxos", "multipaxos")).assign(capacity_rps=2e6))
     for plot in (throughput_by_clients, latency_by_clients, latency_by_throughput):

@@ -43,6 +43,7 @@ def test_a_protocol_of_the_user_has_no_citation() -> None:
     assert r"We measured my\_paxos with" in methods(runs(protocol="my_paxos"), LATEX)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(("options", "is_shipped"), [("", True), ("main_class=my.Service", False)])
 def test_the_echo_services_in_java_are_not_said_to_do_the_same_work(
     options: str, is_shipped: bool
@@ -59,6 +60,7 @@ def test_the_window_of_a_real_system_is_stated_if_it_was_changed() -> None:
 # --- Workload -----------------------------------------------------------------------------------
 
 
+@pytest.mark.long
 def test_sizes_of_requests_and_replies_are_measured(tmp_path: Path) -> None:
     """In YCSB A, half of the requests have 7 bytes and half 107; half of the replies a record."""
     suite = tmp_path / "suite.toml"
@@ -77,6 +79,7 @@ def test_without_counters_no_size_is_made_up(tmp_path: Path) -> None:
     assert "averaged" not in methods(ycsb("a"), PLAIN, tmp_path)
 
 
+@pytest.mark.long
 def test_the_mix_and_the_skew_are_those_of_the_settings() -> None:
     assert "50% reads and 50% updates" in about("YCSB A", ycsb("a"))
     assert "95% scans" in about("YCSB E", ycsb("e"))
@@ -88,12 +91,14 @@ def test_the_mix_and_the_skew_are_those_of_the_settings() -> None:
     assert "Zipf" not in text_of(changed)
 
 
+@pytest.mark.long
 def test_a_trace_has_neither_a_drawn_mix_nor_a_path() -> None:
     text = text_of(ycsb("a", kv_trace="/home/someone/cache.csv"))
     assert "cache.csv" in text
     assert not re.search("someone|% reads|Zipf|YCSB|1,000 bytes", text)
 
 
+@pytest.mark.long
 def test_the_mix_of_a_trace_is_stated_while_its_file_is_unchanged(tmp_path: Path) -> None:
     trace = tmp_path / "cache.csv"
     trace.write_text("operation,key,size\nput,a,9\nget,a,9\nget,a,9\nget,a,9\n")
@@ -104,6 +109,7 @@ def test_the_mix_of_a_trace_is_stated_while_its_file_is_unchanged(tmp_path: Path
     assert "% reads" not in text_of(replayed)
 
 
+@pytest.mark.long
 def test_clients_are_called_independent_only_on_modelled_hosts() -> None:
     assert "32 clients" in about("independent", runs(egress_mbit_s=10.0))
     assert not about("independent", runs())
@@ -116,6 +122,7 @@ def test_clients_of_older_results_are_not_called_independent() -> None:
     assert "independent" not in text_of(runs(egress_mbit_s=10.0, unanswered=float("nan")))
 
 
+@pytest.mark.long
 def test_a_lease_is_named_only_if_a_run_had_one() -> None:
     assert "lease" not in text_of(ycsb("b"), ycsb("b", reads_from="any_replica"))
     assert "lease" in text_of(ycsb("b"), ycsb("b", reads_from="leader"))
@@ -146,6 +153,7 @@ def test_a_round_trip_is_twice_the_delay() -> None:
     assert "10 ms" in about("round trip", runs(network_delay_ms=5.0))
 
 
+@pytest.mark.long
 def test_a_sentence_names_its_cases_unless_it_holds_for_all() -> None:
     limits = {"near": 10.0, "far": 10.0, "free": 0.0}
     each = [runs(case=case, egress_mbit_s=limit) for case, limit in limits.items()]
@@ -157,6 +165,7 @@ def test_a_setting_of_some_runs_is_not_claimed_for_all() -> None:
     assert about("killed", runs(), runs(faults="1 kill host leader")).startswith("In some runs")
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("backend", ["simulation", "ray"])
 def test_disks_are_named_only_if_requests_are_written(backend: str) -> None:
     for crash_model in ("crash_stop", "epoch"):
@@ -166,6 +175,7 @@ def test_disks_are_named_only_if_requests_are_written(backend: str) -> None:
     assert ("0 to 2 ms" in text) == (backend == "simulation")
 
 
+@pytest.mark.long
 def test_faults_are_in_words_with_the_timeouts() -> None:
     crash = runs(faults="3 kill host leader", suspect_timeout_ms=500.0)
     assert "3 s" in about("killed", crash)
@@ -174,17 +184,20 @@ def test_faults_are_in_words_with_the_timeouts() -> None:
     assert "timeout" not in text_of(runs())
 
 
+@pytest.mark.long
 def test_a_cluster_is_not_taken_for_the_machine_that_started_the_runs() -> None:
     assert "The machine that started the runs had" in text_of(runs(nodes=3))
     assert "The machine had" in text_of(runs(nodes=1))
 
 
+@pytest.mark.long
 def test_a_simulation_is_called_one() -> None:
     assert "simulator" not in text_of(runs())
     assert "Ray" not in text_of(runs(backend="simulation"))
     assert re.search("Ray 2.60.0.* simulator", text_of(runs(), runs(backend="simulation")))
 
 
+@pytest.mark.long
 def test_a_simulation_without_a_modelled_cpu_claims_none() -> None:
     assert "not model" in about("CPU", runs(backend="simulation"))
     with_cpu = about("CPU", runs(backend="simulation", cpu_us_per_message=5.0))
@@ -192,6 +205,7 @@ def test_a_simulation_without_a_modelled_cpu_claims_none() -> None:
     assert "not model" not in with_cpu
 
 
+@pytest.mark.long
 def test_only_real_time_is_slowed_down() -> None:
     assert "factor of 2 " in about("slowed", runs(dilation=2.0))
     assert not about("slowed", runs(dilation=2.0, backend="simulation"))
@@ -215,16 +229,18 @@ def test_changed_settings_and_key_settings_are_listed() -> None:
         (7, "95% confidence interval from order statistics"),
     ],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=4)
 def test_repeats_and_intervals_are_explained(repeats: int, expected: str) -> None:
     assert expected in text_of(runs_of(clients=(10,), repeats=repeats))
 
 
+@pytest.mark.long
 def test_the_stopping_rule_is_an_adaptation_of_one_for_a_mean() -> None:
     assert re.search("adapted.*for a mean", about("Chow and Robbins", runs(precision=50.0)))
     assert "in random order" not in text_of(runs(precision=50.0))
 
 
+@pytest.mark.long
 def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
     def used(measured: pd.DataFrame) -> set[str]:
         return {*cited(measured)} & {"chow1965", "white1997"}
@@ -237,6 +253,7 @@ def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
     assert used(runs(run_length="as_needed")) == set(), "no run became steady"
 
 
+@pytest.mark.long
 def test_points_that_are_less_exact_than_asked_are_counted() -> None:
     assert "4 of 4" in about("wider", runs(precision=0.5))
     given = runs(precision=1, arrival_rate_rps=1.0)
@@ -246,7 +263,7 @@ def test_points_that_are_less_exact_than_asked_are_counted() -> None:
 @pytest.mark.parametrize(
     "caveat", [{"overloaded": 1.0}, {"lower_bound_percentile": 50.0}, {"filling_share": 0.9}]
 )
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.long
 def test_points_without_a_reliable_interval_do_not_count_as_exact(caveat: dict) -> None:
     exact = runs(precision=50.0)
     assert not about("not reliable", exact)

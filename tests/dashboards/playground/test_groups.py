@@ -65,6 +65,7 @@ def told(play: Play, key: str) -> list[tuple[float, SimpleNamespace]]:
     return [(at_ms, claims[key]) for at_ms, claims in said if key in claims]
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(("hosts", "size"), [(3, 3), (5, 5), (5, 3), (7, 3)])
 def test_every_host_leads_one_group_and_gets_the_requests_of_that_group(
     hosts: int, size: int
@@ -184,6 +185,7 @@ def test_groups_on_all_five_hosts_survive_the_same_two_crashes() -> None:
     assert {group for group, _ in leaders(play, play["duration_ms"])} == {0, 1, 2, 3, 4}
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     "faults",
     [
@@ -236,6 +238,7 @@ def open_lesson(site: Site, **query: str) -> Page:
     return page
 
 
+@pytest.mark.long
 def test_the_picture_has_a_cell_for_each_replica_and_a_leader_on_each_host(site: Site) -> None:
     page = open_lesson(site, group_replicas="3")
     for number in range(5):
@@ -245,6 +248,7 @@ def test_the_picture_has_a_cell_for_each_replica_and_a_leader_on_each_host(site:
     expect(page.locator(".slot")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_a_reader_can_crash_a_host_of_groups_but_cannot_choose_another_protocol(site: Site) -> None:
     page = open_lesson(site)
     page.get_by_role("button", name="Settings").click()

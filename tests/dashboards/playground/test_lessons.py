@@ -78,7 +78,7 @@ def elected_ms(a_play: Play, host: int) -> float:
 
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
-@pytest.mark.sampled(every=3)
+@pytest.mark.sampled(every=6)
 def test_every_lesson_ends_with_replicas_that_agree(each: Lesson) -> None:
     for protocol in protocols(each):
         assert (lesson(each.key, protocol)["safety"] == "ok") == (protocol != "careless_paxos")
@@ -93,6 +93,7 @@ def test_the_path_begins_with_paxos_and_reaches_spaxos_after_the_load_of_the_lea
     assert (sent.host, sent.share > 90) == (0, True)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("each", WITH_ONE_LOG, ids=lambda each: each.name)
 def test_every_caption_is_true_at_every_step_and_fits_the_screen(each: Lesson) -> None:
     for protocol in protocols(each):

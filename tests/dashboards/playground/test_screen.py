@@ -60,6 +60,7 @@ def out_of_sight_anywhere(page: Page) -> list[str]:
     ]
 
 
+@pytest.mark.long
 def test_next_leads_through_all_lessons_and_each_fits_every_screen(page: Page) -> None:
     onward = page.get_by_role("button", name="Next:")
     found = {}
@@ -72,6 +73,7 @@ def test_next_leads_through_all_lessons_and_each_fits_every_screen(page: Page) -
     expect(onward).to_have_count(0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [PHONE, LAPTOP], ids=["phone", "laptop"])
 def test_every_caption_of_every_lesson_is_whole_and_names_only_instances_that_are_drawn(
     page: Page, offline_site: Path, size: ViewportSize

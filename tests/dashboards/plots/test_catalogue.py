@@ -98,6 +98,7 @@ def test_a_choice_that_a_figure_would_ignore_is_refused(name: str, view: View) -
         CATALOGUE[name].draw(Path(), runs_of(repeats=1), view)
 
 
+@pytest.mark.long
 def test_a_filter_that_leaves_nothing_to_show_is_refused() -> None:
     with pytest.raises(InputError, match="where leaves"):
         CATALOGUE["relief"].draw(Path(), relieved_runs(), View(where={"protocol": "raft"}))

@@ -94,6 +94,7 @@ def test_a_report_of_prices_has_no_other_figure() -> None:
     assert [*figures.of_report(aggregate_repeats(PRICES), math.inf)] == [designs]
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     "runs",
     [

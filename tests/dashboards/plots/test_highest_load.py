@@ -44,6 +44,7 @@ def text_around(figure: go.Figure, axis: str) -> str:
     return " ".join([heading, *facts["notes"]])
 
 
+@pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize(
     "view", [View(), View(rows="window", where={"clients": 24})], ids=["", "view"]
 )

@@ -69,6 +69,7 @@ def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.Data
     assert not has_relief(points.assign(window=range(len(points))))
 
 
+@pytest.mark.long
 def test_without_a_search_for_peaks_it_is_shown_only_on_request(points: pd.DataFrame) -> None:
     points = points.assign(folder="results")
     assert relief not in of_report(points, math.inf)

@@ -29,6 +29,7 @@ def _bugs(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(plot, "_draw", fail)
 
 
+@pytest.mark.long
 def test_a_report_names_the_figures_that_failed_and_has_the_others(root: Path) -> None:
     html = suite_report.render_folder(root / "before")
     failures = [line for line in html.splitlines() if REASON in line]

@@ -69,7 +69,7 @@ def results_after_a_crash() -> tuple[pd.DataFrame, dict[str, pd.DataFrame]]:
 
 
 @pytest.mark.parametrize("results", [results_of_clients, results_after_a_crash, results_in_regions])
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.long
 def test_every_listed_figure_can_be_drawn(
     tmp_path: Path, results: Callable[[], tuple[pd.DataFrame, dict[str, pd.DataFrame]]]
 ) -> None:
@@ -79,6 +79,7 @@ def test_every_listed_figure_can_be_drawn(
         assert figures.figure(tmp_path, name).data, name
 
 
+@pytest.mark.long
 def test_a_figure_that_does_not_suit_the_folder_is_refused_with_the_choice(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3,), clients=(1, 100)))
     with pytest.raises(ValueError, match="did you mean throughput_by_clients") as refused:
@@ -112,6 +113,7 @@ def test_programs_of_the_first_release_import_draw_from_the_report(tmp_path: Pat
     assert isinstance(draw(throughput_by_clients, tmp_path, runs), go.Figure)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("name", ["throughput", "host_usage", "latency_by_throughput"])
 def test_a_figure_prints_the_value_that_a_filter_leaves(root: Path, name: str) -> None:
     drawn = figures.figure(root / "before", name, where={"clients": 10})

@@ -130,6 +130,7 @@ def test_usage_follows_from_the_load_and_the_costs(tmp_path: Path) -> None:
     assert max(sent[1:]) < 0.01 * sent[0]
 
 
+@pytest.mark.long
 def test_the_headline_shows_the_utilization_of_each_host(tmp_path: Path) -> None:
     """Of its 1,000 Mbit/s, the leader of JPaxos uses two copies of each request."""
     limits = {"egress_mbit_s": 1_000.0, "request_bytes": 10_000, "clients": 5}
@@ -171,6 +172,7 @@ def test_clients_far_from_the_leader_wait_for_the_round_trip(tmp_path: Path) -> 
     assert {each.text.rpartition(">")[2] for each in labels} == {"7.99 ms", "227 ms"}
 
 
+@pytest.mark.long
 def test_half_of_the_requests_are_reads_that_take_half_as_long(tmp_path: Path) -> None:
     """A client that waits 4 ms or 8 ms, with equal probability, gets a reply every 6 ms."""
     mix = {"service": "kv", "kv_get_fraction": 0.5, "kv_writes": "put", "kv_keys": 10}
@@ -195,6 +197,7 @@ def test_workloads_are_compared_with_the_fastest_protocol(tmp_path: Path) -> Non
     assert [*spaxos.y] == near(4 / 6, 4 / 6, share=0.02)
 
 
+@pytest.mark.long
 def test_open_loop_clients_add_no_latency_below_saturation(tmp_path: Path) -> None:
     """A request waits at most until the batch before it is decided, which takes two delays."""
     axes = {"arrival_rate_rps": [100.0, 500.0]}

@@ -98,6 +98,7 @@ def test_the_contents_lead_to_each_claim_and_each_folded_section(page: str) -> N
     assert sorted(re.findall(r'href="#([^"]+)"', contents)) == sorted(targets)
 
 
+@pytest.mark.long
 def test_a_link_opens_its_section_with_figures_of_the_full_width(
     browser: Browser, folder: Path
 ) -> None:
@@ -137,12 +138,14 @@ def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None
     assert f"{stands_on}; 1 of them do not count." in text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("repeats", [1, 3])
 def test_error_bars_are_mentioned_only_if_they_are_drawn(folder: Path, repeats: int) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=repeats))
     assert ("Error bars" in render(folder, "throughput_by_clients")) == (repeats > 1)
 
 
+@pytest.mark.long
 def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 10), repeats=1))
     settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, requests_per_frame_max=1)
@@ -165,6 +168,7 @@ def test_a_figure_without_a_valid_run_is_replaced_by_a_text(folder: Path) -> Non
     assert html.count("no leader") >= 2
 
 
+@pytest.mark.long
 def test_a_figure_that_fails_is_named_and_the_others_are_shown(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -176,6 +180,7 @@ def test_a_figure_that_fails_is_named_and_the_others_are_shown(
     assert "plotly-graph-div" in html[html.index('id="latency_by_throughput"') :]
 
 
+@pytest.mark.long
 def test_faults_are_shown_over_time(folder: Path) -> None:
     runs, *over_time = results_with_faults("2 kill host leader")
     tables = dict(zip(("timeline", "latency", "events"), over_time, strict=True))
@@ -187,6 +192,7 @@ def test_faults_are_shown_over_time(folder: Path) -> None:
     assert html.count("host 0 (leader) killed") >= 3
 
 
+@pytest.mark.long
 def test_a_figure_of_two_suites_is_drawn_from_both(folder: Path) -> None:
     for protocol in ("jpaxos", "spaxos"):
         name = f"srds12_batch_window_{protocol}"
@@ -198,6 +204,7 @@ def test_a_figure_of_two_suites_is_drawn_from_both(folder: Path) -> None:
     assert html[: html.index("<nav")].count("plotly-graph-div") == 1
 
 
+@pytest.mark.long
 def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Path) -> None:
     message_counts.write(folder / "messages")
     html = render(folder, "messages")
@@ -210,6 +217,7 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     assert render(folder, "messages").count('<span class="verdict green">equal</span>') == 56
 
 
+@pytest.mark.long
 def test_a_count_that_differs_from_its_formula_is_marked(folder: Path) -> None:
     message_counts.write(folder / "messages")
     path = folder / "messages" / "counts.parquet"
@@ -227,6 +235,7 @@ def test_a_figure_has_an_anchor_for_its_name_and_for_its_old_one(page: str) -> N
     assert {"usage_of_hosts", "host-load"} <= {*re.findall(r' id="([\w-]+)"', page)}
 
 
+@pytest.mark.long
 def test_text_from_the_data_cannot_become_markup(folder: Path, page: str) -> None:
     attack = "</script><script>alert(1)</script><img src=x onerror=alert(1)>"
     scores = [{**SCORES[0], **dict.fromkeys(("id", "claim", "paper", "ours", "reason"), attack)}]

@@ -24,6 +24,7 @@ def test_the_points_begin_with_what_differs_and_its_main_measures(results: Resul
     assert {*results.points} == {*aggregate_repeats(results.runs)}
 
 
+@pytest.mark.long
 def test_a_notebook_displays_results_as_their_finding(
     results: Results, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -51,6 +52,7 @@ def test_only_the_chosen_runs_are_drawn(results: Results) -> None:
     assert {trace.name for trace in figure.data if trace.name} == {"S-Paxos"}
 
 
+@pytest.mark.long
 def test_the_figure_of_the_main_finding_is_the_default(results: Results) -> None:
     assert results.figure() == results.figure("throughput") == results.figure(results.figures[0])
 

@@ -1,4 +1,5 @@
 import pandas as pd
+import pytest
 
 from dashboards.report.run_table import constant_settings, environment, run_table
 from dashboards.style import theme
@@ -28,6 +29,7 @@ def test_a_number_has_its_interval_over_the_repeats() -> None:
     assert (single["Requests/s"], single["repeats"]) == ("1.20 M", "1")
 
 
+@pytest.mark.long
 def test_only_runs_with_faults_show_the_longest_wait() -> None:
     assert "Longest wait (s)" not in rows_of(runs_of())[0]
     runs = results_with_faults("", "2 kill host leader", protocols=("jpaxos",)).runs
@@ -35,6 +37,7 @@ def test_only_runs_with_faults_show_the_longest_wait() -> None:
     assert [row["Longest wait (s)"] for row in rows_of(runs)] == ["0", "0.700"]
 
 
+@pytest.mark.long
 def test_a_row_names_the_rules_that_its_repeats_break() -> None:
     runs = runs_of(("jpaxos",), clients=(16_000, 17_000)).assign(duration_s=9.0)
     assert "warnings" not in rows_of(runs)[0]

@@ -127,17 +127,20 @@ def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
     assert "Paxoscope: synthetic" in page
 
 
+@pytest.mark.long
 def test_the_report_begins_with_the_subject_of_its_suite(tmp_path: Path) -> None:
     write_results(tmp_path, SMALL, Suite(name="synthetic", description="What does it cost?"))
     html = suite_report.render_folder(tmp_path).replace(plotly_script.text(), "")
     assert "What does it cost?" in html.partition("<h1>")[0]
 
 
+@pytest.mark.long
 def test_the_report_explains_error_bars_only_if_there_are_some(page: str) -> None:
     assert theme.ERROR_BARS not in page  # Each point was measured once.
     assert theme.ERROR_BARS in render(runs_of(clients=(1, 100), repeats=3))
 
 
+@pytest.mark.long
 def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(clients=(10,)))
     folder_report.update(tmp_path)
@@ -150,6 +153,7 @@ def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> Non
     assert "<html" in report.read_text()
 
 
+@pytest.mark.long
 def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) -> None:
     runs, *over_time = results_with_faults("", "2 kill host leader")
     names = ("timeline", "latency", "events")
@@ -161,6 +165,7 @@ def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) ->
     assert re.search(r"<h1>[^<]*crash[^<]* 0.\d+ s", html)
 
 
+@pytest.mark.long
 def test_broken_tables_are_skipped_and_reported(tmp_path: Path) -> None:
     runs, *over_time = results_with_faults("2 kill host leader")
     names = ("timeline", "latency", "events")
@@ -174,6 +179,7 @@ def test_broken_tables_are_skipped_and_reported(tmp_path: Path) -> None:
     assert f"{broken}: cannot be read" in html
 
 
+@pytest.mark.long
 def test_a_damaged_suite_is_reported(tmp_path: Path) -> None:
     """It has the latency that `paxoscope tune` accepted, and so the best settings."""
     write_results(tmp_path, results_with_faults("2 kill host leader")[0])
@@ -219,6 +225,7 @@ def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(suite_report, "of_report", lambda *_: [])
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
 def test_the_report_begins_with_the_main_finding() -> None:
     runs = at_peak(runs_of(clients=(10, 100), repeats=1))
@@ -240,6 +247,7 @@ def test_text_from_the_data_cannot_become_markup(page: str) -> None:
     assert attacked.count("img") == 0
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
 def test_errors_are_the_first_warnings() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="<b>", safety="")
@@ -257,6 +265,7 @@ def test_a_warning_names_the_runs_that_it_concerns() -> None:
     assert ": clients=100." in words
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
 def test_without_warnings_there_is_no_section_for_them() -> None:
     runs = at_peak(runs_of(clients=(16_000,)))
@@ -281,7 +290,7 @@ def test_a_report_with_only_failed_runs_has_no_figures() -> None:
     ],
     ids=["one protocol", "one number of clients", "one run of one replica"],
 )
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.long
 def test_a_small_result_set_has_a_complete_report(runs: pd.DataFrame) -> None:
     html = render(runs)
     assert Page(html).headings[:4] == FIGURE_TITLES
@@ -320,12 +329,14 @@ def test_open_loop_clients_are_shown_by_their_offered_load() -> None:
     assert latency_at_equal_load.title in Page(render(runs)).headings
 
 
+@pytest.mark.long
 def test_repeats_intervals_and_checks_are_explained() -> None:
     page = render(runs_of(clients=(10,), repeats=3))
     assert "We measured each point 3 times, in random order" in page
     assert "different only if their intervals do not overlap" in page
 
 
+@pytest.mark.long
 def test_the_latency_by_region_is_a_table_for_latex() -> None:
     runs, tables = results_in_regions()
     page = render(runs, **tables)

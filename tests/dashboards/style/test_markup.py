@@ -164,7 +164,7 @@ def figures(one: str, other: str) -> Iterator[go.Figure]:
 
 
 @pytest.mark.parametrize("at", range(0, len(AWKWARD) - 1, 2))
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.sampled(every=15, first=4)
 def test_figures_show_names_unchanged(at: int) -> None:
     for figure in figures(*AWKWARD[at : at + 2]):
         shown = {visible(drawn(text)) for text in texts_in(figure)}
@@ -181,6 +181,7 @@ def test_names_have_places_of_their_own_even_if_they_begin_and_end_alike() -> No
         assert (axis.type, len({*axis.categoryarray})) == ("category", 3)
 
 
+@pytest.mark.long
 def test_an_exported_figure_has_the_names_of_users() -> None:
     short = [name for name in AWKWARD if len(name) < 20]
     tables = [runs_of(("jpaxos",), clients=(10,), repeats=1).assign(case=name) for name in short]

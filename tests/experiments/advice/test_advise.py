@@ -32,6 +32,7 @@ def test_the_computed_peaks_are_those_of_the_links() -> None:
     assert {*table["peak_source"]} == {"computed"}
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("needs", "recommended", "excluded"),
     [
@@ -113,6 +114,7 @@ def test_one_leader_is_kept_if_every_host_must_execute_slow_requests() -> None:
     assert computed({"cpu_us_per_executed_request": 500}).recommended.name == "one leader"
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_noise_of_the_simulations_does_not_change_the_recommendation(seed: int) -> None:
     rng = random.Random(seed)
@@ -136,6 +138,7 @@ def test_a_design_that_lacks_a_setting_is_left_out_with_its_reason() -> None:
     assert any("rotating owners" in each and "reads_from" in each for each in advice.remarks)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("hosts", "remedy"),
     [
@@ -159,6 +162,7 @@ def test_nothing_is_recommended_if_no_design_is_clearly_enough(
     assert next((found.quantity for found in advice.remedies), None) == remedy
 
 
+@pytest.mark.long
 def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs() -> None:
     errors = shipped_validation().peak_errors()
     error = max(errors[Situation.LINK].highest, errors[Situation.CPU].highest)
@@ -240,6 +244,7 @@ def test_the_command_and_the_function_confirm_the_computed_table(
     assert all(f">{each.peak}<" in report for each in advice.designs)
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_an_engineer_with_a_load_and_a_latency_is_told_to_move_the_leader(tmp_path: Path) -> None:
     """From Sao Paulo, Ireland takes 180.6 + 135.9 ms. From Singapore, Canada takes 206 + 78.6."""

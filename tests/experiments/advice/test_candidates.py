@@ -13,6 +13,7 @@ from tests.experiments.advice.questions import computed, named
 BUILT = ["relays", "shared dissemination", "rotating owners", "groups", "groups of three"]
 
 
+@pytest.mark.sampled(every=6, first=1)
 @pytest.mark.parametrize(
     ("given", "cheap"),
     [
@@ -35,11 +36,13 @@ def test_each_cheap_change_that_applies_is_a_row(given: dict, cheap: list[str]) 
     assert table["design"][table["needs_building"]].tolist() == BUILT
 
 
+@pytest.mark.long
 def test_raft_on_three_of_five_hosts_is_enough_for_40_000_requests() -> None:
     advice = computed(request_bytes=1000, crashes=1, one_order=True, load_rps=40_000)
     assert advice.recommended.name == "3 replicas"
 
 
+@pytest.mark.long
 def test_reads_at_followers_beat_shared_dissemination_on_slow_links() -> None:
     """Each of five uplinks sends replies of about 1,000 bytes to the 95% that are reads."""
     advice = computed({"kv_keys": 500}, link_mbit_s=20, request_bytes=None, workload="ycsb-b")
@@ -47,12 +50,14 @@ def test_reads_at_followers_beat_shared_dissemination_on_slow_links() -> None:
     assert advice.recommended.peak_rps == pytest.approx(5 * 20e6 / 8 / 950, rel=0.06)
 
 
+@pytest.mark.long
 def test_a_setting_of_the_user_stays_in_every_design() -> None:
     given = {"window": 7, "batch_bytes_max": 9000, "batch_delay_ms": 1.5}
     advice = computed(given, regions="aws-2020", load_rps=1000)
     assert all(given.items() <= design.tuning.items() for design in advice.designs)
 
 
+@pytest.mark.long
 def test_large_requests_get_large_batches() -> None:
     advice = computed(replicas=9, link_mbit_s=10_000, request_bytes=64_000)
     assert advice.recommended.name == "shared dissemination"
@@ -60,6 +65,7 @@ def test_large_requests_get_large_batches() -> None:
     assert advice.recommended.peak_rps > 7400
 
 
+@pytest.mark.long
 def test_the_least_latency_is_the_way_to_the_leader_and_to_its_quorum() -> None:
     advice = computed(regions="aws-2021", p99_ms=1000, crashes=1)
     in_ireland, _ = named(advice, "one leader").under_load
@@ -69,6 +75,7 @@ def test_the_least_latency_is_the_way_to_the_leader_and_to_its_quorum() -> None:
     assert in_canada.least_ms < without_one.least_ms
 
 
+@pytest.mark.sampled(every=8, first=1)
 @pytest.mark.parametrize("seed", range(8))
 def test_no_design_moves_a_host_or_a_client_to_another_region(seed: int) -> None:
     draw = random.Random(seed)
@@ -92,6 +99,7 @@ def test_no_design_moves_a_host_or_a_client_to_another_region(seed: int) -> None
                 assert table.delay_ms(one, other) == pytest.approx(delay_ms, abs=0.001)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(("p99_ms", "moves_leader"), [(None, False), (700, False), (330, True)])
 def test_fewer_replicas_keep_their_leader_unless_the_latency_needs_another(
     p99_ms: float | None, moves_leader: bool

@@ -23,6 +23,7 @@ def p99_ms_of_one_leader(advice: Advice) -> float:
     return p99_ms(advice, leader, leader.healthy)
 
 
+@pytest.mark.long
 def test_loading_the_store_does_not_count_as_latency() -> None:
     """A whole record takes 1.1 ms to reach four followers, and those of the store 0.2 s."""
     advice = computed(link_mbit_s=200, workload="ycsb-a", request_bytes=7000, load_rps=3500)
@@ -36,6 +37,7 @@ def test_requests_do_not_wait_for_a_small_window() -> None:
     assert p99_ms_of_one_leader(advice) < 10
 
 
+@pytest.mark.long
 def test_distant_relays_carry_the_load_while_hosts_are_down() -> None:
     """The leader's uplink would be saturated if it sent each request twice, and some again."""
     hosts = {"regions": "aws-2020", "link_mbit_s": 200, "request_bytes": 32_000}
@@ -44,6 +46,7 @@ def test_distant_relays_carry_the_load_while_hosts_are_down() -> None:
     assert p99_ms(advice, relays, relays.degraded) < 3 * relays.degraded.least_ms
 
 
+@pytest.mark.long
 def test_relays_do_not_wait_for_their_window_at_a_third_of_their_peak() -> None:
     """Three round trips take 18 ms."""
     advice = computed(link_mbit_s=50, request_bytes=1500, delay_ms=3, load_rps=1400)

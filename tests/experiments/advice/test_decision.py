@@ -47,6 +47,7 @@ def test_too_few_hosts_leave_nothing_to_explain() -> None:
     assert advice.details == []
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     ("given", "of_peak", "of_latency"),
     [
@@ -107,6 +108,7 @@ def test_the_highest_peak_is_named_even_if_one_leader_is_about_as_near() -> None
     assert shortfall.index("relays") < shortfall.index(conclusion.nearest.design.name)
 
 
+@pytest.mark.long
 def test_if_the_load_is_served_the_latency_says_which_design_is_nearest() -> None:
     advice = answer(load_rps=10_000, p99_ms=10)
     advice = with_p99(advice, {each.name: 20.0 for each in advice.designs} | {"relays": 19.0})
@@ -124,6 +126,7 @@ def test_every_verdict_has_a_meaning() -> None:
     assert design_table.MEANINGS.keys() == {*Verdict, *Reservation}
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("crashes", [None, 1])
 def test_no_row_wraps_in_a_terminal_of_80_columns(crashes: int | None) -> None:
     advice = answer(load_rps=20_000, p99_ms=10, crashes=crashes)

@@ -25,6 +25,7 @@ def test_a_load_must_also_be_served_after_the_tolerated_crash() -> None:
     assert computed(**hosts, crashes=0).recommended.name == "shared dissemination"
 
 
+@pytest.mark.long
 def test_a_high_enough_peak_is_not_enough_if_the_load_makes_it_slow() -> None:
     advice = computed(request_bytes=1000, disk="cloud-volume", load_rps=20_000, p99_ms=10)
     assert advice.recommended.name == "one leader"
@@ -34,6 +35,7 @@ def test_a_high_enough_peak_is_not_enough_if_the_load_makes_it_slow() -> None:
     assert [remedy.quantity for remedy in advice.remedies] == [Quantity.DISK]
 
 
+@pytest.mark.sampled(every=4)
 @pytest.mark.parametrize(
     ("shared_ms", "recommended"),
     [(3.0, "shared dissemination"), (8.5, None), (9.9, None), (12.0, None)],
@@ -47,6 +49,7 @@ def test_a_lower_latency_counts_only_beyond_the_error_of_the_model(
     assert (advice.recommended and advice.recommended.name) == recommended
 
 
+@pytest.mark.long
 def test_a_built_design_must_clearly_beat_the_best_setting() -> None:
     """Relays double the peak of five replicas, but so do three replicas."""
     advice = computed(request_bytes=1000, cpu_us=12.7, crashes=1, load_rps=54_000)
@@ -54,6 +57,7 @@ def test_a_built_design_must_clearly_beat_the_best_setting() -> None:
     assert advice.recommended.name == "shared dissemination"
 
 
+@pytest.mark.long
 def test_no_hardware_helps_against_distance() -> None:
     advice = computed(regions="aws-2020", load_rps=100, p99_ms=20)
     assert advice.recommended is None
@@ -94,6 +98,7 @@ def with_a_setting_that_gains_too_little(shared_ms: float) -> Advice:
     return with_p99(advice, p99_ms)
 
 
+@pytest.mark.long
 def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little() -> None:
     assert with_a_setting_that_gains_too_little(shared_ms=7.2).recommended is None
     advice = with_a_setting_that_gains_too_little(shared_ms=2.0)
@@ -107,6 +112,7 @@ def test_more_hosts_are_no_remedy_if_they_only_slow_the_baseline_down() -> None:
     assert "3 replicas" not in {each.design for each in remedies}
 
 
+@pytest.mark.long
 def test_a_setting_that_has_met_the_need_is_offered_if_nothing_is_recommended() -> None:
     hosts = {"replicas": 3, "regions": "a b 100, a c 104, b c 101", "crashes": 0}
     advice = computed(**hosts, load_rps=100, p99_ms=204)
@@ -116,6 +122,7 @@ def test_a_setting_that_has_met_the_need_is_offered_if_nothing_is_recommended() 
     assert any("move the leader to b" in reason for reason in advice.reasons)
 
 
+@pytest.mark.long
 def test_a_design_that_gives_up_the_order_is_named_if_it_may_be_quick_enough() -> None:
     def answer(**waiver: bool) -> Advice:
         advice = computed(load_rps=10_000, p99_ms=10, **waiver)
@@ -131,6 +138,7 @@ def test_a_peak_without_reserve_needs_no_simulation_to_be_called_so() -> None:
     assert computed(load_rps=14_500).table["verdict"][0] == "no reserve"
 
 
+@pytest.mark.long
 def test_writes_wait_for_the_disks_even_if_reads_do_not() -> None:
     def least_ms(workload: str) -> float:
         advice = computed(workload=workload, disk="cloud-volume", load_rps=1000)
@@ -173,6 +181,7 @@ def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None
     assert not any(case.design == "one leader" for case in later)
 
 
+@pytest.mark.long
 def test_an_unfinished_answer_says_nothing_about_better_hardware() -> None:
     question = computed(load_rps=80_000).question
     unfinished = of_designs_alone(question)

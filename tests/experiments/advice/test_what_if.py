@@ -12,6 +12,7 @@ def test_the_leaders_cpu_is_split_by_its_uses() -> None:
     assert leader.spending == pytest.approx(expected, abs=0.01)
 
 
+@pytest.mark.long
 def test_the_uplink_of_a_leader_that_serves_reads_goes_to_its_clients() -> None:
     leader = computed(link_mbit_s=20, request_bytes=None, workload="ycsb-c").designs[0]
     assert leader.spending["clients"] > 0.9
@@ -40,6 +41,7 @@ def test_the_least_share_of_execution_that_decides_is_named() -> None:
     assert 35 < doubt.value < 55
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("load_rps", [20_000, 40_000, 90_000])
 def test_asking_again_confirms_each_doubt(load_rps: int) -> None:
     fields = {
@@ -56,6 +58,7 @@ def test_asking_again_confirms_each_doubt(load_rps: int) -> None:
         assert (again.name if again else "") == doubt.design
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "asked",
     [

@@ -70,6 +70,7 @@ def test_a_setting_that_one_set_sweeps_matches_only_equal_values() -> None:
     ]
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("name", ["case", "profile", "workload"])
 def test_points_match_by_name_although_the_named_settings_differ(name: str) -> None:
     """The hosts named "slow" have a lower `egress_mbit_s` in B, which is reported."""
@@ -148,6 +149,7 @@ def test_the_unit_of_a_measure_does_not_matter(
     assert interval(factor * a, factor * b) == pytest.approx(interval(a, b), rel=1e-6, abs=1e-9)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("repeats", [(2, 2), (3, 3), (2, 5), (5, 5)])
 @pytest.mark.parametrize("scatters", [(0.03, 0.03), (0.03, 0.15)])
 def test_the_interval_contains_the_true_ratio_in_about_95_percent_of_cases(
@@ -204,6 +206,7 @@ def test_a_difference_of_one_histogram_bucket_is_unclear() -> None:
 # --- Verdicts -----------------------------------------------------------------------------------
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     ("a", "b", "verdict"),
     [

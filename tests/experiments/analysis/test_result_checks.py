@@ -247,6 +247,7 @@ def test_failed_repeats_do_not_count() -> None:
     assert "few-repeats" in rules(failed(FAULTLESS, 1, outcome="no quorum"))
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     "settings",
     [
@@ -379,6 +380,7 @@ def test_closed_loop_clients_have_no_queue() -> None:
     assert "growing-queue" not in rules(grown(1.0, 9_999.0).assign(arrival_rate_rps=0.0))
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "multipaxos"])
 def test_too_few_clients_to_saturate_a_host_are_reported(protocol: str) -> None:
     runs = runs_of((protocol,), clients=(4_000,)).assign(duration_s=5.0)
@@ -412,6 +414,7 @@ def test_no_search_for_a_peak_is_advised_for_simulated_hosts_without_limits() ->
     assert "peak-not-reached" not in rules(judged(unlimited, peak_role="at", tuned="window"))
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("columns", "rule"),
     [
@@ -433,6 +436,7 @@ def test_a_run_that_answers_its_offered_rate_is_not_client_bound() -> None:
     assert "client-bound" not in rules(judged(OPEN))
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("what", [{"backend": "null_actor"}, {"protocol": "unreplicated"}])
 def test_runs_without_ordering_are_client_bound_only_if_their_host_is_idle(
     what: dict[str, str],
@@ -479,6 +483,7 @@ def test_windows_and_batches_are_reported_only_for_the_most_clients(
     assert set(check_results(runs).merge(runs, on="run_id")["clients"]) == {16_000}
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     ("settings", "is_reported"),
     [
@@ -525,6 +530,7 @@ def test_losses_caused_by_injected_faults_are_not_reported() -> None:
     assert "lost-messages" not in rules(runs)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("protocol", "setting"), [("jpaxos", "window"), ("spaxos", "dissemination_window")]
 )
@@ -556,6 +562,7 @@ def test_backpressure_is_reported_like_a_full_window() -> None:
     assert "pending_requests_max = 1,000" in words
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_window_between_regions_is_reported_only_if_a_larger_one_has_more_throughput() -> None:
     """Measured in virtual time."""
@@ -643,6 +650,7 @@ def test_runs_of_several_commits_are_reported() -> None:
     assert re.findall("a{3,}|b{3,}", words) == ["a" * 9, "b" * 9]
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("settings", "reason"),
     [

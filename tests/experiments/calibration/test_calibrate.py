@@ -81,6 +81,7 @@ class TestACalibration:
         page = folder_report.render(Path(calibration.folder))
         assert all(f"{each.model_rps:,.0f}" in page for each in calibration.points)
 
+    @pytest.mark.long
     def test_writes_a_profile_whose_runs_are_reported_as_predictions(
         self, calibration: Calibration, tmp_path: Path
     ) -> None:
@@ -128,6 +129,7 @@ def test_a_variant_that_lacks_an_asked_setting_is_left_out_unless_it_is_named(
     assert found & {"jpaxos", "pigpaxos", "spaxos", "mencius"} == expected
 
 
+@pytest.mark.long
 def test_groups_are_not_taken_for_the_single_leader(tmp_path: Path) -> None:
     """The leader sends 4,008 bytes and their headers twice: 148 requests fill 10 Mbit/s."""
     found = paxoscope.calibrate(run(tmp_path, replicas=3, request_bytes=4000, groups=[1, 0]))

@@ -125,6 +125,7 @@ def test_s_paxos_takes_two_more_delays_if_the_clients_host_leads(leader: int, de
 # --- Under load ---
 
 
+@pytest.mark.long
 def test_batching_reduces_messages_and_bytes_per_request(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(message_counts, "CLIENTS", (1, 10))
     table = message_counts.under_load(["multipaxos", "jpaxos", "spaxos"])
@@ -199,6 +200,7 @@ def test_four_system_sizes_are_counted_by_default() -> None:
     assert any(line.split()[-4:] == ["182", "182", "154", "ok"] for line in lines)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("one_client")
 def test_a_count_that_differs_from_its_formula_fails_the_command(
     monkeypatch: pytest.MonkeyPatch,

@@ -94,6 +94,7 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
         assert fact in warnings
 
 
+@pytest.mark.long
 def test_without_a_terminal_every_run_prints_one_plain_line(bench: Bench) -> None:
     lines = [line for line in bench.run().stdout.splitlines() if not line.endswith(" left")]
     assert lines[0] == "x: 4 runs, about 13 s, on this machine"
@@ -118,6 +119,7 @@ def test_a_precision_may_be_written_with_its_unit(bench: Bench) -> None:
     assert {*store.runs(bench.out)["precision"]} == {5.0}
 
 
+@pytest.mark.long
 def test_results_go_to_a_folder_named_after_the_suite(
     bench: Bench, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
@@ -126,6 +128,7 @@ def test_results_go_to_a_folder_named_after_the_suite(
     assert len(store.runs(tmp_path / "results" / "x")) == 4
 
 
+@pytest.mark.long
 def test_a_finished_sweep_starts_no_backend(bench: Bench) -> None:
     bench.run()
     result = bench.run()
@@ -160,6 +163,7 @@ def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None
     assert len(store.runs(bench.out)) == 4
 
 
+@pytest.mark.long
 def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_repeated(
     bench: Bench, tmp_path: Path
 ) -> None:
@@ -201,6 +205,7 @@ def test_a_backend_that_cannot_start_is_reported_in_one_line(
     assert result.exit_code == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("number", "word", "code"),
     [(signal.SIGINT, "interrupted", 130), (signal.SIGTERM, "terminated", 143)],
@@ -335,6 +340,7 @@ class Interrupted:
         return measured(config)
 
 
+@pytest.mark.long
 def test_a_full_disk_ends_a_sweep_with_what_is_saved_and_how_to_resume(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -372,6 +378,7 @@ def test_a_folder_that_is_removed_during_a_sweep_is_reported(
     )
 
 
+@pytest.mark.long
 def test_a_sweep_of_very_many_points_prints_no_table_of_them(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -397,7 +404,7 @@ def test_the_table_of_runs_names_its_folder(bench: Bench) -> None:
 
 
 @pytest.mark.parametrize("command", ["run", "report", "compare"])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_damaged_results_are_reported(bench: Bench, command: str) -> None:
     bench.run()
     path = bench.out / "runs.parquet"
@@ -413,6 +420,7 @@ def test_damaged_results_are_reported(bench: Bench, command: str) -> None:
     _assert_usage_error(result, f"{path}: cannot be read: {reason}")
 
 
+@pytest.mark.long
 def test_a_report_is_not_written_through_a_link(bench: Bench, tmp_path: Path) -> None:
     bench.run()
     (tmp_path / "thesis").write_text("not theirs")
@@ -502,6 +510,7 @@ def test_help_names_the_commands(arguments: list[str], commands: list[str]) -> N
     assert all(re.search(rf"^\W+{command} ", shown.stdout, re.MULTILINE) for command in commands)
 
 
+@pytest.mark.long
 def test_the_help_shows_no_type_after_a_flag() -> None:
     root: Any = typer.main.get_command(app)
     beds = [["testbed", name] for name in root.commands["testbed"].commands]
@@ -516,6 +525,7 @@ def test_the_version_is_shown() -> None:
     assert (shown.exit_code, shown.stdout) == (0, f"paxoscope {__version__}\n")
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("argument", ["--help", "list"])
 def test_help_and_list_do_not_import_slow_modules(argument: str) -> None:
     program = (
@@ -541,6 +551,7 @@ runpy.run_module("experiments", run_name="__main__")
 """
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("module", "number", "code", "word"),
     [  # The command line handles signals once it is imported, `main` before.
@@ -561,6 +572,7 @@ def test_a_signal_during_imports_ends_the_command_without_a_stack_trace(
     assert ended.stderr in {"", f"paxoscope: {word}\n"}
 
 
+@pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize("how", [["-O"], []])
 def test_python_without_assertions_is_refused(how: list[str]) -> None:
     """Assertions check invariants. Without them, a wrong run might look valid."""

@@ -66,6 +66,7 @@ def test_rows_contain_the_settled_and_the_final_memory_of_each_role(bench: Bench
     assert row["rss_mb_client_actor"] is row["rss_mb_coordinator_settled"] is None
 
 
+@pytest.mark.long
 def test_the_memory_table_shows_when_memory_had_settled(bench: Bench) -> None:
     def lines(*options: str) -> list[list[str]]:
         out = bench.run(*ONE, *options).stdout
@@ -94,6 +95,7 @@ def test_existing_rows_survive_a_bench_that_cannot_start(
     assert not bench.file.exists()
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("end", "line", "code"),
     [(KeyboardInterrupt, "interrupted", 130), (Terminated, "terminated", 143)],

@@ -103,6 +103,7 @@ class LossyPool:
             yield ended, self._first if ended == 1 else lost
 
 
+@pytest.mark.long
 def test_results_so_far_are_shown_if_a_task_is_lost_repeatedly(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

@@ -39,6 +39,7 @@ def block(result: Result, point: str) -> list[list[str]]:
     return lines[first : first + 5]
 
 
+@pytest.mark.long
 def test_equal_sets_succeed(tmp_path: Path) -> None:
     result = compared(tmp_path, RUNS, RUNS)
     assert result.exit_code == 0
@@ -61,7 +62,7 @@ def test_a_point_shows_both_sides_the_change_and_its_interval(tmp_path: Path) ->
 @pytest.mark.parametrize(
     ("factor", "threshold", "code"), [(0.5, "5", 1), (0.5, "60", 0), (0.95, "5", 0), (2.0, "5", 0)]
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=4)
 def test_it_fails_if_throughput_falls_by_more_than_the_threshold(
     tmp_path: Path, factor: float, threshold: str, code: int
 ) -> None:
@@ -96,6 +97,7 @@ def test_a_point_without_valid_runs_in_b_fails_with_the_reason(tmp_path: Path) -
     assert "  invalid in B: failed: no [bold]quorum\n" in unpadded(result)
 
 
+@pytest.mark.long
 def test_points_in_only_one_set_are_listed_and_do_not_fail(tmp_path: Path) -> None:
     result = compared(tmp_path, RUNS, RUNS[RUNS["clients"] == 1])
     assert result.exit_code == 0
@@ -118,6 +120,7 @@ def unpadded(result: Result) -> str:
     return "".join(f"{line.rstrip()}\n" for line in result.stdout.splitlines())
 
 
+@pytest.mark.long
 def test_everything_fits_80_columns(tmp_path: Path) -> None:
     a = RUNS.assign(case=[f"{'long ' * 20}{each % 2}" for each in RUNS.index], commit="c" * 46)
     b = slower(a, 1e-7).assign(commit="d" * 46, dissemination_batch_bytes_max=1)
@@ -126,6 +129,7 @@ def test_everything_fits_80_columns(tmp_path: Path) -> None:
     assert "long 1" in " ".join(" ".join(lines).split())
 
 
+@pytest.mark.long
 def test_control_characters_in_files_do_not_reach_the_terminal(tmp_path: Path) -> None:
     a = RUNS.assign(suite="x\x1b[31m", commit="[bold]\n\x07")
     result = compared(tmp_path, a, RUNS)

@@ -35,6 +35,7 @@ def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None
     assert all(fact in " ".join(shown.output.split()) for fact in (f"Line {line}: ", "50 MB"))
 
 
+@pytest.mark.long
 @pytest.mark.slow
 @pytest.mark.parametrize("is_stubborn", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_files_that_never_end_or_take_too_much_fail_alone(

@@ -38,6 +38,7 @@ def test_every_path_of_every_command_expands_the_home_folder(home: Path) -> None
     assert checked > 20
 
 
+@pytest.mark.long
 def test_the_python_api_expands_the_home_folder(home: Path) -> None:
     results = paxoscope.run("~/tiny.toml", out="~/sweep")
     assert results.folder == paxoscope.load("~/sweep").folder == home / "sweep"

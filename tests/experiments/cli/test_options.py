@@ -34,6 +34,7 @@ def _notes(result: Result) -> list[str]:
     return [line for line in result.stderr.splitlines() if line.startswith("note: ")]
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("line", "named"),
     [

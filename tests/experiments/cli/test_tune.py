@@ -100,6 +100,7 @@ def test_trials_are_runs_of_the_suite_and_not_repeated(tuning: Tuning) -> None:
     assert not any(backend.ran for backend in tuning.backends)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_report")
 def test_points_are_repeated_until_they_are_as_exact_as_asked(
     tuning: Tuning, monkeypatch: pytest.MonkeyPatch
@@ -130,6 +131,7 @@ def test_many_cores_do_not_make_the_search_blind(
     assert asked == [2] * 12 + [1]
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("no_report")
 def test_it_fails_if_no_settings_are_fast_enough(tuning: Tuning) -> None:
     result = tuning.run("--p99-ms", "0.001", "--trials", "2")
@@ -137,6 +139,7 @@ def test_it_fails_if_no_settings_are_fast_enough(tuning: Tuning) -> None:
     assert "clients =" not in result.output.partition("0.001 ms")[2]
 
 
+@pytest.mark.long
 def test_settings_without_any_replies_cause_no_error(
     tuning: Tuning, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -165,6 +168,7 @@ def test_a_suite_without_settings_to_choose_from_is_refused(tuning: Tuning) -> N
     assert "--set 'window=[1, 10, 50]'" in result.output
 
 
+@pytest.mark.long
 def test_the_best_rate_is_the_highest_that_overloads_nothing(tmp_path: Path) -> None:
     """The leader sends 1,008 bytes twice, so 10 Mbit/s carry 615 requests/s."""
     hosts = {"backend": "simulation", "protocol": "raft", "profile": "ethernet-10mbit"}

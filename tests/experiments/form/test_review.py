@@ -35,6 +35,7 @@ def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) 
     assert "10 Mbit/s" in explanations.reading(result, "egress_mbit_s").remark, "of the profile"
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize("name", shipped_suites())
 def test_an_unchanged_form_is_its_shipped_suite(name: str, tmp_path: Path) -> None:
     result = edited(origins.shipped(name), tmp_path)

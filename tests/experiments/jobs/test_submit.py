@@ -125,6 +125,7 @@ def test_a_cluster_with_an_old_ray_is_refused(client: FakeClient) -> None:
     assert "runs Ray 2.9.0; Paxoscope needs ray" in result.stderr
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("is_different", [False, True])
 def test_dependencies_are_installed_if_the_head_has_other_versions(
     client: FakeClient, is_different: bool
@@ -152,6 +153,7 @@ def test_pinned_dependencies_are_the_local_versions_without_ray(
     assert pins == {name: metadata.version(name) for name in pins}
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("option", "numpy", "installs"),
     [("auto", "2.3.0", False), ("auto", "1.26.4", True), ("pinned", "2.3.0", True)],
@@ -289,6 +291,7 @@ def test_a_job_that_succeeded_without_results_has_failed(client: FakeClient) -> 
     assert f"{JOB}: no run has finished" in result.stdout
 
 
+@pytest.mark.long
 def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
     client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -312,6 +315,7 @@ def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
     assert set(store.timeline(home)["run_id"]) == {"a", "b", "c"}
 
 
+@pytest.mark.long
 def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Path) -> None:
     """Neither its trace nor its protocol: they are on the machine that submitted it."""
     elsewhere = {"protocol": "their_own", "service": "kv", "kv_trace": "/theirs/trace.csv"}

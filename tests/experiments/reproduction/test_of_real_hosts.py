@@ -36,6 +36,7 @@ def test_every_claim_of_the_paper_is_judged_on_real_hosts() -> None:
     assert _scores(cluster(), all_points()).keys() >= {each.claim_id for each in of_paper.CLAIMS}
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     "claim_id",
     ["spaxos-ratio", "spaxos-grows", "spaxos-peak", "latency", "leader-network", "jpaxos-replicas"],

@@ -132,6 +132,7 @@ def test_backend_and_address_reach_the_runs(reproduced: Stage) -> None:
     assert reproduced.addresses == ["head:6379"]
 
 
+@pytest.mark.long
 def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
     ran = len(reproduced.ran)
     options = "--quick", "--figure", "host-load", "--backend", "ray"
@@ -154,6 +155,7 @@ def test_other_figures_are_added_to_the_report_and_the_scorecard(reproduced: Sta
     assert places == sorted(places), "figures of other evaluations come last"
 
 
+@pytest.mark.long
 def test_claims_keep_the_details_that_come_from_suites_of_other_figures(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -182,6 +184,7 @@ def test_an_invalid_precision_leaves_no_folder(stage: Stage) -> None:
     assert not stage.folder.exists()
 
 
+@pytest.mark.long
 def test_a_precision_repeats_only_what_claims_are_judged_by(stage: Stage) -> None:
     figures = "--figure", "leader-crash", "--figure", "model-check"
     assert stage.run(*figures, "--precision", "5").exit_code == 0
@@ -189,6 +192,7 @@ def test_a_precision_repeats_only_what_claims_are_judged_by(stage: Stage) -> Non
     assert runs == {True: 2, False: 4 * 3}
 
 
+@pytest.mark.long
 def test_a_failed_run_is_in_the_report_and_fails_the_command(stage: Stage) -> None:
     stage.behave = fail_one
     assert stage.run(*QUICK_CLIENTS).exit_code == 1
@@ -227,6 +231,7 @@ def test_an_unknown_figure_is_refused(stage: Stage) -> None:
     assert not stage.folder.exists()
 
 
+@pytest.mark.long
 def test_faults_can_also_be_simulated(stage: Stage) -> None:
     stage.run("--quick", "--figure", "leader-crash", "--backend", "simulation")
     assert {(bool(config.faults), config.backend) for config in stage.ran} == {(True, "simulation")}
@@ -247,6 +252,7 @@ def test_an_unknown_claim_is_refused(stage: Stage) -> None:
     assert result.stderr.startswith("paxoscope: --claim x: no such claim; there are spaxos-ratio,")
 
 
+@pytest.mark.long
 def test_only_the_suites_of_the_given_claim_are_run(stage: Stage) -> None:
     assert stage.run("--quick", "--claim", "latency").exit_code == 0
     assert {config.arrival_rate_rps for config in stage.ran} == {100}
@@ -258,6 +264,7 @@ def test_only_the_suites_of_the_given_claim_are_run(stage: Stage) -> None:
     assert "<h2>Messages per request" not in html
 
 
+@pytest.mark.long
 def test_verdicts_are_stored_as_soon_as_their_suite_has_ended(stage: Stage) -> None:
     judged: list[set[str]] = []
 

@@ -55,6 +55,7 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
     ], "run `make scorecard`"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "names",
     [

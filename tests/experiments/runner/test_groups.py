@@ -63,6 +63,7 @@ def test_the_capacity_is_that_of_the_formula(settings: dict[str, Any], share: fl
     assert (found.limit.place == "every host") == (settings["groups"] != 2)
 
 
+@pytest.mark.long
 def test_one_hot_key_brings_the_single_leader_back() -> None:
     hot = {"service": "kv", "kv_writes": "put", "kv_get_fraction": 0, "kv_keys": 10}
     settings = LOADED | hot | {"groups": 5, "kv_conflict_fraction": 1, "clients": 20}
@@ -70,6 +71,7 @@ def test_one_hot_key_brings_the_single_leader_back() -> None:
     assert measure(**settings)["throughput_rps"] == pytest.approx(LINK_RPS / 4, rel=0.1)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     "settings",
     [

@@ -97,6 +97,7 @@ def test_a_point_runs_until_it_is_as_exact_as_asked(sweeps: Sweeps) -> None:
         assert 0.9 < low <= high < 1.1
 
 
+@pytest.mark.long
 def test_every_point_has_an_interval_before_one_gets_more_runs(sweeps: Sweeps) -> None:
     assert {*sweeps.run(scattered(0.05))[6:]} == {"spaxos"}
 
@@ -111,6 +112,7 @@ def test_an_open_comparison_gets_more_runs_of_exact_points(sweeps: Sweeps) -> No
     assert "overlap" not in compared.screen.getvalue()
 
 
+@pytest.mark.long
 def test_a_comparison_that_stays_open_is_named(sweeps: Sweeps) -> None:
     few = replace(SUITE, repeats_max=5)
     sweeps.run(CLOSE, few)
@@ -126,6 +128,7 @@ def test_a_finished_point_runs_again_if_a_new_protocol_is_compared_with_it(
     assert "spaxos" in sweeps.run(CLOSE)
 
 
+@pytest.mark.long
 def test_a_point_that_stays_inexact_says_why(sweeps: Sweeps) -> None:
     assert Counter(sweeps.run(scattered(0.2))) == {"jpaxos": 3, "spaxos": 12}
     text = " ".join(sweeps.screen.getvalue().split())
@@ -134,6 +137,7 @@ def test_a_point_that_stays_inexact_says_why(sweeps: Sweeps) -> None:
     assert f"protocol=spaxos: throughput within 20.1% {reason}" in text
 
 
+@pytest.mark.long
 def test_a_sweep_shows_how_exact_its_points_are_and_how_many_runs_they_need(
     sweeps: Sweeps,
 ) -> None:
@@ -144,6 +148,7 @@ def test_a_sweep_shows_how_exact_its_points_are_and_how_many_runs_they_need(
     assert "[8/8] " in text
 
 
+@pytest.mark.long
 def test_a_finished_sweep_runs_nothing_and_a_stricter_one_only_what_is_missing(
     sweeps: Sweeps,
 ) -> None:
@@ -160,11 +165,13 @@ def test_a_finished_sweep_runs_nothing_and_a_stricter_one_only_what_is_missing(
     assert spaxos["repeats"] == before["spaxos"] + more["spaxos"]
 
 
+@pytest.mark.long
 def test_runs_of_a_suite_without_a_precision_count(sweeps: Sweeps) -> None:
     sweeps.run(scattered(0.0), replace(SUITE, precision=0.0, repeats=2))
     assert len(sweeps.run(scattered(0.0))) == 2
 
 
+@pytest.mark.long
 def test_a_point_whose_runs_all_fail_is_given_up_and_tried_again_by_the_next_sweep(
     sweeps: Sweeps,
 ) -> None:
@@ -192,6 +199,7 @@ def test_a_point_with_too_few_valid_runs_says_so(sweeps: Sweeps) -> None:
     assert f"protocol=spaxos: {reason}" in " ".join(sweeps.screen.getvalue().split())
 
 
+@pytest.mark.long
 def test_a_failed_run_is_replaced_by_another_one(sweeps: Sweeps) -> None:
     def fail_once(config: RunConfig) -> RunResult:
         if config.protocol == "spaxos" and config.seed == 2:
@@ -201,6 +209,7 @@ def test_a_failed_run_is_replaced_by_another_one(sweeps: Sweeps) -> None:
     assert Counter(sweeps.run(fail_once)) == {"jpaxos": 3, "spaxos": 4}
 
 
+@pytest.mark.long
 def test_a_damaged_run_is_repeated(sweeps: Sweeps) -> None:
     sweeps.run(measured)
     damaged = next((sweeps.folder / "latency").iterdir())
@@ -217,6 +226,7 @@ def test_a_point_in_virtual_time_without_chance_runs_once(sweeps: Sweeps) -> Non
     assert " 0.9 clients 1 ok" in text, "the width of a bucket of latencies"
 
 
+@pytest.mark.long
 def test_a_run_whose_results_depend_on_its_length_is_not_exact(sweeps: Sweeps) -> None:
     """Otherwise a precision below 5%, with which runs have a fixed length, would always do."""
 
@@ -240,6 +250,7 @@ def test_a_run_that_was_not_steady_in_time_says_so(sweeps: Sweeps) -> None:
     assert reason in " ".join(sweeps.screen.getvalue().split())
 
 
+@pytest.mark.long
 def test_long_simulations_start_first(sweeps: Sweeps) -> None:
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     axes = {"protocol": ["jpaxos", "spaxos", "pigpaxos"], "replicas": [9]}

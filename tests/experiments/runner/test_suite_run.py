@@ -63,6 +63,7 @@ def test_the_runs_of_all_suites_are_announced_once_and_counted_together(tmp_path
     assert beginnings == ["first:", "[1/5]", "[2/5]", "second:", "[3/5]", "[4/5]", "[5/5]"]
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("made")
 def test_a_finished_suite_is_neither_counted_nor_named(tmp_path: Path) -> None:
     run_all(tmp_path, FIRST)
@@ -70,6 +71,7 @@ def test_a_finished_suite_is_neither_counted_nor_named(tmp_path: Path) -> None:
     assert [line.split()[0] for line in lines] == ["both:", "second:", "[1/3]", "[2/3]", "[3/3]"]
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("made")
 def test_a_search_and_the_runs_after_it_are_counted_together(tmp_path: Path) -> None:
     lines = run_all(tmp_path, PEAKS, FIRST)
@@ -95,6 +97,7 @@ class Reader(SweepObserver):
             yield self._written.get(timeout=60)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("made")
 def test_one_file_has_the_progress_of_the_whole_command(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -131,6 +134,7 @@ class Ender(SweepObserver):
         raise self._error
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("made")
 @pytest.mark.parametrize("error", [KeyboardInterrupt, ZeroDivisionError])
 def test_a_folder_is_marked_until_its_command_has_tried_all_runs(
@@ -152,6 +156,7 @@ def test_a_command_without_runs_removes_what_a_killed_one_has_left(tmp_path: Pat
     assert [path.name for path in tmp_path.iterdir()] == ["first"]
 
 
+@pytest.mark.long
 def test_all_sweeps_use_the_backend_of_the_first(tmp_path: Path, made: list[FakeBackend]) -> None:
     run_all(tmp_path, FIRST, SECOND)
     assert [len(backend.ran) for backend in made] == [5, 0]

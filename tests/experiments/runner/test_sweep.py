@@ -83,6 +83,7 @@ def test_every_run_becomes_a_row(tmp_path: Path) -> None:
     assert list(store.runs(tmp_path)["run_id"]) == [run.run_id for run in expand(SUITE)]
 
 
+@pytest.mark.long
 def test_a_row_contains_results_and_their_environment(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
     runs = store.runs(tmp_path)
@@ -97,6 +98,7 @@ def test_a_row_contains_results_and_their_environment(tmp_path: Path) -> None:
     assert pd.Timestamp(run["started_at"]).utcoffset() == pd.Timedelta(0)
 
 
+@pytest.mark.long
 def test_a_row_contains_the_whole_configuration(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
     rows = store.runs(tmp_path).to_dict("records")
@@ -113,7 +115,7 @@ def test_a_second_sweep_repeats_no_finished_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("is_missing", [True, False])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_a_run_with_damaged_tables_is_repeated(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, *, is_missing: bool
 ) -> None:
@@ -131,6 +133,7 @@ def test_a_run_with_damaged_tables_is_repeated(
     store.latency(tmp_path)
 
 
+@pytest.mark.long
 def test_a_job_that_has_only_the_rows_of_finished_runs_does_not_repeat_them(tmp_path: Path) -> None:
     _sweep(tmp_path / "here", FakeBackend())
     (tmp_path / "there").mkdir()
@@ -141,6 +144,7 @@ def test_a_job_that_has_only_the_rows_of_finished_runs_does_not_repeat_them(tmp_
     assert again.ran == []
 
 
+@pytest.mark.long
 def test_a_wider_sweep_runs_only_the_new_points(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
     wider = msgspec.structs.replace(SUITE, axes=SUITE.axes | {"clients": [1, 10, 100]})
@@ -161,6 +165,7 @@ def test_a_failed_run_is_a_row_without_numbers_and_the_sweep_continues(tmp_path:
     assert len(store.timeline(tmp_path)["run_id"].unique()) == 4
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("table", "columns", "reason"),
     [
@@ -193,6 +198,7 @@ def test_a_run_with_invalid_tables_fails_and_the_sweep_continues(
     assert sum(bool(each.exc_info) for each in caplog.records) == 4, "with where that happened"
 
 
+@pytest.mark.long
 def test_failed_runs_are_repeated_by_the_next_sweep(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend(_fail_spaxos))
     again = FakeBackend()
@@ -223,6 +229,7 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     assert "no capacity is computed: ZeroDivisionError" in caplog.text
 
 
+@pytest.mark.long
 def test_a_run_with_another_outcome_than_ok_has_no_numbers(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend(lambda config: measured(config, outcome="leader changed")))
     row = store.runs(tmp_path).iloc[0]
@@ -230,6 +237,7 @@ def test_a_run_with_another_outcome_than_ok_has_no_numbers(tmp_path: Path) -> No
     assert math.isnan(row["throughput_rps"])
 
 
+@pytest.mark.long
 def test_an_internal_error_is_a_failed_run_with_a_logged_stack_trace(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -310,7 +318,7 @@ def _again(folder: Path, *overrides: str) -> int:
 
 
 @pytest.mark.parametrize("regions", ["", "paris tokyo 20"])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_a_changed_service_runs_again_beside_its_earlier_results(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, regions: str
 ) -> None:
@@ -326,6 +334,7 @@ def test_a_changed_service_runs_again_beside_its_earlier_results(
     assert found == [("null", "", 2), ("own_by_test", "", 2), ("own_by_test", "version 1 of 2", 2)]
 
 
+@pytest.mark.long
 def test_runs_of_a_fixed_length_count_with_a_precision_also_with_own_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -335,6 +344,7 @@ def test_runs_of_a_fixed_length_count_with_a_precision_also_with_own_files(
     assert _again(tmp_path, "service=own_by_test", "precision=5", "repeats_max=3") == 2
 
 
+@pytest.mark.long
 def test_a_trace_counts_by_its_content(tmp_path: Path) -> None:
     trace, moved = tmp_path / "a.csv", tmp_path / "b.csv"
     trace.write_text(TRACE)
@@ -391,6 +401,7 @@ def test_results_of_the_release_stay_finished(tmp_path: Path) -> None:
         assert pending_runs(typed, writer) == pending_runs(normal, writer) == []
 
 
+@pytest.mark.long
 def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_limit(tmp_path: Path) -> None:
     """Earlier releases did not store it, so it is derived from their other columns."""
     first, *others = expand(SUITE)

@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 import pandas as pd
+import pytest
 from msgspec.structs import replace
 
 from dashboards.app.result_index import _point_ids
@@ -44,6 +45,7 @@ def test_older_runs_are_told_apart_from_newer_ones(tmp_path: Path) -> None:
     assert options == ["elections=helped", FORMER_PUBLISHED, "", "elections=published"]
 
 
+@pytest.mark.long
 def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) -> None:
     base = {"protocol": "raft", "network_delay_ms": 20, "clients": 3, "warmup_s": 0.2}
     axes = {"groups": [1, 3], "faults": ["", "0.1 kill host 0"]}

@@ -46,7 +46,7 @@ def values(key: str) -> st.SearchStrategy[Any]:
 
 @pytest.mark.parametrize("key", [key for key in KINDS if key != "case"])
 @given(data=st.data())
-@pytest.mark.sampled(every=5, first=2)
+@pytest.mark.sampled(every=10, first=2)
 def test_every_value_is_accepted_as_it_is_shown(
     tmp_path_factory: pytest.TempPathFactory, key: str, data: st.DataObject
 ) -> None:

@@ -553,6 +553,7 @@ def edited(draw: st.DrawFn) -> bytes:
     return content
 
 
+@pytest.mark.long
 @settings(max_examples=200)
 @given(edited() | st.binary())
 @example(b"[base]\nseed = 0x" + b"f" * 5000)

@@ -72,6 +72,7 @@ def test_a_restart_gives_the_leader_its_vote_back() -> None:
     assert (said["restart"].hosts, said["can_decide"].votes) == ({4}, 5)
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize("protocol", replicated_protocols())
 @pytest.mark.parametrize(
     "faults",
@@ -102,6 +103,7 @@ def test_no_quorum_size_is_claimed_for_grid_quorums() -> None:
     }
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"mencius"}))
 def test_an_election_is_narrated_in_the_terms_of_its_protocol(protocol: str) -> None:
     paxos, raft = {"Prepare", "ballot", "chosen"}, {"RequestVote", "term", "committed"}
@@ -113,6 +115,7 @@ def test_an_election_is_narrated_in_the_terms_of_its_protocol(protocol: str) -> 
     assert mentions(said) >= {"host 2", "term 1" if "raft" in protocol else "ballot 2"}
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["jpaxos", "raft"])
 def test_no_leader_of_a_correct_protocol_is_said_to_skip_phase_1(protocol: str) -> None:
     a_play = play_case(Case(3, protocol, 5, "full"))

@@ -55,7 +55,7 @@ def test_no_quorum_is_claimed_for_a_leader_that_skips_phase_1() -> None:
 
 
 @pytest.mark.parametrize("name", ["forgetful_backup", "lost_message", "late_message"])
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=3)
 def test_a_failed_test_is_shown_in_the_words_of_its_verdict(name: str) -> None:
     answer = json.loads(answer_verdict(name, FILES[name].source))
     (shown,) = answer["play"]["plays"]
@@ -73,6 +73,7 @@ def test_a_play_in_which_clients_wait_forever_ends_soon() -> None:
     assert shown["faults"] == [], "no link was cut, so nothing needs to be repaired"
 
 
+@pytest.mark.long
 def test_a_vote_for_a_late_proposal_is_not_told_as_a_refusal() -> None:
     answer = json.loads(answer_verdict("late_message", FILES["late_message"].source))
     (shown,) = answer["play"]["plays"]

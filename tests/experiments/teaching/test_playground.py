@@ -52,6 +52,7 @@ def test_requests_are_copied_by_the_jpaxos_leader_but_by_any_spaxos_host() -> No
     assert [answered(each) for each in plays.values()] == [1, 1]
 
 
+@pytest.mark.long
 def test_spaxos_is_faster_on_slow_networks_and_jpaxos_on_unlimited_ones() -> None:
     slow, fast = lesson("2"), lesson("2", network_mbit_s=0)
     assert answered(slow["spaxos"]) > 1.5 * answered(slow["jpaxos"])
@@ -68,7 +69,7 @@ def test_no_request_is_answered_until_a_new_leader_is_elected() -> None:
 
 @pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"mencius"}))
 @pytest.mark.parametrize("link", ["host 0 from host 2", "host 1 from host 2"])
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.sampled(every=10, first=4)
 def test_replies_go_on_under_the_same_leader_if_one_link_is_cut(protocol: str, link: str) -> None:
     """After the time in which relays are replaced, only fetching batches costs throughput."""
     whole, cut = (
@@ -92,6 +93,7 @@ def test_the_start_of_a_play_does_not_depend_on_the_rest() -> None:
     assert sent == [message[:5] for message in whole["messages"][: len(sent)]]
 
 
+@pytest.mark.long
 def test_a_message_of_one_protocol_can_be_dropped_by_its_number() -> None:
     before = lesson("4")
     number = before["spaxos"]["first"] + 20
@@ -101,6 +103,7 @@ def test_a_message_of_one_protocol_can_be_dropped_by_its_number() -> None:
     assert (kept[:5], lost[6]) == (lost[:5], None)
 
 
+@pytest.mark.long
 def test_a_delayed_message_arrives_late_and_others_overtake_it() -> None:
     number = lesson("4")["jpaxos"]["first"] + 1
     a_play = lesson("4", delay=f"jpaxos {number} 20")["jpaxos"]
@@ -132,6 +135,7 @@ def test_the_leader_accepts_a_request_after_the_client_has_sent_it() -> None:
         assert all(state.accepted == () for at, state in states if at < request[6])
 
 
+@pytest.mark.long
 def test_a_full_network_is_no_reason_for_a_new_leader() -> None:
     """7 hosts and 48 clients used to elect new leaders, and never answered."""
     for a_play in lesson("2", hosts=7, clients=48).values():
@@ -148,6 +152,7 @@ def test_the_end_of_a_play_repairs_nothing() -> None:
         assert a_play["safety"] == "ok"
 
 
+@pytest.mark.long
 def test_a_play_with_too_many_messages_is_cut_off() -> None:
     long = play("spaxos", Script(hosts=7, clients=48, duration_ms=500))
     assert long["duration_ms"] < 500
@@ -191,6 +196,7 @@ def test_the_leader_of_the_script_leads_from_the_start() -> None:
 CASE = Case(4502, "spaxos", 5, "views", skipped_faults=frozenset({0, 2}))
 
 
+@pytest.mark.long
 def test_a_played_test_case_has_the_same_events_as_in_the_checker() -> None:
     a_play = play_case(CASE)
     outcome = run_case(CASE)

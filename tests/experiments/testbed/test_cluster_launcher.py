@@ -242,6 +242,7 @@ def test_a_host_sees_neither_our_processes_nor_our_ray(hosts: SshHosts) -> None:
     assert processes != str(Path("/proc/self/ns/pid").readlink())
 
 
+@pytest.mark.long
 def test_actors_pass_the_firewall_within_their_range_and_name_a_closed_port(
     hosts: SshHosts,
 ) -> None:

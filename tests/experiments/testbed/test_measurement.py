@@ -53,6 +53,7 @@ def _measure_on_one_core(out: Path, *options: str) -> None:
     assert not processes & all_processes(bed.network)
 
 
+@pytest.mark.long
 def test_on_its_own_test_bed_the_links_give_the_gain_that_arithmetic_gives(tmp_path: Path) -> None:
     """The leader of JPaxos sends each request twice, and a host of S-Paxos receives it once."""
     _measure_on_one_core(tmp_path, "--claim=real-leader-network")

@@ -139,6 +139,7 @@ def test_traffic_is_limited_in_both_directions(
     assert traffic_bytes(network, receiver)[1] > SENT_BYTES
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(("sender", "receiver"), ["ab", "ba"])
 def test_a_slow_host_counts_the_headers_of_every_packet(
     network: Network, sender: str, receiver: str
@@ -201,6 +202,7 @@ def test_a_host_cannot_use_more_cpu_than_its_cores(network: Network) -> None:
     assert float(_run(network, "b", SPIN)) < 2 * SLOW.cores
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("server", "is_slow_link"), [(SERVE, True), (STALL, False)], ids=["link", "reader"]
 )

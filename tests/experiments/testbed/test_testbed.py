@@ -192,6 +192,7 @@ def test_a_sweep_continues_on_the_remaining_nodes(bed: Testbed, tmp_path: Path) 
     assert (second.outcome, second.nodes) == ("ok", 1)
 
 
+@pytest.mark.long
 def test_a_run_continues_without_a_node_that_its_faults_kill(bed: Testbed, tmp_path: Path) -> None:
     """The next run begins before Ray notices, and has no node for its third host."""
     before = bed.network.processes("host-2")
@@ -226,6 +227,7 @@ def test_a_run_survives_a_link_that_is_down_for_a_while(bed: Testbed, tmp_path: 
     assert rows.loc["jpaxos", "outcome"] == "ok"
 
 
+@pytest.mark.long
 def test_a_failed_start_leaves_nothing_behind(
     possible: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -240,6 +242,7 @@ def test_a_failed_start_leaves_nothing_behind(
     assert_no_bed_is_left(bed, processes)
 
 
+@pytest.mark.long
 def test_the_error_of_ray_is_reported_if_it_does_not_start(
     possible: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:

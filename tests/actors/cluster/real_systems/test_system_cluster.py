@@ -50,6 +50,7 @@ def test_etcd_is_linearizable_if_its_leaders_are_killed_and_paused(live: RayBack
     assert_nothing_is_left()
 
 
+@pytest.mark.long
 @needs_etcd
 def test_a_host_that_does_not_start_shows_the_end_of_its_log(live: RayBackend) -> None:
     with pytest.raises(RunFailed, match="exited with code 2; its log ends: "):
@@ -71,6 +72,7 @@ faults = "0.5 kill host leader; +1 restart it"
 """
 
 
+@pytest.mark.long
 @pytest.mark.provokes_violation
 def test_the_first_lines_say_how_long_writes_failed_and_which_was_lost(tmp_path: Path) -> None:
     """The only primary keeps its data in memory. It has one backup, and needs a third port."""
@@ -87,6 +89,7 @@ def test_the_first_lines_say_how_long_writes_failed_and_which_was_lost(tmp_path:
     assert "was lost" in paxoscope.judge(kept / "history.edn").reason
 
 
+@pytest.mark.long
 def test_the_tutorial_leads_to_a_report_and_leaves_nothing_behind(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

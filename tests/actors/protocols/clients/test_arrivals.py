@@ -90,6 +90,7 @@ def test_the_next_poll_is_at_the_next_arrival_but_not_immediately() -> None:
     assert slow.take_ready(arrives_at).since.tolist() == [arrives_at]
 
 
+@pytest.mark.long
 @given(
     intervals_s=st.lists(st.floats(0.0001, 0.05), min_size=1, max_size=30),
     free=st.integers(1, 50),

@@ -93,7 +93,7 @@ def _mean_ms(protocol: str, replicas: int) -> list[float]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("replicas", [3, 5])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_latencies_match_the_round_trips_between_regions(replicas: int) -> None:
     """Hosts execute a request when a majority has accepted it. They never wait for its payload."""
     regions, majority = parse("aws-2020"), replicas // 2 + 1

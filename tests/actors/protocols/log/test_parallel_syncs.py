@@ -16,6 +16,7 @@ from tests.actors.protocols.manual_network import replica
 SYNC_MS = 10
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", PROTOCOLS.known())
 def test_a_lone_request_waits_for_the_syncs_that_its_protocol_declares(protocol):
     declared = PROTOCOLS.find(protocol)

@@ -86,7 +86,7 @@ def run(system: System, seconds: float) -> tuple[set[View], float]:
 @pytest.mark.parametrize("protocol", replicated_protocols())
 @pytest.mark.parametrize("replicas", [3, 5, 7])
 @pytest.mark.parametrize("links", CUTS)
-@pytest.mark.sampled(every=7, first=2)
+@pytest.mark.sampled(every=35, first=2)
 def test_broken_links_change_the_leader_at_most_once(
     protocol: str, replicas: int, links: str
 ) -> None:
@@ -118,7 +118,7 @@ def test_a_lagging_replica_leads_if_only_it_reaches_a_majority(
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft"])
 @pytest.mark.parametrize(("replicas", "options"), [(5, "relay_groups=1"), (7, "")])
 @pytest.mark.parametrize("hub", [0, 2])
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.sampled(every=6, first=2)
 def test_a_full_window_flows_on_if_relays_reach_no_members(
     protocol: str, replicas: int, options: str, hub: int
 ) -> None:
@@ -154,7 +154,7 @@ def test_two_replicas_that_do_not_hear_each_other_do_not_both_replace_the_leader
 @pytest.mark.parametrize("protocol", ["jpaxos", "compartmentalized"])
 @pytest.mark.parametrize("replicas", [3, 5, 7, 9])
 @pytest.mark.parametrize("seed", range(10))
-@pytest.mark.sampled(every=3)
+@pytest.mark.sampled(every=6)
 def test_whatever_links_break_a_leader_that_can_decide_stays(
     protocol: str, replicas: int, seed: int
 ) -> None:
@@ -214,7 +214,7 @@ def cost_of_cut(
 )
 @pytest.mark.parametrize("replicas", [3, 5])
 @pytest.mark.parametrize("link", [(0, 2), (1, 2)], ids=["leader", "followers"])
-@pytest.mark.sampled(every=7, first=4)
+@pytest.mark.sampled(every=35, first=4)
 def test_one_broken_link_has_a_bounded_cost(
     protocol: str, share_min: float, silence_max_s: float, replicas: int, link: tuple[int, int]
 ) -> None:
@@ -225,7 +225,7 @@ def test_one_broken_link_has_a_bounded_cost(
 
 
 @pytest.mark.parametrize("replicas", [3, 5])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_proxies_without_a_link_to_each_other_cost_one_pause(replicas: int) -> None:
     """Each attempt to use them again would cost more, which shows only in a long run."""
     share, silence_s = cost_of_cut("compartmentalized", replicas, (1, 2), seconds=20)

@@ -37,6 +37,7 @@ def after_a_crash(**settings: Any) -> System:
     return system
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("settings", SETTINGS, ids=lambda each: " ".join(each.values()))
 def test_a_restarted_host_leads_its_group_again(settings: dict[str, str]) -> None:
     system = after_a_crash(**settings)
@@ -91,6 +92,7 @@ def stand_in_of(system: System) -> Any:
     return next(log for log in logs if log.is_leader)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
 @pytest.mark.parametrize(("round_trip_share", "leads"), [(0.3, True), (0.6, False)])
 def test_a_distant_host_gets_the_leadership_but_a_slow_one_deposes_nobody(

@@ -32,7 +32,7 @@ def answers(running: System, seconds: float) -> int:
 
 
 @pytest.mark.parametrize(("protocol", "reads_from"), PAIRS)
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.sampled(every=6, first=2)
 def test_reads_are_answered_but_not_ordered(protocol: str, reads_from: ReadsFrom) -> None:
     running = system(reads_from, protocol=protocol, kv_get_fraction=0.5)
     assert running.run_until(300, seconds=10)

@@ -136,7 +136,7 @@ def longest_wait_s(system: System, seconds: float) -> float:
     ("down_s", "up_s", "phase_s"),
     [(0.25, 0.15, 0), (0.05, 0.15, 0), (0.33, 0.14, 0), (0.125, 0.075, 0.01), (0.125, 0.075, 0.05)],
 )
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.sampled(every=9, first=1)
 def test_flapping_links_of_the_leader_delay_replies_by_less_than_a_second(
     protocol: str, down_s: float, up_s: float, phase_s: float
 ) -> None:
@@ -156,6 +156,7 @@ def test_a_lost_probe_is_repeated_although_heartbeats_are_rare() -> None:
     assert longest_wait_s(system, 2) < 0.6
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
 def test_a_relay_that_receives_nothing_but_sends_heartbeats_costs_one_timeout(
     protocol: str,
@@ -173,6 +174,7 @@ def test_slow_members_of_all_groups_do_not_set_the_latency() -> None:
     assert longest_wait_s(system, 3) < 0.15
 
 
+@pytest.mark.long
 def test_a_slow_bystander_does_not_delay_catch_up() -> None:
     system = running("jpaxos", replicas=5)
     system.slow(4, None, 4)
@@ -193,7 +195,7 @@ def test_a_busy_leader_does_not_announce_decisions_past_its_relays() -> None:
 
 
 @pytest.mark.parametrize("protocol", ["raft", "pigraft", "pigpaxos", "multipaxos"])
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.long
 def test_reads_at_followers_do_not_wait_for_a_heartbeat(protocol: str) -> None:
     metrics = measure(
         protocol=protocol,

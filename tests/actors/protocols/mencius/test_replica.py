@@ -22,6 +22,7 @@ def test_five_owners_reach_their_capacity_and_over_three_and_a_half_times_that_o
     assert reached_rps > 3.5 * raft
 
 
+@pytest.mark.long
 def test_three_sites_reach_the_throughput_of_the_paper() -> None:
     """Its clients do not cross the link of their site, so ours get a wider downlink."""
     sites = {"replicas": 3, "network_delay_ms": 50, "ingress_mbit_s": 15}
@@ -29,6 +30,7 @@ def test_three_sites_reach_the_throughput_of_the_paper() -> None:
     assert measured["throughput_rps"] == pytest.approx(430, rel=0.15)
 
 
+@pytest.mark.long
 def test_one_slow_host_delays_the_clients_of_all_hosts() -> None:
     settings = {"replicas": 5, "clients": 5, "network_delay_ms": 25, "duration_s": 1}
     healthy, slow = (

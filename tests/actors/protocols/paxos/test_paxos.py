@@ -567,7 +567,7 @@ def test_a_slow_network_gets_no_copies_once_its_round_trips_are_known(round_trip
 
 @pytest.mark.parametrize("n", [3, 5])
 @pytest.mark.parametrize("accept_to", ["all", "leader"])
-@pytest.mark.sampled(every=3, first=2)
+@pytest.mark.long
 def test_replicas_agree_under_any_network_fault(n: int, accept_to: AcceptTo) -> None:
     """Messages are lost, repeated, reordered and delayed. Replicas start views at random."""
     deciding = 0

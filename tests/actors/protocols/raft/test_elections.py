@@ -167,7 +167,7 @@ def silence_s(system: System, at_most_s: float) -> float:
 
 
 @pytest.mark.parametrize("protocol", PROTOCOLS)
-@pytest.mark.sampled(every=2)
+@pytest.mark.sampled(every=3)
 def test_with_the_settings_of_etcd_a_crash_costs_between_one_and_two_timeouts(
     protocol: str,
 ) -> None:
@@ -238,6 +238,7 @@ def test_a_leader_without_a_majority_steps_down_so_that_pre_votes_are_granted(
     assert [host for host, each in system.replicas.items() if each.ordering.is_leader] == [2]
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @pytest.mark.parametrize("elections", ["helped", "published"])
 def test_the_only_replica_that_reaches_a_majority_leads_only_if_others_help(

@@ -84,6 +84,7 @@ def test_the_other_members_take_turns_if_one_has_crashed() -> None:
     assert relays_in(system, recording, 0.5) == {1, 3, 4}
 
 
+@pytest.mark.long
 def test_a_full_window_on_slow_disks_needs_no_retransmission() -> None:
     """Followers learn commits late, so the leader's window reaches beyond theirs."""
     hosts = {"replicas": 9, "network_delay_ms": 0.1, "disk": "cloud-volume", "crash_model": "full"}

@@ -77,6 +77,7 @@ def test_the_checker_holds_replicas_in_regions_to_the_grid_that_they_use() -> No
     assert recorder.history().quorums.columns == used.columns
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize("protocol", ["compartmentalized", "pigpaxos", "spaxos"])
 @pytest.mark.parametrize("scenario", ["isolated", "connections"])
 def test_cases_in_regions_raise_no_false_alarm(protocol: str, scenario: str) -> None:
@@ -107,7 +108,7 @@ def measure(protocol: str, places: Mapping[str, tuple[float, float]]) -> tuple[f
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
 @pytest.mark.parametrize("seed", range(4))
-@pytest.mark.sampled(every=5, first=3)
+@pytest.mark.long
 def test_the_order_of_the_followers_regions_moves_no_result_by_5_percent(
     protocol: str, seed: int
 ) -> None:

@@ -119,6 +119,7 @@ def test_the_verdict_on_reads_and_writes_is_that_of_a_brute_force_search() -> No
     assert min(decisions["linearizable"], decisions["not linearizable"]) > 300
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("repeats_values", [False, True])
 def test_the_verdict_on_exchanges_is_that_of_a_brute_force_search(*, repeats_values: bool) -> None:
     violations = 0

@@ -81,6 +81,7 @@ def _histories(draw: st.DrawFn, *, distinct: bool) -> list[Access]:
     return accesses
 
 
+@pytest.mark.long
 @settings(max_examples=300)
 @given(_histories(distinct=True))
 def test_the_check_agrees_with_an_exhaustive_search(

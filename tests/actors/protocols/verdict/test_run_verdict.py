@@ -29,7 +29,7 @@ STORE = WorkloadConfig(
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.parametrize("writes", get_args(Writes))
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.sampled(every=9, first=1)
 def test_every_reply_of_the_store_is_checked(protocol: str, writes: str) -> None:
     metrics = simulate_run(replace(STORE, protocol=protocol, kv_writes=writes), 0.1)
     assert (metrics.safety_violation, metrics.linearizability_checked) == ("ok", 1.0)
@@ -66,7 +66,7 @@ def test_a_store_that_loses_writes_is_caught_although_no_client_reads(groups: in
 
 
 @pytest.mark.parametrize("seed", range(40))
-@pytest.mark.sampled(every=4)
+@pytest.mark.sampled(every=12)
 def test_a_correct_store_is_linearizable_under_any_workload(seed: int) -> None:
     rng = random.Random(seed)
     drawn = {
@@ -106,6 +106,7 @@ def test_a_share_of_the_keys_is_checked_if_there_are_too_many_requests(
     assert 0 < metrics.linearizability_checked < 0.6
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_a_write_whose_client_was_killed_may_have_been_executed(protocol: str) -> None:
     """The remaining clients may read a value that none of them has written."""

@@ -26,7 +26,7 @@ def replace(folder: Path) -> None:
 
 @pytest.mark.parametrize("change", [shutil.rmtree, damage, replace])
 @pytest.mark.parametrize("address", ["/", "/runs", "/run"])
-@pytest.mark.sampled(every=5, first=1)
+@pytest.mark.long
 def test_results_may_change_after_each_step(
     address: str,
     change: Callable[[Path], None],

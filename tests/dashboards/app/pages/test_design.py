@@ -24,6 +24,7 @@ def _first_peak(page: Page):
     return page.locator("#design-bars b").first
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("width", [1280, 390])
 def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
     browser: Browser, tmp_path: Path, width: int
@@ -46,6 +47,7 @@ def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
         expect(page.locator("#design-command")).to_contain_text("--request 2000")
 
 
+@pytest.mark.long
 def test_no_answer_is_shown_for_an_earlier_form_and_a_computed_one_is_preliminary(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -72,6 +74,7 @@ def test_no_answer_is_shown_for_an_earlier_form_and_a_computed_one_is_preliminar
             expect(figure).to_be_visible(visible=has_figure)
 
 
+@pytest.mark.long
 def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
     browser: Browser, tmp_path: Path
 ) -> None:
@@ -84,6 +87,7 @@ def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
             expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
 
 
+@pytest.mark.long
 def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_path: Path) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/design")
@@ -96,6 +100,7 @@ def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_pa
         expect(request).not_to_have_attribute("aria-invalid", "true")
 
 
+@pytest.mark.long
 def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_path: Path) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/design", replicas="5", load_rps="9000000")
@@ -112,6 +117,7 @@ def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_pa
             )
 
 
+@pytest.mark.long
 def test_a_simulation_of_more_than_five_minutes_is_refused(
     browser: Browser, tmp_path: Path
 ) -> None:
@@ -122,6 +128,7 @@ def test_a_simulation_of_more_than_five_minutes_is_refused(
         expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
     browser: Browser, tmp_path: Path

@@ -28,6 +28,7 @@ def without_row_names(figures: dict[str, go.Figure]) -> dict[str, go.Figure]:
     return {name: each.update_traces(customdata=None) for name, each in figures.items()}
 
 
+@pytest.mark.long
 def test_the_page_starts_with_the_finding_and_its_points_open_their_runs(site: Site) -> None:
     page = site.open("/")
     heading = page.get_by_role("heading", level=1)
@@ -36,6 +37,7 @@ def test_the_page_starts_with_the_finding_and_its_points_open_their_runs(site: S
     click_a_point(page, page.locator(".ag-row-selected"))
 
 
+@pytest.mark.long
 def test_the_figure_its_code_and_the_link_follow_the_chosen_percentile(site: Site) -> None:
     page = site.open("/", folder="before", percentile="p50")
     expect(page.get_by_text("Latency, p50 (ms)")).to_be_in_viewport()
@@ -56,6 +58,7 @@ def test_other_results_are_chosen_by_name(site: Site) -> None:
     expect(page.get_by_role("combobox", name="Results")).to_have_value("after")
 
 
+@pytest.mark.long
 def test_the_code_of_each_figure_draws_the_same_figure(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -84,6 +87,7 @@ def test_the_sentence_and_each_fact_link_to_their_runs(tmp_path: Path) -> None:
     assert found["See the runs"] == ["/runs?folders=one"]
 
 
+@pytest.mark.long
 def test_the_latest_folder_opens_whatever_it_compares(tmp_path: Path) -> None:
     write_results(tmp_path / "older", at_peak(runs_of(repeats=1)))
     write_results(tmp_path / "newer", runs_of(("multipaxos",), clients=(10,), repeats=1))
@@ -91,6 +95,7 @@ def test_the_latest_folder_opens_whatever_it_compares(tmp_path: Path) -> None:
     assert "MultiPaxos" in texts(findings.layout(ResultIndex(tmp_path), ""))
 
 
+@pytest.mark.long
 def test_a_sweep_has_its_setting_on_the_x_axis_and_the_link_chooses_a_printed_value(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -108,6 +113,7 @@ def test_a_sweep_has_its_setting_on_the_x_axis_and_the_link_chooses_a_printed_va
     assert without_row_names(drawn_by_code(page, monkeypatch)) == without_row_names(graphs(page))
 
 
+@pytest.mark.long
 def test_a_damaged_table_removes_only_its_own_figure(root: Path, tmp_path: Path) -> None:
     folder = Path(shutil.copytree(root / "before", tmp_path / "one"))
     for table in (folder / "counters").iterdir():
@@ -117,6 +123,7 @@ def test_a_damaged_table_removes_only_its_own_figure(root: Path, tmp_path: Path)
     assert "cannot be read" in texts(page)
 
 
+@pytest.mark.long
 def test_links_do_not_filter_by_the_settings_that_a_search_chose(tmp_path: Path) -> None:
     runs = at_peak(runs_of(clients=(1000,))).assign(tuned="clients window", peak_role="at")
     windows = runs["protocol"].map({"jpaxos": 4, "spaxos": 8})

@@ -85,12 +85,14 @@ def test_only_the_scorecard_of_an_earlier_release_is_called_out_of_date(tmp_path
     assert "out of date" not in texts(paper.layout(ResultIndex(tmp_path), ""))
 
 
+@pytest.mark.long
 def test_the_first_page_counts_only_the_claims_of_the_paper(tmp_path: Path) -> None:
     write_reproduction(tmp_path)
     text = texts(findings.layout(ResultIndex(tmp_path), ""))
     assert all(fact in text for fact in ("0 of 2", "Claim <b>spaxos-ratio</b>", "71"))
 
 
+@pytest.mark.long
 def test_a_verdict_is_never_shown_without_its_caveat(tmp_path: Path) -> None:
     ratio = score("spaxos-ratio", by_replicas())
     write_scores(write_reproduction(tmp_path), [ratio])
@@ -127,6 +129,7 @@ def test_each_card_draws_its_figure(reproduced: Site) -> None:
     expect(page.get_by_text("not a scorecard")).to_be_visible()
 
 
+@pytest.mark.long
 def test_the_code_of_a_figure_draws_the_same_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -146,6 +149,7 @@ def test_a_figure_without_valid_runs_says_so(tmp_path: Path) -> None:
     assert "No run of this figure is valid" in texts(shown)
 
 
+@pytest.mark.long
 def test_a_claim_shows_the_warnings_about_its_runs(tmp_path: Path) -> None:
     runs = runs_of(clients=(10, 1_000)).assign(duration_s=60.0, warmup_s=20.0)
     runs["capacity_rps"] = runs["throughput_rps"]  # So no peak has a warning.

@@ -36,6 +36,7 @@ def test_a_lesson_plays_both_protocols_to_the_end(site: Site) -> None:
     expect(page.locator(".safe")).to_have_text(["✓ all replicas agree"] * 2)
 
 
+@pytest.mark.long
 def test_a_verdict_appears_only_when_it_becomes_true(site: Site) -> None:
     page = open_page(site, lesson="highest-ballot", t="3")
     verdicts = page.locator(".safe").filter(visible=True)
@@ -82,6 +83,7 @@ def test_a_crashed_host_stays_down_and_the_play_goes_on(site: Site) -> None:
     expect(page.get_by_role("button", name="host 0, crashed")).to_have_count(2)
 
 
+@pytest.mark.long
 def test_space_pauses_after_a_click_on_a_lesson(site: Site) -> None:
     page = site.open("/playground", lesson=LESSONS[0].key)
     wait_for_whole_play(page)
@@ -97,6 +99,7 @@ def test_space_pauses_after_a_click_on_a_lesson(site: Site) -> None:
     assert started == [], "the lesson does not start again"
 
 
+@pytest.mark.long
 def test_a_message_can_be_dropped_by_a_click(site: Site) -> None:
     page = open_page(site, lesson="1", clients="1", leader="1", duration_ms="20", t="0.5")
     page.locator(".stage").first.locator(".message").first.click()
@@ -136,6 +139,7 @@ def test_the_last_change_can_be_undone(site: Site) -> None:
     expect(page.get_by_label("Hosts")).to_have_value("5")
 
 
+@pytest.mark.long
 def test_hosts_are_split_into_two_groups(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     page.get_by_role("button", name="Split…").press("Enter")
@@ -164,6 +168,7 @@ def test_a_lesson_keeps_its_point_with_fewer_hosts(site: Site) -> None:
     expect(page.locator(".host.down")).to_have_count(2)
 
 
+@pytest.mark.long
 def test_a_late_proposal_shows_a_lower_ballot_than_its_receiver_has_promised(site: Site) -> None:
     page = site.open("/playground", lesson="late", t="75.5")
     wait_for_whole_play(page)
@@ -175,6 +180,7 @@ def test_a_late_proposal_shows_a_lower_ballot_than_its_receiver_has_promised(sit
     expect(page.locator(".card dl")).to_contain_text("ballot0instance2valueB")
 
 
+@pytest.mark.long
 def test_hosts_of_raft_show_their_terms_their_votes_and_logs_that_disagree(site: Site) -> None:
     page = site.open("/playground", lesson="old-log", t="31.5")
     wait_for_whole_play(page)
@@ -185,6 +191,7 @@ def test_hosts_of_raft_show_their_terms_their_votes_and_logs_that_disagree(site:
     expect(page.locator(".card dl")).to_have_text("term2lastLogIndex2lastLogTerm0forcedyes")
 
 
+@pytest.mark.long
 def test_a_value_is_drawn_as_chosen_before_it_is_learned(site: Site) -> None:
     page = site.open("/playground", lesson="1", protocols="jpaxos", t="0.5")
     wait_for_whole_play(page)
@@ -216,6 +223,7 @@ def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
     expect(page.locator(".story")).to_have_text(re.compile(r"^Host 0 leads.* 5 of 5"))
 
 
+@pytest.mark.long
 def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
     page = open_page(site, lesson="4", t="10")
     page.get_by_role("button", name="Settings").click()
@@ -257,6 +265,7 @@ def test_a_released_link_loses_the_same_message_as_before(site: Site) -> None:
     expect(page).not_to_have_url(re.compile("accept_to"))
 
 
+@pytest.mark.long
 def test_arrow_keys_go_from_message_to_message(site: Site) -> None:
     page = open_page(site, lesson="1", clients="1", leader="1", duration_ms="4", t="0")
     sentence = page.locator(".says").first
@@ -284,7 +293,7 @@ def test_messages_from_all_hosts_to_all_others_list_no_hosts(site: Site) -> None
     ("protocol", "facts"),
     [("jpaxos", "host 1 .*Prepare.* ballot 1 "), ("raft", "Host 1 .*RequestVote.* term 1 ")],
 )
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_an_election_names_its_ballot_or_term(site: Site, protocol: str, facts: str) -> None:
     page = site.open("/playground", lesson="raft", protocols=protocol, t="30.5")
     expect(page.locator(".says")).to_have_text(re.compile(f"{facts}.*host 0 is lost"))
@@ -315,12 +324,14 @@ def test_a_simulation_is_saved_as_one_file_that_works_offline(site: Site, tmp_pa
     expect(page.locator(".answered b").first).not_to_have_text("0")
 
 
+@pytest.mark.long
 def test_invalid_settings_are_explained(site: Site) -> None:
     page = site.open("/playground", lesson="1", hosts="4")
     expect(page.get_by_role("alert")).to_contain_text("hosts must be 3, 5 or 7")
     site.errors.clear()  # The browser reports the refused request.
 
 
+@pytest.mark.long
 def test_a_test_case_plays_message_by_message(site: Site) -> None:
     page = site.open("/playground", protocol="jpaxos", replicas="5", faults="views", seed="3")
     expect(page.get_by_role("heading", level=1)).to_have_text("Seed 3 of JPaxos passes all checks")

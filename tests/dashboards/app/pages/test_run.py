@@ -43,6 +43,7 @@ def test_an_unknown_run_is_reported(root: Path) -> None:
     assert "no result folder of that name" in texts(page(root, "../secret", "x"))
 
 
+@pytest.mark.long
 def test_a_run_of_an_unknown_backend_shows_its_name(tmp_path: Path) -> None:
     assert "repeat 1, of-tomorrow, of one" in texts(
         page_of(tmp_path, runs_of(clients=(16,)).assign(backend="of-tomorrow"))
@@ -67,6 +68,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     assert "CPU of all hosts | not modelled" in text
 
 
+@pytest.mark.long
 def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(16,)).assign(window=7)))
     assert re.search(r"window \| 7 \| 2 \| [^|]*instances", text)
@@ -87,6 +89,7 @@ def test_a_failed_run_shows_the_reason_and_the_available_data(tmp_path: Path) ->
     assert graphs(shown) == {}
 
 
+@pytest.mark.long
 def test_an_unsafe_run_shows_the_violation_and_its_figures(tmp_path: Path) -> None:
     found = results_with_faults("")
     runs = failed(found.runs, 0, safety="executed twice")
@@ -116,6 +119,7 @@ def test_a_broken_table_is_reported_and_the_rest_is_shown(tmp_path: Path) -> Non
     assert "Median latency" in text
 
 
+@pytest.mark.long
 def test_faults_are_listed_with_their_duration(tmp_path: Path) -> None:
     found = results_with_faults("2 cut host leader; +3 heal", protocols=("jpaxos",))
     tables = {name: getattr(found, name) for name in ("timeline", "latency", "events")}
@@ -125,6 +129,7 @@ def test_faults_are_listed_with_their_duration(tmp_path: Path) -> None:
     assert "Recovery" in text
 
 
+@pytest.mark.long
 def test_markup_from_a_file_is_shown_as_text(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(1,)).assign(case="<b>x</b>")))
     assert "<b>x</b>, repeat 1, real time on Ray" in text
@@ -142,6 +147,7 @@ def test_the_page_links_to_other_repeats_and_the_other_protocol(tmp_path: Path) 
     assert found["Same point with S-Paxos"] == [run_link("one", "spaxos-3-10-1")]
 
 
+@pytest.mark.long
 def test_a_single_repeat_has_no_links_to_others(tmp_path: Path) -> None:
     found = links(page_of(tmp_path, runs_of(("jpaxos",), clients=(1,), repeats=1)))
     assert {"Previous repeat", "Next repeat"}.isdisjoint(found)

@@ -82,6 +82,7 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     assert (set(runs["warmup_s"]), set(runs["cooldown_s"])) == ({0.1}, {0})
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_sweep_is_started_watched_stopped_and_resumed(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -95,6 +95,7 @@ def test_a_site_that_loads_python_from_elsewhere_has_the_hashes_of_the_official_
     assert [name.split("-")[:2] for name in wheels] == [["msgspec", "0.20.0"], ["numpy", "2.4.6"]]
 
 
+@pytest.mark.long
 def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
     with tarfile.open(fileobj=io.BytesIO(modules.archive())) as packed:
         # Python 3.12 warns without a filter, and the first releases of 3.11 have none.
@@ -116,6 +117,7 @@ def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
     assert [path for path in shown.stdout.split() if not path.startswith(str(tmp_path))] == []
 
 
+@pytest.mark.long
 def test_a_site_includes_reports(root: Path, tmp_path: Path) -> None:
     options = ["site", str(tmp_path), "--results", str(root / "before")]
     assert CliRunner().invoke(app, options).exit_code == 0

@@ -148,6 +148,7 @@ def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
     expect(page.locator("#editor textarea")).to_have_value(f'{source}print("Mine.")\n')
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(ready: Page) -> None:
     page = ready
@@ -207,6 +208,7 @@ def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
     expect(page.locator("#playground h1")).to_have_text("The backup forgets")
 
 
+@pytest.mark.long
 def test_a_loop_without_end_is_stopped_in_a_running_python(ready: Page) -> None:
     """It is the last test of that page, because Python starts again."""
     open_editor(ready, "lost_message")
@@ -367,6 +369,7 @@ js.document
 """
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_python_reaches_neither_the_page_nor_the_network(browser: Browser, address: str) -> None:
     """The code does what an exercise may not even write."""

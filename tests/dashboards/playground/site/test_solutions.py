@@ -27,6 +27,7 @@ def _squeezed(text: str) -> str:
     return "\n".join("".join(line.split()) for line in text.splitlines())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
 def test_no_text_of_the_site_contains_what_fills_a_gap(
     exercise: Exercise, texts: list[str]

@@ -32,7 +32,7 @@ def expect_failure(page: Page, reason: str) -> None:
         ("WebAssembly.instantiateStreaming = async () => { throw Error('Full.'); };", "Full."),
     ],
 )
-@pytest.mark.sampled(every=3)
+@pytest.mark.long
 def test_the_error_of_a_worker_is_shown(
     page: Page, offline_site: Path, before: str, reason: str
 ) -> None:
@@ -42,6 +42,7 @@ def test_the_error_of_a_worker_is_shown(
     expect_failure(page, reason)
 
 
+@pytest.mark.long
 def test_a_worker_that_never_answers_is_given_up(page: Page) -> None:
     page.clock.install()
     page.route("**/worker.js", lambda route: route.fulfill(body="// Nothing."))

@@ -123,6 +123,7 @@ def test_every_axis_has_a_unit() -> None:
     assert all(title.endswith(")") for title in titles)
 
 
+@pytest.mark.long
 def test_a_panel_with_only_zeros_has_one_tick() -> None:
     found = results_with_faults("", protocols=("jpaxos",))
     counters = counters_of(found.runs).assign(queued_bytes=0.0)

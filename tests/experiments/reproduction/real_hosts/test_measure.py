@@ -25,6 +25,7 @@ def _on_one_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(measure, "find_hardware", lambda _: ONE_MACHINE)
 
 
+@pytest.mark.long
 def test_it_announces_runs_and_reports_what_the_hardware_allows(
     stage: Stage, monkeypatch: pytest.MonkeyPatch
 ) -> None:

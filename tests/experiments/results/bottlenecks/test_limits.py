@@ -58,11 +58,12 @@ def row(**settings: object) -> dict:
         ({**SLOW, "clients": 60, "faults": "1 kill host follower"}, ""),
     ],
 )
-@pytest.mark.sampled(every=5)
+@pytest.mark.sampled(every=15, first=5)
 def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
     assert limit_name(row(**settings)) == limit
 
 
+@pytest.mark.long
 def test_a_full_window_of_small_batches_is_no_limit() -> None:
     """The window of 2 is always full, but its batches grow with the clients."""
     few, many = (row(**FAR | {"batch_bytes_max": 65_507, "clients": each}) for each in (8, 16))

@@ -18,7 +18,7 @@ def _rows(*throughputs: float) -> list[dict[str, float]]:
 
 @pytest.mark.parametrize("difference", [0.0, 0.08])
 @pytest.mark.parametrize("name", SCATTERS)
-@pytest.mark.sampled(every=5, first=3)
+@pytest.mark.long
 def test_95_of_100_intervals_contain_the_true_median_whatever_the_scatter(
     name: str, difference: float
 ) -> None:

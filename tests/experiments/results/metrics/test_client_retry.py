@@ -30,6 +30,7 @@ def assert_parts_add_up(run: dict[str, Any]) -> None:
     assert run["unavailability_s"] == pytest.approx(parts_s, abs=8 * DELAY_S + 0.02 * parts_s)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("protocol", "timeout_ms"), [("jpaxos", 2000), ("jpaxos", 1000), ("raft", 2000)]
 )
@@ -43,18 +44,21 @@ def test_after_a_crash_clients_wait_for_their_next_timer(protocol: str, timeout_
     assert_parts_add_up(run)
 
 
+@pytest.mark.long
 def test_after_a_pause_clients_wait_for_their_whole_timeout() -> None:
     run = run_with("pause host leader", protocol="jpaxos", client_timeout_ms=1000)
     assert 1.0 <= run["leaderless_s"] + run["retry_wait_s"] <= 1.25 + 8 * DELAY_S
     assert_parts_add_up(run)
 
 
+@pytest.mark.long
 def test_clients_that_have_moved_to_another_host_before_the_election_add_nothing() -> None:
     run = run_with("kill host leader", protocol="spaxos")
     assert run["retry_wait_s"] == 0
     assert_parts_add_up(run)
 
 
+@pytest.mark.sampled(every=3, first=1)
 @pytest.mark.parametrize(
     ("fault", "settings"),
     [

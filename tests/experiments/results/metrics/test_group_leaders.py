@@ -44,6 +44,7 @@ def notes(run: dict[str, Any]) -> list[str]:
     return [*found.loc[found["rule"] == "uneven-leaders", "words"]]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
 def test_the_changes_of_all_groups_count_and_balanced_leaders_get_no_note(protocol: str) -> None:
     """Below the peak: behind a saturated uplink, the first host would never catch up."""
@@ -51,6 +52,7 @@ def test_the_changes_of_all_groups_count_and_balanced_leaders_get_no_note(protoc
     assert (run["leader_changes"], run["outage"], notes(run)) == (2, "", [])
 
 
+@pytest.mark.long
 def test_a_note_has_the_groups_of_each_host_and_the_lost_throughput() -> None:
     run = restarted(group_leaders="sticky")
     (note,) = notes(run)
@@ -60,6 +62,7 @@ def test_a_note_has_the_groups_of_each_host_and_the_lost_throughput() -> None:
     assert "%" in note
 
 
+@pytest.mark.long
 def test_uneven_leaders_cost_nothing_below_the_peak() -> None:
     (note,) = notes(restarted(arrival_rate_rps=30, faults="1.5 kill host 1"))
     assert "%" not in note
@@ -74,6 +77,7 @@ def test_the_methods_say_whether_leaders_return() -> None:
     assert ["returned" in text for text in texts] == [False, True]
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
 def test_a_transfer_ends_no_time_without_a_leader(protocol: str) -> None:
     """The pause hits the stand-in of host 0, and is too short to depose it."""

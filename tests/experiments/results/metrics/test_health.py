@@ -61,6 +61,7 @@ def test_a_run_in_which_writes_stop_has_failed_with_the_error_of_the_system() ->
     assert "database space exceeded" in _sentence(row).splitlines()[0]
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("writes", "errors", "wait_s", "is_down", "has_recovered"),
     [
@@ -85,6 +86,7 @@ def test_the_wait_of_writes_counts_although_reads_succeed(
     assert bool(row["outage"]) == is_down
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("followers", "lag"), [((12_500, 12_000), 0.04), ((12_500, 10_000), 0.2), ((6000,), 0.4)]
 )
@@ -96,6 +98,7 @@ def test_a_throughput_that_leaves_a_follower_behind_is_no_peak(
     assert row["limited_by"] == (Cause.LAGGING_FOLLOWER if lag > 0.1 else "uplink")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("faults", "is_down"),
     [
@@ -118,6 +121,7 @@ def test_one_repeat_that_is_down_does_not_stand_for_all() -> None:
     assert ("down" in first, "down" in second) == (False, True)
 
 
+@pytest.mark.long
 def test_hosts_that_are_too_far_apart_for_their_timeout_have_no_headline() -> None:
     far = {"network_delay_ms": 1100, "warmup_s": 5, "duration_s": 40}
     row = _row(point(protocol="raft", clients=2, faults="5 kill host leader", **far))
@@ -126,6 +130,7 @@ def test_hosts_that_are_too_far_apart_for_their_timeout_have_no_headline() -> No
     assert {"outage", "skipped-fault"} <= {*check_results(pd.DataFrame([row]))["rule"]}
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("faults", ["", "1 kill host follower"])
 def test_a_sync_that_takes_longer_than_the_timeout_is_named(faults: str) -> None:
     disk = {"crash_model": "full", "disk_sync_ms": 1200, "network_delay_ms": 1, "duration_s": 5}
@@ -133,6 +138,7 @@ def test_a_sync_that_takes_longer_than_the_timeout_is_named(faults: str) -> None
     assert "a sync takes 1,200 ms" in _sentence(row)
 
 
+@pytest.mark.long
 def test_only_the_protocol_that_never_recovers_is_called_down() -> None:
     cuts = "0.5 cut host 0 from host 1; 0.5 cut host 0 from host 2; 0.5 cut host 1 from host 2"
     load = {"protocol": "raft", "network_delay_ms": 5, "clients": 2, "duration_s": 4}
@@ -141,6 +147,7 @@ def test_only_the_protocol_that_never_recovers_is_called_down() -> None:
     assert health.trouble(down) in _sentence(down, up)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("settings", "leaders"),
     [

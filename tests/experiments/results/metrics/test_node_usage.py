@@ -66,6 +66,7 @@ def run_with(
     return row_of(SUITE, run_of(SUITE, config), result, {**environment.describe(), "cores": 8})
 
 
+@pytest.mark.sampled(every=19)
 @pytest.mark.parametrize(
     ("samples", "limit"),
     [
@@ -142,6 +143,7 @@ def test_a_protocol_on_real_hosts_is_no_real_system() -> None:
     assert not is_real(run)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("run", [{"hosts": SHARED, "nodes": 1}, {"egress_mbit_s": 1000}])
 def test_shared_cores_and_those_of_a_modelled_host_are_not_its_own(run: dict[str, Any]) -> None:
     assert own_capacities(run_with(**run))["cpu_cores"] == math.inf

@@ -47,6 +47,7 @@ def warnings(run: dict[str, Any], rule: str = "replica-behind") -> list[str]:
     return list(found.loc[found["rule"] == rule, "words"])
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize("protocol", replicated_protocols())
 def test_the_time_counts_from_the_heal(protocol: str) -> None:
     run = run_with("0.5 cut host 2; +1.5 heal", protocol=protocol)
@@ -54,6 +55,7 @@ def test_the_time_counts_from_the_heal(protocol: str) -> None:
     assert warnings(run) == []
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("crash_model", ["epoch", "full"])
 def test_a_restarted_replica_counts_its_batches_anew(crash_model: str) -> None:
     faults = "1 kill host 2; +1.5 restart it"
@@ -69,6 +71,7 @@ def test_a_warning_names_the_replica_that_stays_behind() -> None:
     assert "replica 2" in warning
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(("verb", "behind"), [("kill", ""), ("pause", "replica 2")])
 def test_a_replica_that_stays_down_leaves_the_time_unknown(verb: str, behind: str) -> None:
     run = run_with(f"0.5 {verb} host 2")
@@ -83,7 +86,7 @@ def test_nothing_is_measured_without_faults() -> None:
     assert warnings(run) == []
 
 
-@pytest.mark.sampled(every=3)
+@pytest.mark.sampled(every=8, first=6)
 @pytest.mark.parametrize("needs_snapshot", [True, False])
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos", "spaxos", "mencius"])
 def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
@@ -95,7 +98,7 @@ def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
     assert catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S
 
 
-@pytest.mark.sampled(every=3)
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos", "spaxos"])
 def test_a_returning_follower_leaves_the_clients_their_share_of_the_links(protocol: str) -> None:
     """The load takes 57% of a leader's uplink. If it gave way, its backlog would take a second."""
@@ -105,12 +108,14 @@ def test_a_returning_follower_leaves_the_clients_their_share_of_the_links(protoc
     assert warnings(run, "costly-catch-up") == []
 
 
+@pytest.mark.long
 def test_a_warning_names_a_catch_up_that_slows_the_clients_down() -> None:
     """Payloads are fetched on connections of their own, which take a share of the uplinks."""
     run = run_with("2 kill host 2; +3 restart it", protocol="spaxos", **SATURATED_HOSTS)
     assert len(warnings(run, "costly-catch-up")) == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
 def test_a_follower_of_a_saturated_leader_stays_behind_and_costs_the_clients_nothing(
     protocol: str,

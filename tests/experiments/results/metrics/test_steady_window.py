@@ -70,6 +70,7 @@ def test_a_short_window_follows_the_loading_of_a_store(loaded_s: float, start_s:
     assert _judge(SteadyWindow.of(AS_NEEDED), loaded_s) == Window(start_s, 0.6)
 
 
+@pytest.mark.long
 def test_a_run_is_not_steady_while_its_store_fills_even_if_the_throughput_looks_steady() -> None:
     """At 10,000 requests/s, filling takes 6 s with 50% gets, and 74 s with 95%."""
     found = _judge(SteadyWindow.of(replace(AS_NEEDED, service="kv")))

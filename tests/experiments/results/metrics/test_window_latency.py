@@ -32,6 +32,7 @@ def measure(**settings: Any) -> dict[str, float]:
     return run_metrics(config, simulate(config).tables)
 
 
+@pytest.mark.sampled(every=4)
 @pytest.mark.parametrize("cooldown_s", [0.0, 0.3])
 @pytest.mark.parametrize("clients", [10, 1000])
 def test_a_stall_at_the_end_gives_a_lower_bound(clients: int, cooldown_s: float) -> None:
@@ -51,6 +52,7 @@ def test_a_lower_bound_is_marked_and_gets_no_more_repeats() -> None:
     assert (known.share, known.repeats_needed) == (math.inf, 3)
 
 
+@pytest.mark.long
 def test_a_stall_that_ends_in_the_cooldown_is_measured_exactly() -> None:
     config = {"faults": "4.9 kill host leader", "suspect_timeout_ms": 500.0, "cooldown_s": 2.0}
     found = measure(**config, clients=200)
@@ -63,6 +65,7 @@ def test_an_earlier_and_longer_stall_does_not_hide_that_a_percentile_is_a_lower_
     assert is_lower_bound(found, P99)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("network_delay_ms", [5.0, 150.0])
 def test_requests_in_flight_do_not_change_a_steady_run(network_delay_ms: float) -> None:
     settings = {"network_delay_ms": network_delay_ms, "clients": 500, "warmup_s": 3.0}
@@ -75,6 +78,7 @@ def test_requests_in_flight_do_not_change_a_steady_run(network_delay_ms: float) 
     assert found["unanswered"] == 0
 
 
+@pytest.mark.long
 def test_waits_of_minutes_are_measured() -> None:
     timers = {"heartbeat_interval_ms": 5_000.0, "retransmit_timeout_ms": 5_000.0}
     stall = {"faults": "1 pause host 1; 1 pause host 2; 151 resume host 1", "duration_s": 160.0}

@@ -226,6 +226,7 @@ def test_the_capacity_of_a_store_is_that_after_its_loading(keys: int) -> None:
     assert usage_per_host(config)[Place.LEADER].bytes_out == pytest.approx(1009, abs=1)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.slow
 @pytest.mark.parametrize("reads", [0.5, 0.95])
 def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -> None:
@@ -267,7 +268,7 @@ def test_measured_usage_per_request_matches_the_computed_usage(
 @pytest.mark.slow
 @pytest.mark.parametrize(("batch_bytes", "window"), [(512, 4), (8192, 2)])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-@pytest.mark.sampled(every=4, first=1)
+@pytest.mark.long
 def test_throughput_never_exceeds_the_capacity(
     protocol: str, batch_bytes: int, window: int
 ) -> None:

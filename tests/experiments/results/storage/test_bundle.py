@@ -230,6 +230,7 @@ def test_a_bundle_of_results_has_the_code_and_one_command_that_repeats_them(fold
     assert "sh repeat.sh" in members["a_suite/README.txt"].decode()
 
 
+@pytest.mark.long
 def test_the_code_in_a_bundle_runs_without_an_installation(folder: Path, tmp_path: Path) -> None:
     subprocess.run(["tar", "-xf", bundle.write(folder / "a_suite"), "-C", tmp_path], check=True)
     command = [sys.executable, "-m", "paxoscope", "--version"]

@@ -199,6 +199,7 @@ def test_the_suite_is_saved_with_the_results_and_can_be_loaded(tmp_path: Path) -
     assert load_suite(str(tmp_path / "suite.toml")) == suite
 
 
+@pytest.mark.sampled(every=6)
 @pytest.mark.parametrize("moment", range(len(TABLES) + 1))
 def test_a_run_is_saved_with_all_its_tables_or_not_at_all(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, moment: int
@@ -286,6 +287,7 @@ def test_files_that_systems_add_do_not_matter(tmp_path: Path, name: str) -> None
     assert list(store.runs(tmp_path)["run_id"]) == ["a"]
 
 
+@pytest.mark.long
 def test_a_folder_may_be_named_by_text_and_by_one_of_its_files(tmp_path: Path) -> None:
     with ResultsWriter(str(tmp_path), SUITE) as writer:
         writer.save_run(row_of("a"), tables())
@@ -374,6 +376,7 @@ def _forget_checksums(folder: Path) -> None:
     (folder / "runs.parquet").write_bytes(store.encode(store.arrow(table)))
 
 
+@pytest.mark.long
 def test_a_table_of_a_run_without_one_of_its_columns_is_refused(tmp_path: Path) -> None:
     _record(tmp_path, "a")
     _forget_checksums(tmp_path)
@@ -405,6 +408,7 @@ def test_a_link_that_leads_out_of_a_folder_is_not_followed(tmp_path: Path) -> No
         (tmp_path / "aside").rename(path)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     "name", ["suite.toml", "runs.parquet", "timeline", "timeline/a.parquet", "runs.journal"]
 )
@@ -442,7 +446,7 @@ DAMAGED_TABLE = "damaged or replaced; restore it, or run the suite again, which 
 
 @pytest.mark.parametrize("knows_tables", [True, False], ids=["new", "released"])
 @pytest.mark.parametrize("name", ["runs", *TABLES])
-@pytest.mark.sampled(every=3)
+@pytest.mark.sampled(every=6)
 def test_a_flipped_bit_in_any_table_is_detected(
     tmp_path: Path, name: str, *, knows_tables: bool
 ) -> None:
@@ -599,6 +603,7 @@ def test_a_journal_is_void_after_another_program_has_replaced_the_table(
     assert list(store.runs(tmp_path)["commit"]) == ["x", "other"]
 
 
+@pytest.mark.long
 def test_a_reader_sees_every_saved_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(store, "SMALL", 4)
     names = [f"run-{number}" for number in range(24)]
@@ -610,6 +615,7 @@ def test_a_reader_sees_every_saved_run(tmp_path: Path, monkeypatch: pytest.Monke
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == names
 
 
+@pytest.mark.long
 def test_the_cost_of_a_run_does_not_grow_with_the_sweep(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -96,6 +96,7 @@ def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> 
     assert (cpu_s > 0).all()
 
 
+@pytest.mark.long
 def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
     config = RunConfig(
         protocol="tests.support.deliberate_bugs:STALE_PROTOCOL",
@@ -110,6 +111,7 @@ def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
     assert measured.evidence.keys() == {"history.edn"}
 
 
+@pytest.mark.long
 def test_replies_take_as_long_as_the_round_trips_between_regions(live: RayBackend) -> None:
     """The leader is in Paris, and Ohio is the nearest other region."""
     regions = "paris tokyo 60, paris ohio 20, tokyo ohio 50"
@@ -138,6 +140,7 @@ def test_large_messages_are_safe_with_ray_calls_as_transport(live: RayBackend) -
     assert_nothing_is_left()
 
 
+@pytest.mark.long
 def test_a_null_actor_is_measured_like_a_protocol(live: RayBackend) -> None:
     config = RunConfig(
         protocol="unreplicated", replicas=1, transport="ray", backend="null_actor", **SHORT
@@ -199,6 +202,7 @@ def test_faults_happen_in_the_window_and_are_in_the_tables(live: RayBackend) -> 
     assert run_metrics(config, measured.tables)["unavailability_s"] > 0
 
 
+@pytest.mark.long
 def test_an_exception_in_a_service_fails_its_run_but_not_the_sweep(
     live: RayBackend, tmp_path: Path
 ) -> None:
@@ -417,6 +421,7 @@ class BusyMachine(Machine):
         return found._replace(tables=tables, background_cpu_share=self._background_share, nodes=1)
 
 
+@pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("cores", "uplink", "dilations", "limit"),
     [
@@ -489,6 +494,7 @@ def test_a_run_during_which_the_machine_stood_still_is_invalid() -> None:
     assert "stood still" in PausedMachine().run(RunConfig(**SHORT), "").outcome
 
 
+@pytest.mark.sampled(every=5)
 @pytest.mark.parametrize(
     ("uplink", "queued", "latency_s", "lag_ms", "is_valid"),
     [

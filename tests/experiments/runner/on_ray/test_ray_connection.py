@@ -126,6 +126,7 @@ except Terminated:
 """
 
 
+@pytest.mark.long
 def test_a_signal_during_a_start_that_fails_leaves_no_processes() -> None:
     """A slow start is when users press Ctrl-C."""
     assert _run(INTERRUPTED_START, {}).stdout == "1 []\n"
@@ -167,6 +168,7 @@ def test_access_depends_only_on_the_token_whatever_the_auth_mode(
         assert (ended.stdout, ended.stderr) == ("in\n", "")
 
 
+@pytest.mark.long
 def test_a_ray_client_can_connect_with_the_token(guarded: Head) -> None:
     ended = _connect(guarded._replace(gcs=guarded.client), None, RIGHT)
     assert ended.stdout == "in\n", ended.stderr
@@ -255,7 +257,7 @@ def test_an_invalid_address_in_the_environment_is_named(monkeypatch: pytest.Monk
         "head:" + "9" * 5000,
     ],
 )
-@pytest.mark.sampled(every=3, first=1)
+@pytest.mark.sampled(every=6, first=4)
 def test_invalid_addresses_of_clusters_are_refused(address: str) -> None:
     with pytest.raises(
         InputError, match=r"^the address must be like HOST:6379 or ray://HOST:10001, with"

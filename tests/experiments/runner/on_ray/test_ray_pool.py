@@ -44,6 +44,7 @@ def on_ray(address: str, at_once: int = 2) -> SimulatedBackend:
     return SimulatedBackend(RayWorkerPool(address), at_once)
 
 
+@pytest.mark.long
 def test_ray_tasks_give_the_same_results_as_this_process(address: str, tmp_path: Path) -> None:
     sweep(tmp_path / "tasks", on_ray(address))
     sweep(tmp_path / "here", FakeBackend(simulate))

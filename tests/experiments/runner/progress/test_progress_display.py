@@ -109,6 +109,7 @@ def test_a_suite_with_faults_shows_waits_and_recovery_times() -> None:
     assert re.search(r" 0 kill host 1; 1 kill host leader .* 0\.800 +0\.900 +- +ok", table)
 
 
+@pytest.mark.long
 def test_a_failover_shows_both_parts_of_its_wait_or_neither() -> None:
     suite = msgspec.structs.replace(SUITE, axes={"faults": ["1 kill host leader"]})
     waits = {"unavailability_s": 0.9, "leaderless_s": 0.6, "retry_wait_s": 0.25}
@@ -136,6 +137,7 @@ def test_the_table_fits_80_columns_and_nothing_in_it_is_cut() -> None:
     assert " unreplicated " in table
 
 
+@pytest.mark.sampled(every=15)
 @pytest.mark.parametrize("name", shipped_suites())
 def test_the_verdicts_of_every_shipped_suite_are_visible_on_80_columns(name: str) -> None:
     suite = load_suite(name)

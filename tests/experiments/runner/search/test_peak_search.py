@@ -48,6 +48,7 @@ def found(tmp_path_factory: pytest.TempPathFactory):
     return run(tmp_path_factory.mktemp("peaks"), peak=True, loads_below_peak=3)
 
 
+@pytest.mark.long
 def test_the_peaks_are_what_the_links_can_carry(found) -> None:
     assert rates(found) == pytest.approx({"jpaxos": LINK_RPS / 2, "spaxos": LINK_RPS}, rel=0.05)
     peaks = found.points[found.points["peak_role"] == "at"]
@@ -56,6 +57,7 @@ def test_the_peaks_are_what_the_links_can_carry(found) -> None:
     assert "--peak" not in repr(found)
 
 
+@pytest.mark.long
 def test_smaller_loads_have_the_settings_of_their_peak(found) -> None:
     for _, curve in found.points.groupby("protocol"):
         assert list(curve["peak_role"]) == ["below"] * 3 + ["at"]
@@ -64,6 +66,7 @@ def test_smaller_loads_have_the_settings_of_their_peak(found) -> None:
     assert len(found.figure("latency_by_throughput").data) >= 4
 
 
+@pytest.mark.long
 def test_the_report_shows_the_chosen_settings_and_the_limits(found) -> None:
     page = found.report().read_text()
     section = page[page.index("Settings at the peaks") :].partition("</section>")[0]
@@ -72,11 +75,13 @@ def test_the_report_shows_the_chosen_settings_and_the_limits(found) -> None:
     assert "uplink of the leader" in section
 
 
+@pytest.mark.long
 def test_trials_are_stored_but_do_not_count(found) -> None:
     assert "trial" in set(store.all_runs(found.folder)["peak_role"])
     assert "trial" not in set(paxoscope.runs(found.folder)["peak_role"])
 
 
+@pytest.mark.long
 def test_a_finished_search_runs_nothing_again(found) -> None:
     before = store.all_runs(found.folder)[["run_id", "wall_s"]]
     run(found.folder.parent, peak=True, loads_below_peak=3)
@@ -144,6 +149,7 @@ def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_pat
     assert "--set clients=auto" in results.findings.reason
 
 
+@pytest.mark.long
 def test_a_precision_applies_to_the_peaks(tmp_path: Path) -> None:
     for precision in (0, 10):  # The longer runs replace the first one.
         results = run(tmp_path, peak=True, precision=precision, jitter_ms=1, protocol="jpaxos")
@@ -160,6 +166,7 @@ def test_the_search_chooses_the_option_with_the_highest_capacity(tmp_path: Path)
     assert peak["throughput_rps"] == pytest.approx(LINK_RPS, rel=0.1)
 
 
+@pytest.mark.long
 def test_runs_with_faults_have_no_peak_and_run_as_they_are(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, clients=5, faults="1 kill host follower")
     assert list(results.runs["tuned"]) == ["", ""]

@@ -56,6 +56,7 @@ def test_simulated_client_actors_have_no_cpu_and_steady_requests_in_flight() -> 
     assert found["in_flight_first_third"] == found["in_flight_last_third"] == config.clients
 
 
+@pytest.mark.long
 def test_a_run_that_takes_as_long_as_needed_has_a_window_of_its_own() -> None:
     config = RunConfig(**BASE | {"duration_s": 30.0, "run_length": "as_needed"})
     measured = simulate(config)
@@ -79,6 +80,7 @@ def test_a_store_is_loaded_before_the_window_begins() -> None:
     assert metrics["loading_share"] == 0
 
 
+@pytest.mark.long
 def test_reads_with_a_lease_take_one_round_trip_and_writes_take_two() -> None:
     """A message takes 1 ms. The leader must hear from a replica before it answers a write."""
     lease = {"protocol": "jpaxos", "reads_from": "leader", "window": 5, "kv_keys": 20}
@@ -96,6 +98,7 @@ STORE = {"service": "kv", "kv_writes": "put", "kv_keys": 560, "window": 5}
 """With an instance for each of 5 clients, a request takes 4 ms, and loading takes 0.45 s."""
 
 
+@pytest.mark.long
 def test_a_window_of_fixed_length_begins_when_the_store_is_loaded() -> None:
     config = RunConfig(**BASE | STORE)
     measured = simulate(config)
@@ -105,6 +108,7 @@ def test_a_window_of_fixed_length_begins_when_the_store_is_loaded() -> None:
     assert found["completed"] == pytest.approx(0.2 * 5 / 0.004, rel=0.03)
 
 
+@pytest.mark.long
 def test_a_store_that_is_loaded_within_the_warm_up_does_not_move_the_window() -> None:
     config = RunConfig(**BASE | STORE | {"warmup_s": 0.5})
     assert simulate(config).measured_config(config) == config
@@ -130,7 +134,7 @@ def test_the_window_waits_for_the_slowest_clients_to_load_their_keys() -> None:
 
 
 @pytest.mark.parametrize(("warmup_s", "kill_s"), [(0.1, 0.6), (1.0, 1.1)])
-@pytest.mark.sampled(every=2)
+@pytest.mark.long
 def test_faults_count_from_the_start_of_the_window(warmup_s: float, kill_s: float) -> None:
     config = RunConfig(**BASE | STORE | {"warmup_s": warmup_s, "faults": "0.1 kill host 2"})
     assert list(simulate(config).tables["events"]["time_s"]) == [pytest.approx(kill_s)]
@@ -191,6 +195,7 @@ def test_parallel_runs_give_the_same_results_as_sequential_runs(tmp_path: Path) 
     assert_equal_results(tmp_path / "one", tmp_path / "two")
 
 
+@pytest.mark.long
 @pytest.mark.slow
 def test_a_death_or_an_internal_error_of_a_process_fails_only_its_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

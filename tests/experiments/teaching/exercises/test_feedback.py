@@ -44,6 +44,7 @@ def at_the_moment(verdict: Verdict, replay: Replay) -> list[Delivery]:
     return [each for each in replay.deliveries if 1e3 * each.at_s == verdict.moment_ms]
 
 
+@pytest.mark.sampled(every=10, first=1)
 @pytest.mark.parametrize("mistake", STALLS)
 def test_a_stall_is_explained_and_opens_where_its_exchange_breaks_off(mistake: str) -> None:
     message, facts = STALLS[mistake]
@@ -62,6 +63,7 @@ def test_a_mistake_that_needs_no_fault_is_shown_without_one(mistake: str) -> Non
     assert "fault" not in verdict.reason
 
 
+@pytest.mark.long
 def test_a_small_quorum_is_shown_with_another_that_it_does_not_meet() -> None:
     """Two replicas are a quorum of three, but not of five."""
     verdict, replay = judged("quorum of two")

@@ -69,6 +69,7 @@ RELEASED_SOLUTIONS = {
 """What students have replaced in the files of the exercises that have changed since."""
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("name", RELEASED_SOLUTIONS)
 def test_a_released_file_fails_with_its_gap_and_passes_with_its_solution(name: str) -> None:
     text = (RELEASED / f"{name}.py").read_text()
@@ -78,6 +79,7 @@ def test_a_released_file_fails_with_its_gap_and_passes_with_its_solution(name: s
     assert judge(text) == Verdict(exercise=name, passed=True, cases=CASES)
 
 
+@pytest.mark.long
 def test_the_play_of_a_verdict_shows_the_failure_at_its_moment() -> None:
     verdict = judge(find("late_message").source)
     problems = run_case(read_case(verdict.play)).problems
@@ -90,6 +92,7 @@ def test_the_same_file_gets_the_same_verdict() -> None:
     assert judge(find("wrong_choice").source) == judge(find("wrong_choice").source)
 
 
+@pytest.mark.long
 def test_two_groups_that_never_decide_are_no_solution_either() -> None:
     text = find("small_quorum").source.replace("len(self.others) / 2", "len(self.others) + 1")
     assert re.search(PROMISED["lost_message"], judge(text).reason)
@@ -110,7 +113,7 @@ def test_the_judge_needs_only_packages_that_browsers_have() -> None:
 @pytest.mark.parametrize(
     "scenario", ["none", "network", "crash", "views", "full", "slow", "rivals", "tight"]
 )
-@pytest.mark.sampled(every=5, first=4)
+@pytest.mark.long
 def test_the_paxos_of_the_exercises_tolerates_faults(scenario: str) -> None:
     """All exercises about elections inherit from it."""
     judge(solution(find("early_answer")))  # Makes it known.
@@ -142,6 +145,7 @@ def test_a_mistake_is_explained_with_its_line(rule: str, reason: str) -> None:
     assert reason in verdict.reason
 
 
+@pytest.mark.long
 def test_replicas_that_share_memory_are_found() -> None:
     text = solution(find("forgetful_backup"))
     cheat = text.replace("class Replica(", "SEEN = []\n\n\nclass Replica(").replace(

@@ -118,6 +118,7 @@ def test_the_row_of_a_sweep_in_another_folder_names_it_and_has_no_results(folder
     assert "sweep" in other["protocol"]
 
 
+@pytest.mark.long
 def test_a_running_sweep_is_the_first_row_and_opens_its_current_run(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:
@@ -139,6 +140,7 @@ def test_a_running_sweep_is_the_first_row_and_opens_its_current_run(
         expect(first.get_by_text("S-Paxos")).to_have_count(0)
 
 
+@pytest.mark.long
 def test_runs_appear_although_the_page_never_saw_their_sweep(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:
@@ -151,6 +153,7 @@ def test_runs_appear_although_the_page_never_saw_their_sweep(
         expect(page.locator(POINTS)).to_have_count(2)
 
 
+@pytest.mark.long
 def test_the_plots_of_a_run_stay_until_the_next_has_some(page: Page, folder: Path) -> None:
     starting = msgspec.structs.replace(RUN, run_id="ba9876543210", name="the next")
     progress_file.write(folder, progress(run=starting))
@@ -165,6 +168,7 @@ def test_the_plots_of_a_run_stay_until_the_next_has_some(page: Page, folder: Pat
     expect(page.get_by_text("previous run")).to_have_count(0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("width", [1280, 390])
 def test_the_live_page_has_the_comparison_first_and_the_progress_once(
     browser: Browser, tmp_path: Path, folder: Path, width: int
@@ -195,6 +199,7 @@ def test_the_figure_starts_again_when_a_run_restarts(page: Page, folder: Path) -
         assert set(evaluate_on_figure(page, "it.data[0].y")) == {None, throughput_rps}
 
 
+@pytest.mark.long
 def test_faults_are_listed_and_marked_as_they_happen(page: Page, folder: Path) -> None:
     progress_file.write(folder, progress())
     expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
@@ -279,6 +284,7 @@ def test_a_sweep_that_was_killed_says_how_to_continue() -> None:
     assert "run the same command again" in current_run.describe(WatchedSweep(progress(), 12.0))
 
 
+@pytest.mark.long
 def test_the_live_page_asks_for_nothing_while_nothing_changes(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:

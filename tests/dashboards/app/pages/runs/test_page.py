@@ -76,6 +76,7 @@ def choose(page: Page, control: str, option: str) -> None:
     page.get_by_role("option", name=option, exact=True).click()
 
 
+@pytest.mark.long
 def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_path: Path) -> None:
     write_results(tmp_path / "before", grid_runs(request_bytes=(20, 200), window=(2, 5)))
     with open_site(browser, tmp_path) as site:
@@ -103,6 +104,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         expect(page.get_by_role("alert").filter(has_text="such as 8.4cm")).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_row_and_a_point_open_their_run_beside_the_table(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -130,6 +132,7 @@ def test_a_row_and_a_point_open_their_run_beside_the_table(
     page.wait_for_url("**/run?folder=before&run=*")
 
 
+@pytest.mark.long
 def test_the_table_is_exported_for_spreadsheets_and_papers(site: Site, tmp_path: Path) -> None:
     page = open_page(site)
     for name, start in (("CSV", "protocol,"), ("LaTeX", "\\begin{tabular}")):
@@ -194,6 +197,7 @@ def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> No
     assert "paxoscope run demo" in texts(runs_page.layout(ResultIndex(tmp_path), ""))
 
 
+@pytest.mark.long
 def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     """A shell must not execute the text of a setting."""
     name = "x; touch here"
@@ -207,6 +211,7 @@ def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     assert shlex.split(command)[5:] == ["--set", "clients=[100, 1000]", "--set", f"case={name}"]
 
 
+@pytest.mark.long
 def test_links_do_not_depend_on_the_location_of_the_results(tmp_path: Path) -> None:
     for root in ("here", "there"):
         write_results(tmp_path / root / "one", runs_of(clients=(10,)))
@@ -214,6 +219,7 @@ def test_links_do_not_depend_on_the_location_of_the_results(tmp_path: Path) -> N
     assert here.index.equals(there.index)
 
 
+@pytest.mark.long
 def test_a_link_to_missing_results_shows_an_error(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(10,)))
     page = runs_page.layout(ResultIndex(tmp_path), "folders=gone&ticked=0123&percentile=p50")

@@ -237,7 +237,7 @@ def assert_is_drawn_again(chosen: Selection, monkeypatch: pytest.MonkeyPatch) ->
 
 
 @pytest.mark.parametrize("state", VIEWS.values(), ids=VIEWS)
-@pytest.mark.sampled(every=4, first=2)
+@pytest.mark.sampled(every=20, first=14)
 def test_the_command_and_the_python_code_draw_the_figure_of_the_page(
     results: ResultIndex, state: RunsState, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -246,6 +246,7 @@ def test_the_command_and_the_python_code_draw_the_figure_of_the_page(
     assert_is_drawn_again(chosen, monkeypatch)
 
 
+@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("folders", [("clients",), ("clients", "again")])
 def test_ticked_rows_that_no_filter_describes_are_drawn_again(
     results: ResultIndex, folders: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
@@ -257,6 +258,7 @@ def test_ticked_rows_that_no_filter_describes_are_drawn_again(
     assert_is_drawn_again(chosen, monkeypatch)
 
 
+@pytest.mark.sampled(every=7)
 @pytest.mark.parametrize("state", VIEWS.values(), ids=VIEWS)
 def test_every_mark_with_a_hover_label_refers_to_a_point_or_run(
     results: ResultIndex, state: RunsState
