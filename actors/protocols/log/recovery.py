@@ -7,7 +7,7 @@ The rules are those of EpochSS in JPaxos. docs/internals/recovery.md explains wh
   incarnations.
 - A restarted replica queries all others. It rejoins only after a majority has responded, including
   the leader of the highest view among the responses. That leader knows every instance in which the
-  former incarnation may have voted.
+  former incarnation may have voted. Responses of former incarnations do not count.
 - Before it rejoins, it executes all instances that this leader had opened. In S-Paxos it also
   stores all batches that the responding replicas store.
 """
@@ -103,12 +103,16 @@ class Recovery:
         Only the first one of a view and incarnation counts. Otherwise the replica would have to
         reach a target that moves on forever.
         """
-        if message.epoch != self._epoch or not self.in_progress:
+        if message.epoch != self._epoch or not self.in_progress or self._is_stale(sender, message):
             return
         earlier = self._responses.get(sender)
-        has_restarted = earlier is not None and message.epochs[sender] != earlier.epochs[sender]
+        has_restarted = earlier is not None and message.epochs[sender] > earlier.epochs[sender]
         if earlier is None or message.view > earlier.view or has_restarted:
             self._responses[sender] = message
+
+    def _is_stale(self, sender: ReplicaId, response: RecoveryResponse) -> bool:
+        """Return whether `sender` has restarted since, and may have forgotten this restart."""
+        return response.epochs[sender] < self._epochs[sender]
 
     def rejoin_condition(self) -> tuple[View, Instance, list[int]] | None:
         """Return the conditions to rejoin, or None if they are not known yet.
@@ -117,11 +121,16 @@ class Recovery:
         sequence up to which all batches must be stored. Only protocols that disseminate batches
         have origins: an origin is the coordinator that has created and numbered a batch.
         """
-        if not self.in_progress or len(self._responses) < self._majority:
+        by_sender = {
+            sender: response
+            for sender, response in self._responses.items()
+            if not self._is_stale(sender, response)
+        }
+        if not self.in_progress or len(by_sender) < self._majority:
             return None
-        responses = self._responses.values()
+        responses = by_sender.values()
         view = max(response.view for response in responses)
-        leader_response = self._responses.get(leader_of(view, self._replicas))
+        leader_response = by_sender.get(leader_of(view, self._replicas))
         if leader_response is None or leader_response.view != view:
             return None
         origins = max(len(response.held) for response in responses)

@@ -396,6 +396,48 @@ def test_a_promise_of_a_former_incarnation_does_not_count_if_the_restart_is_know
     assert nodes.replicas[1].ordering.is_leader
 
 
+def test_a_late_response_of_a_former_incarnation_does_not_replace_a_newer_one() -> None:
+    nodes = system(replicas=5)
+    nodes.restart(R4)
+    nodes.give(R1, R4, RecoveryResponse(2, 0, 0, [], [1, 2, 1, 1, 2]))
+    nodes.give(R1, R4, RecoveryResponse(2, 0, 0, [9], [1, 1, 1, 1, 2]))
+    for sender in (R0, R2):
+        nodes.give(sender, R4, RecoveryResponse(2, 0, 0, [], [1, 1, 1, 1, 2]))
+    assert not nodes.replicas[4].ordering.is_recovering
+
+
+def test_a_restart_that_a_responder_has_forgotten_does_not_lead_to_two_decisions() -> None:
+    """Candidate 1 holds a promise of replica 2, and could lead without learning of its restart."""
+    nodes = system(replicas=7)
+
+    def settle_among(*hosts: ReplicaId) -> None:
+        nodes.settle_for_clients(lambda sent: not {sent[0].number, sent[1].number} <= {*hosts})
+
+    nodes.replicas[1].suspect_leader(nodes.now)
+    nodes.drain(R1)
+    nodes.deliver(Prepare, to=R2)
+    nodes.deliver(PrepareOk)
+    late_prepares = [sent for sent in nodes.lose(Prepare) if sent.receiver.number in (3, 6)]
+
+    nodes.restart(R2)
+    nodes.deliver(RecoveryQuery, to=R3)
+    nodes.deliver(RecoveryResponse)
+    late_queries = [sent for sent in nodes.lose(RecoveryQuery) if sent.receiver.number in (0, 4, 5)]
+    nodes.restart(R3)
+    settle_among(0, 3, 4, 5, 6)
+    nodes.arrive(late_queries)
+    settle_among(0, 2, 4, 5)
+
+    nodes.ask(0, (7, 1))
+    settle_among(0, 2, 4, 5)
+    nodes.arrive(late_prepares)
+    settle_among(1, 3, 6)
+    nodes.ask(1, (8, 1))
+    settle_among(1, 2, 3, 6)
+    assert (nodes.executed(0), nodes.executed(1)) != (commands((7, 1)), commands((8, 1)))
+    assert nodes.replicas[2].ordering.is_recovering
+
+
 def test_a_promise_without_incarnation_numbers_is_rejected() -> None:
     with pytest.raises(RemoteProtocolError):
         system().give(R2, R1, PrepareOk(1, 0, [], []))
