@@ -394,7 +394,7 @@ def _how_to_sweep(key: str, value: object) -> str:
     may_contain_commas = key in {"faults", "regions", "hosts_down", "host_labels", "client_labels"}
     if not isinstance(value, str) or "," not in value or may_contain_commas:
         return ""
-    as_list = f"; to run several values, write [{value}]"
+    as_list = f"; to run several values, write [{value.strip('[]')}]"
     if isinstance(KINDS[key], FloatType) and re.fullmatch(r"\d+,\d+\D*", value):
         return f"; for one value, write {value.replace(',', '.')}{as_list}"
     return as_list

@@ -302,6 +302,10 @@ OVERRIDE_ERRORS = {
         "clients = '10,20': must be a whole number from 1 to 4,194,304; "
         "to run several values, write [10,20]"
     ),
+    "clients=[10,20": (
+        "clients = '[10,20': must be a whole number from 1 to 4,194,304; "
+        "to run several values, write [10,20]"
+    ),
     "protocol=jpaxos, spaxo": (
         "protocol = 'jpaxos, spaxo': no protocol 'jpaxos, spaxo': there are compartmentalized, "
         "jpaxos, mandator, mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, "
