@@ -5,7 +5,7 @@ settings of runs.
 """
 
 import hashlib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Self
 from urllib.parse import urlencode
 
@@ -40,7 +40,7 @@ WIDE_AREA_DELAY_MS = 5.0
 
 _DEFAULT_SETTINGS: Mapping[str, Value] = {
     "backend": "simulation",
-    "protocol": "raft",
+    "protocol": "raft",  # It stands in for the user's service. No rule depends on this name.
     "profile": "srds12",
     "requests_per_frame_max": 128,
     # The search for a peak would gain a few percent with these three, at a high cost in latency.
@@ -120,6 +120,10 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         further = {key: check_setting(key, value) for key, value in settings.items()}
         question = cls(**checked, settings=further)
         config = question.config()
+        for field, cause in _undone_fields(question, config):
+            if given.get(field) is not None:
+                reason = f"has no effect with {cause}; give only one of them"
+                raise ArgumentError(field, given[field], reason)
         if conflict := conflict_of(config):
             raise InputError(conflict)
         if not has_peak(config):
@@ -286,6 +290,16 @@ def _check_field(key: str, value: Any) -> Any:
         raise ArgumentError(key, value, str(error)) from error
 
 
+def _undone_fields(question: Question, config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield each field that further settings leave without an effect, and these settings."""
+    if question.link_mbit_s not in (None, config.egress_mbit_s, config.ingress_mbit_s):
+        yield "link_mbit_s", "the settings egress_mbit_s and ingress_mbit_s"
+    if config.disk != NONE and config.crash_model != "full":
+        yield "disk", f"the setting crash_model = {config.crash_model!r}"
+    if config.workload != NONE and config.service == "null":
+        yield "workload", f"the setting service = {config.service!r}"
+
+
 def _field_from_setting(field: str, value: Any, given: Mapping[str, Any]) -> Any:
     """Return a field that is given as its setting. Raise InputError if it has two values."""
     setting = _SETTING_OF[field]
@@ -293,8 +307,7 @@ def _field_from_setting(field: str, value: Any, given: Mapping[str, Any]) -> Any
         normal_value = _check_field(field, value)
     except ArgumentError as error:
         raise InputError(f"{setting} = {value!r}: {error.reason}") from error
-    # The command and the function always pass `replicas`, also if it is the default.
-    if given.get(field) not in (None, getattr(Question(), field), normal_value):
+    if given.get(field) not in (None, normal_value):
         reason = f"contradicts the setting {setting} = {value!r}; give only one of them"
         raise ArgumentError(field, given[field], reason)
     return normal_value

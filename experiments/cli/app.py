@@ -104,6 +104,8 @@ def reproduce(
     """Repeat the evaluation of S-Paxos and check its claims, or validate the model."""
     from experiments.cli.scorecards import show_reproduction, show_validation
     from experiments.reproduction import reproduce as reproduction
+    from experiments.reproduction.figures import suites_of
+    from experiments.reproduction.selection import wanted_figures
 
     console = Terminal()
     if evaluation == "validation":
@@ -120,6 +122,9 @@ def reproduce(
 
         options.refuse(options.given(backend=backend, precision=precision), "is not for real hosts")
         return measure(figure or [], claim or [], out=out, quick=quick, address=address)
+    wanted = wanted_figures(evaluation, figure or [], claim or [], quick=quick)
+    if address and not suites_of(wanted):
+        options.note("--address is ignored, because no suite runs. This machine counts messages")
     result = reproduction.reproduce(
         evaluation,
         figure or [],
@@ -266,7 +271,9 @@ def submit(
 
 @app.command(rich_help_panel=_START)
 def advise(
-    replicas: Annotated[int, option("N", "Number of hosts, which is odd.")] = 3,
+    replicas: Annotated[
+        int | None, option("N", "Number of hosts, which is odd. Default: 3.")
+    ] = None,
     link: Annotated[
         str | None, option("RATE", "Of each host, in Mbit/s. Default: 1 Gbit/s.")
     ] = None,

@@ -53,7 +53,7 @@ def test_a_meaningless_zero_is_refused(field: str, zero: Any) -> None:
 
 def test_a_field_and_its_setting_must_agree() -> None:
     assert Question.of({"cpu_us": "1 ms"}, {"cpu_us_per_client_request": 1000}).cpu_us == 1000
-    assert Question.of({"replicas": 3}, {"replicas": 5}).replicas == 5, "3 is the default"
+    assert Question.of({"replicas": None}, {"replicas": 5}).replicas == 5
     with pytest.raises(paxoscope.ArgumentError, match="modelled_cores"):
         Question.of({"cores": 2}, {"modelled_cores": 4})
 

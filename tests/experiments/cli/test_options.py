@@ -6,10 +6,11 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner, Result
 
-from experiments.cli import bench, run, tune
+from experiments.cli import advise, bench, run, tune
 from experiments.cli.app import app
 from experiments.errors import RunFailed
 from experiments.jobs import submit
+from experiments.reproduction import reproduce
 
 
 @pytest.fixture(autouse=True)
@@ -21,9 +22,12 @@ def _without_runs(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
     monkeypatch.chdir(tmp_path)
     (tmp_path / "live.toml").write_text("[base]\nclients = 5")
+    (tmp_path / "free.toml").write_text("[base]\nreplicas = 5")
     for module, name in ((run, "run_suite"), (tune, "tune"), (bench, "RayBackend")):
         monkeypatch.setattr(module, name, stop)
     monkeypatch.setattr(submit, "submit", stop)
+    monkeypatch.setattr(advise, "advise", stop)
+    monkeypatch.setattr(reproduce, "reproduce", stop)
 
 
 def _invoke(line: str) -> Result:
@@ -46,7 +50,9 @@ def _notes(result: Result) -> list[str]:
         ("run demo --peak --no-peak", "--no-peak"),
         ("run demo --set repeats_max=5", "repeats_max"),
         ("run demo --set loads_below_peak=2", "loads_below_peak"),
+        ("run live.toml --peak --set loads_below_peak=2", "loads_below_peak"),
         ("run live.toml --parallel 2", "--parallel"),
+        ("reproduce --figure messages --address local", "--address"),
         ("submit live.toml --address http://127.0.0.1:1 --parallel 2", "--parallel"),
         ("tune tuning --p99-ms 5 --set p99_ms_max=9", "p99_ms_max"),
         ("bench --replicas 3 --replicas 5", "--replicas"),
@@ -65,7 +71,8 @@ def test_an_option_without_effect_is_named_in_a_note(line: str, named: str) -> N
     "line",
     [
         "run demo --set clients=[64,128] --set replicas=5 --parallel 2",
-        "run demo --peak --precision 5 --set repeats_max=5 --set loads_below_peak=2",
+        "run free.toml --peak --precision 5 --set repeats_max=5 --set loads_below_peak=2",
+        "reproduce --figure messages --figure throughput-clients --address local",
         "bench --clients 1 --clients 2 --set replicas=5",
         "testbed run no-such-program --hosts 1 --hosts 2",
     ],
@@ -82,12 +89,29 @@ def test_options_that_all_apply_get_no_note(line: str) -> None:
         ("tune tuning --p99-ms 5 --set peak=true", "--set peak"),
         ("reproduce validation --precision 0", "--precision"),
         ("grade a.py --json x --csv ./x", "--csv"),
+        ("advise --replicas 3 --set replicas=5", "--replicas"),
+        ("advise --link 100 --set egress_mbit_s=10 --set ingress_mbit_s=20", "--link"),
+        ("advise --disk ssd --set crash_model=crash_stop", "--disk"),
+        ("advise --workload ycsb-a --set service=null", "--workload"),
     ],
 )
 def test_an_option_that_a_command_cannot_follow_is_refused(line: str, named: str) -> None:
     result = _invoke(line)
     assert result.exit_code == 2
     assert result.stderr.startswith(f"paxoscope: {named} ")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "advise --set replicas=5",
+        "advise --replicas 5 --set replicas=5",
+        "advise --link 100 --set egress_mbit_s=10",
+        "advise --disk none --workload none --set crash_model=crash_stop",
+    ],
+)
+def test_a_setting_that_contradicts_no_option_is_accepted(line: str) -> None:
+    assert "stopped" in _invoke(line).stderr
 
 
 def test_a_hint_for_several_files_is_named_in_a_note(tmp_path: Path) -> None:
