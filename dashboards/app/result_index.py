@@ -29,6 +29,7 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
+from experiments.results import suite_order
 from experiments.results.estimates.points import POINT, aggregate_repeats
 from experiments.results.storage import progress_file, store
 from experiments.results.storage.atomic_files import link_out
@@ -307,7 +308,7 @@ def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
         return pd.DataFrame()
     if len(parts) == 1:
         return parts[0]
-    return pd.concat(parts)
+    return suite_order.concatenated(parts)
 
 
 def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:

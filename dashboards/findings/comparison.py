@@ -16,9 +16,8 @@ import pandas as pd
 from dashboards.findings.sweep import Settings, Sweep
 from dashboards.plots.curves import Curve
 from experiments.results.bottlenecks.host_resources import own_capacities
-from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.estimates.estimate import Contrast, contrast
-from experiments.results.estimates.gains import Gain, Peak, compare_peaks, is_held_back, shows_limit
+from experiments.results.estimates.gains import Gain, Peak, compare_peaks, shows_limit
 from experiments.results.estimates.peaks import AT, has_peaks
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, RunOrPoint, cell, points_in
@@ -180,11 +179,6 @@ def compared_point(curve: Curve, along: str) -> Point:
     if along == "clients" and last["peak_role"] == AT:
         return last
     return max(curve.records, key=throughput_of)
-
-
-def reached_peak(point: Point) -> bool:
-    """Return whether a point saturated a resource, and its fixed settings did not hold it back."""
-    return is_peak(point) and not is_held_back(point)
 
 
 def limiting_point(curve: Curve, along: str) -> Point:

@@ -11,11 +11,18 @@ from pathlib import Path
 from dashboards.findings.comparison import Comparison, compare
 from dashboards.findings.facts import reversal_in_words
 from dashboards.findings.gain_spread import GainAt, GainSpread
-from dashboards.findings.peaks import NO_PEAK, missed_peaks, peaks_fact, saturated, what_limited
+from dashboards.findings.peaks import (
+    NO_PEAK,
+    missed_clause,
+    missed_peaks,
+    peaks_fact,
+    saturated,
+    what_limited,
+)
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.sweep import Sweep
 from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
-from dashboards.findings.trends import are_close, is_flat, trends
+from dashboards.findings.trends import are_close, trends
 from dashboards.findings.words import SAME, UNCLEAR, names_of, other_options, values_of
 from dashboards.style.theme import protocol_name
 from experiments.analysis.wording import sentences
@@ -42,9 +49,10 @@ def of_gains(sweep: Sweep, spreads: Sequence[GainSpread], folder: Path | None) -
     by_weight = sorted(main.gains, key=_weight, reverse=True)
     if len(spreads) == 1 and len(sweep.combinations) <= NAMED_MAX:
         sentence = sentences(*(_one_combination(at, words) for at in by_weight))
-        details = []
+        details = [_where_unknown(main)]
     else:
-        sentence = sentences(_all_combinations(sweep, spreads, words), _left_out(spreads, words))
+        sentence = sentences(_all_combinations(spreads, words), _left_out(spreads, words))
+        sentence = sentences(sentence, _where_unknown(main))
         details = [_extremes(main, words, is_alone=len(spreads) == 1), _trend(sweep, main, words)]
         details += [_further_gains(known), _reversal(main, words)]
     losses = [_loss(spread, words) for spread in known]
@@ -52,6 +60,7 @@ def of_gains(sweep: Sweep, spreads: Sequence[GainSpread], folder: Path | None) -
     foremost = by_weight[0].pair
     reason = sentences(
         *details,
+        *(_where_unknown(spread) for spread in spreads[1:_IN_SENTENCE_MAX]),
         *losses[_IN_SENTENCE_MAX:],
         words.own_settings(),
         words.gaps(),
@@ -78,8 +87,7 @@ def _one_combination(at: GainAt, words: SweepWords) -> str:
     slower, faster = names_of(at.pair)
     gain = at.pair.gain
     if not at.is_known:
-        below = {"at least": f"{faster} did not reach", "at most": f"{slower} did not reach"}
-        clause = f"{below.get(gain.bound, 'neither reached')} its peak"
+        clause = missed_clause(at.pair.points_at_limit)
     elif gain.verdict == "equal":
         clause = f"{slower} and {faster} reach about the same peak throughput"
     else:
@@ -87,7 +95,7 @@ def _one_combination(at: GainAt, words: SweepWords) -> str:
     return f"{words.opening(at.combination.settings)}{clause}."
 
 
-def _all_combinations(sweep: Sweep, spreads: Sequence[GainSpread], words: SweepWords) -> str:
+def _all_combinations(spreads: Sequence[GainSpread], words: SweepWords) -> str:
     """Return the range of the gains of the first protocols, and what was varied."""
     known = [spread for spread in spreads if spread.known]
     main, *others = known[:_IN_SENTENCE_MAX]
@@ -103,14 +111,9 @@ def _all_combinations(sweep: Sweep, spreads: Sequence[GainSpread], words: SweepW
     places = {tuple(at.combination.settings.values()) for at in all_known}
     if len(places) == 1:
         return f"{words.opening(main.known[0].combination.settings)}{claim}{noise}."
-    is_complete = all(len(spread.known) == len(sweep.combinations) for spread in known)
-    if is_complete and all(map(_is_constant, known)):
-        scope = f"almost regardless of {words.nouns(sweep.varied)}"
-    else:
-        scope = words.scope()
     if any(spread.unknown for spread in known):
         claim = f"{'where' if words.shared() else 'Where'} the peaks can be compared, {claim}"
-    return f"{words.opening(words.shared())}{claim}, {scope}{noise}."
+    return f"{words.opening(words.shared())}{claim}, {words.scope()}{noise}."
 
 
 def _left_out(spreads: Sequence[GainSpread], words: SweepWords) -> str:
@@ -127,12 +130,20 @@ def _left_out(spreads: Sequence[GainSpread], words: SweepWords) -> str:
     return f"The gain is unknown {'; and '.join(clauses)}." if clauses else ""
 
 
+def _where_unknown(spread: GainSpread) -> str:
+    """Return the ratios of the measured throughputs where the gain is unknown; or ""."""
+    ratios = sorted(at.gain.times.value for at in spread.gains if not at.is_known)
+    if not ratios:
+        return ""
+    span = " to ".join(dict.fromkeys(map(format_ratio, (ratios[0], ratios[-1]))))
+    return (
+        f"Where the gain is unknown, {protocol_name(spread.protocol)} had {span} times the "
+        f"throughput of {protocol_name(spread.baseline)}."
+    )
+
+
 def _can_be_ranked(spread: GainSpread) -> bool:
     return not are_close([at.gain.times.value for at in spread.known])
-
-
-def _is_constant(spread: GainSpread) -> bool:
-    return is_flat([reading.result for reading in spread.readings])
 
 
 def _noise(gains: Sequence[GainAt]) -> str:
@@ -153,10 +164,13 @@ def _range(spread: GainSpread) -> str:
         if any(at.gain.bound == "at least" for at in spread.known):
             return smallest._replace(bound="at least").in_words
         return largest._replace(bound="at most").in_words
+    highest = spread.known[-1].gain
+    has_hidden_bound = largest.bound != highest.bound
+    if smallest.bound == "at least" or (smallest.bound == "exact" and has_hidden_bound):
+        # Another gain may pass the highest one, so the words "at least" cover the whole range.
+        top = _number(highest).removeprefix("at least ")
+        return f"{_number(smallest._replace(bound='at least'))} to {top} times"
     opening = "" if smallest.bound == "exact" else "from "
-    if largest.bound == "at least" and spread.known[-1].gain.bound == "exact":
-        # Another gain may be higher. As a bound, this one would be rounded unlike in its fact.
-        return f"{opening}{_number(smallest)} to {_number(spread.known[-1].gain)} or more times"
     return f"{opening}{_number(smallest)} to {_number(largest)} times"
 
 
@@ -195,13 +209,7 @@ def _trend(sweep: Sweep, spread: GainSpread, words: SweepWords) -> str:
     if len(sweep.varied) < 2 or not _can_be_ranked(spread):
         return ""
     predicate = words.trends(trends(spread.readings, sweep))
-    if not predicate:
-        return ""
-    if not spread.unknown:
-        return f"It {predicate}."
-    known = [at.combination.settings for at in spread.known]
-    where = words.places(known, everywhere="in every combination")
-    return f"It is known {where}, and there it {predicate}."
+    return f"It {predicate}." if predicate else ""
 
 
 def _further_gains(known: Sequence[GainSpread]) -> str:

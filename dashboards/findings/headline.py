@@ -16,7 +16,6 @@ from dashboards.findings.comparison import (
     Comparison,
     compared_point,
     limiting_point,
-    reached_peak,
 )
 from dashboards.findings.gain_answer import of_gains
 from dashboards.findings.gain_spread import gain_spreads
@@ -57,6 +56,7 @@ from experiments.results.bottlenecks.limits import (
     saturates_leader,
 )
 from experiments.results.estimates.estimate import in_words, ranked
+from experiments.results.estimates.gains import reached_peak
 from experiments.results.estimates.peaks import BELOW, has_peaks
 from experiments.results.estimates.points import is_valid
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT

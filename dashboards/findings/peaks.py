@@ -12,7 +12,7 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards.findings.comparison import limiting_point, limits_of, reached_peak
+from dashboards.findings.comparison import limiting_point, limits_of
 from dashboards.findings.study import Fact
 from dashboards.findings.sweep import Settings, Sweep
 from dashboards.findings.sweep_words import NAMED_MAX, SweepWords
@@ -21,7 +21,7 @@ from experiments.analysis.wording import sentences
 from experiments.results.bottlenecks.host_resources import has_real_hosts, is_real
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.bottlenecks.limits import Cause, Place, busiest_resource, cause_of
-from experiments.results.estimates.gains import is_held_back
+from experiments.results.estimates.gains import is_held_back, reached_peak
 from experiments.results.rows import Point
 from experiments.results.storage import store
 from experiments.results.word_lists import listed
@@ -51,6 +51,15 @@ def what_limited(points: Sequence[Point]) -> str:
 def _limit_below_peak(point: Point) -> str:
     limit = limit_in_words(point)
     return f"{limit} {_HELD_BACK}" if is_held_back(point) else limit
+
+
+def missed_clause(points: Sequence[Point]) -> str:
+    """Return a clause such as "Raft did not reach its peak" on those points that are no peaks."""
+    missed = [point for point in points if not reached_peak(point)]
+    names = list(dict.fromkeys(map(name_of, missed)))
+    is_open = any(is_held_back(each) or cause_of(each) is Cause.UNDETERMINED for each in missed)
+    verb = "may not have reached" if is_open else "did not reach"
+    return f"{listed(names)} {verb} {'its peak' if len(names) == 1 else 'their peaks'}"
 
 
 def missed_peaks(sweep: Sweep, folder: Path | None) -> str:
@@ -90,14 +99,16 @@ def _missed_sentences(
     words = SweepWords(sweep)
     names_by_places = defaultdict(list)
     for name, places in missed.items():
-        names_by_places[words.places([settings for settings, _ in places], named_max)].append(name)
+        some = [settings for settings, _ in places]
+        names_by_places[words.places(some, named_max)].append(name)
     for where, names in names_by_places.items():
-        limits = dict.fromkeys(_limit_below_peak(p) for name in names for _, p in missed[name])
-        subject, verb = ("its peak", "it was") if len(names) == 1 else ("their peaks", "they were")
+        points = [point for name in names for _, point in missed[name]]
+        limits = dict.fromkeys(map(_limit_below_peak, points))
+        verb = "it was" if len(names) == 1 else "they were"
         why = ""
         if all(limits) and len(limits) <= 2:
             why = f": {verb} limited by {' or by '.join(limits)}"
-        yield f"{listed(names)} did not reach {subject} {where}{why}."
+        yield f"{missed_clause(points)} {where}{why}."
 
 
 def saturated(sweep: Sweep) -> str:

@@ -25,8 +25,8 @@ _NOUNS = {
     "reads_from": "the read path",
     "protocol_options": "the choice of options",
     "regions": "the choice of regions",
-    "egress_mbit_s": "the uplink",
-    "ingress_mbit_s": "the downlink",
+    "egress_mbit_s": "the uplink rate",
+    "ingress_mbit_s": "the downlink rate",
     "tuned": "the search for the peak",
     **{key: f"the {key}" for key in ("backend", "case", "disk", "profile", "service")},
     **{key: f"the {key}" for key in ("transport", "window", "workload")},
@@ -127,13 +127,14 @@ class SweepWords:
         return f"in {len(some)} of {total} combinations, such as {self.place(some[0])}"
 
     def trends(self, by_setting: Mapping[str, Trend]) -> str:
-        """Return a predicate such as "grows with the number of hosts"; "" without trends."""
-        clauses = []
-        for trend in Trend:
-            if keys := [key for key, found in by_setting.items() if found is trend]:
-                conjunction = "or" if trend is Trend.FLAT else "and"
-                clauses.append(f"{trend.value} {self.nouns(keys, conjunction)}")
-        return ", and ".join(clauses)
+        """Return a predicate such as "falls as the window increases"; "" without trends."""
+        keys_by_trend = defaultdict(list)
+        for key, trend in by_setting.items():
+            keys_by_trend[trend].append(key)
+        return ", and ".join(
+            f"{trend.value} as {self.nouns(keys, 'or')} increases"
+            for trend, keys in keys_by_trend.items()
+        )
 
     def own_settings(self) -> str:
         """Return a sentence on the settings in which the protocols differ; "" if they do not."""

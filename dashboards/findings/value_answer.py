@@ -14,7 +14,7 @@ from dashboards.findings.comparison import compared_point
 from dashboards.findings.study import Fact, Findings
 from dashboards.findings.sweep import Combination, Settings, Sweep
 from dashboards.findings.sweep_words import NAMED_MAX, SweepWords, upper_first
-from dashboards.findings.trends import Reading, Trend, is_flat, split_trends, trends
+from dashboards.findings.trends import Reading, are_close, is_flat, trends
 from dashboards.findings.words import (
     all_have_prefix,
     behind,
@@ -27,7 +27,14 @@ from dashboards.findings.words import (
 from dashboards.style.theme import protocol_name
 from experiments.analysis.wording import sentences
 from experiments.results.estimates.bounds import Bounded
-from experiments.results.estimates.estimate import Estimate, contrast, in_words, leading, ranked
+from experiments.results.estimates.estimate import (
+    SAME_SHARE,
+    Estimate,
+    contrast,
+    in_words,
+    leading,
+    ranked,
+)
 from experiments.results.estimates.intervals import Interval
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.rows import Point
@@ -38,9 +45,6 @@ _IN_SENTENCE_MAX = 3
 
 _FACTS_MAX = 4
 """Up to so many combinations get a fact each. Of more, only the extremes do."""
-
-_TRENDS_MAX = 4
-"""Trends that only some protocols have are left out if they need more sentences than these."""
 
 _NOTABLE_LEAD_TIMES = 1.25
 """A smaller lead is named only if a protocol has it in at least half of the combinations."""
@@ -92,7 +96,7 @@ def of_values(sweep: Sweep, quantity: Quantity, condition: str = "") -> Findings
         details = [
             _further_values(sweep, measure),
             _extremes(sweep, quantity, words),
-            *_trends(sweep, by_protocol, measure, words),
+            _trends(sweep, by_protocol, words),
         ]
         winners = _winners(sweep, quantity, words)
         if overloads:  # They weigh more than the values that remain.
@@ -164,16 +168,12 @@ def _predicate(
         return f"is {in_words_of(ordered, measure)}"
     if not by_protocol:
         names = listed(map(protocol_name, sweep.protocols))
-        return f"{link} {names} has no steady value, regardless of {words.nouns(sweep.varied)}"
+        return f"{link} {names} has no steady value, {words.scope()}"
     points = [(each, point) for each in sweep.combinations for point in points_of(sweep, each)]
     if len(points) <= NAMED_MAX and len(sweep.protocols) == 1:
         values = [f"{in_words(point, measure)} {words.place(at.settings)}" for at, point in points]
         return f"{link} {name_of(points[0][1])} is {', and '.join(values)}"
-    is_constant = all(is_flat([*map(_bounded, values)]) for values in by_protocol.values())
-    is_complete = sum(map(len, by_protocol.values())) == len(points) > len(by_protocol)
     scope = words.scope()
-    if is_constant and is_complete:
-        scope = f"almost regardless of {words.nouns(sweep.varied)}"
     if len(sweep.protocols) == 1:
         ((protocol, only),) = by_protocol.items()
         unless = _unless_overloaded(sweep, protocol, measure)
@@ -277,9 +277,13 @@ def _extremes(sweep: Sweep, quantity: Quantity, words: SweepWords) -> str:
             if ties := [each.settings for each in values if _may_tie(each.estimate, extreme)]:
                 place = words.places(ties, everywhere="throughout")
                 names_by_place[place].append(protocol_name(protocol))
+        rivals = [each.estimate for each in everywhere if not _may_tie(each.estimate, extreme)]
+        is_narrow = any(are_close([rival.value, extreme.value]) for rival in rivals)
+        margin = f" (by less than {SAME_SHARE:.0%})" if is_narrow else ""
         if len(by_protocol) == 1:
-            return next(iter(names_by_place))
-        return ", or ".join(f"for {listed(names)} {at}" for at, names in names_by_place.items())
+            return next(iter(names_by_place)) + margin
+        places = (f"for {listed(names)} {at}" for at, names in names_by_place.items())
+        return ", or ".join(places) + margin
 
     opening = _apart_from_overloads(sweep, measure)
     if common is not sweep:
@@ -298,31 +302,17 @@ def _may_tie(one: Estimate, other: Estimate) -> bool:
     return one.number == other.number or (one.is_lower_bound and other.is_lower_bound)
 
 
-def _trends(
-    sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], measure: str, words: SweepWords
-) -> Iterator[str]:
-    """Yield the trends that all protocols share, and then those that only some have."""
-    if all(is_flat([*map(_bounded, values)]) for values in by_protocol.values()):
-        return
-    names_by_trend: defaultdict[tuple[str, str, Trend], list[str]] = defaultdict(list)
-    for protocol, values in by_protocol.items():
-        readings = [Reading(each.settings, _bounded(each)) for each in values]
-        found = trends(readings, sweep)
-        for key in sweep.varied:
-            parts = [({}, found[key])] if key in found else split_trends(readings, sweep, key)
-            for settings, trend in parts:
-                names_by_trend[words.where(settings), key, trend].append(protocol_name(protocol))
-    by_subject: defaultdict[tuple[str, str], dict[str, Trend]] = defaultdict(dict)
-    for (where, key, trend), names in names_by_trend.items():
-        who = "" if len(names) == len(sweep.protocols) else f"for {listed(names)}"
-        by_subject[who, where][key] = trend
-    shared = by_subject.pop(("", ""), None)
-    if shared and len(sweep.combinations) > NAMED_MAX:
-        yield f"{_apart_from_overloads(sweep, measure)} {words.trends(shared)}."
-    if len(by_subject) <= _TRENDS_MAX:
-        unless = ", apart from overloads" if _overloads(sweep, measure) else ""
-        for subject, own in by_subject.items():
-            yield f"{upper_first(' '.join(subject).strip())}, it {words.trends(own)}{unless}."
+def _trends(sweep: Sweep, by_protocol: Mapping[str, Sequence[_Value]], words: SweepWords) -> str:
+    """Return the trends that every protocol has; "" if the extremes already show them."""
+    if len(sweep.combinations) <= NAMED_MAX:
+        return ""
+    of_protocols = []
+    for name in sweep.protocols:
+        readings = [Reading(each.settings, _bounded(each)) for each in by_protocol.get(name, ())]
+        of_protocols.append(trends(readings, sweep))
+    first, *others = of_protocols
+    shared = dict(item for item in first.items() if all(item in each.items() for each in others))
+    return f"It {words.trends(shared)}." if shared else ""
 
 
 def _places_by_winner(sweep: Sweep, measure: str) -> tuple[dict[str, list[Settings]], int]:
@@ -482,7 +472,7 @@ def _facts(
             text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
         else:
             value = upper_first(in_words(points[0], quantity.measure))
-            text = f"This is the {quantity.name} {quantity.link} {name_of(points[0])}."
+            text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
         yield Fact(title + pair, value, text, combination.settings)
 
 

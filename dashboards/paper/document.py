@@ -95,13 +95,16 @@ def _figures(folder: Path, runs: pd.DataFrame) -> Iterator[tuple[str, go.Figure,
     findings = find(runs, points, folder)
     if findings.plot and findings.plot not in plots:
         plots.insert(0, findings.plot)
-    if findings.varied and not findings.plot:
+    if findings.varied:
         of_sweep, further = figures_of_sweep(findings, points, plots)
         compared = runs if findings.runs is None else findings.runs
         for each in of_sweep:
             same = _THROUGHPUT_BY.get(each.options.get("x", ""))
-            if each.plot is headline.throughput and same and same in plots:
-                further = list(dict.fromkeys([same, *further]))
+            if each.plot is findings.plot:
+                yield _usual_figure(each.plot, folder, runs)
+            elif each.plot is headline.throughput and same and same in plots:
+                further = [plot for plot in further if plot is not same]
+                yield _usual_figure(same, folder, runs)
             elif each.plot in _FILE_NAMES:
                 figure = each.draw(folder, runs, points, findings)
                 if isinstance(figure, Failure):
@@ -110,8 +113,14 @@ def _figures(folder: Path, runs: pd.DataFrame) -> Iterator[tuple[str, go.Figure,
                 yield _FILE_NAMES[each.plot], figure, caption
         plots = further
     for plot in plots:
-        figure = figures.draw(plot, folder, runs)
-        yield plot.__name__, figure, captions.of_figure(plot, figure, runs)
+        yield _usual_figure(plot, folder, runs)
+
+
+def _usual_figure(
+    plot: theme.Plot[...], folder: Path, runs: pd.DataFrame
+) -> tuple[str, go.Figure, str]:
+    figure = figures.draw(plot, folder, runs)
+    return plot.__name__, figure, captions.of_figure(plot, figure, runs)
 
 
 def _save_images(

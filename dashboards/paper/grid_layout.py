@@ -240,7 +240,11 @@ class _Grid:
             return _PANEL_GAP
         titles = (height_of(title, TEXT) + _GAP for title, _ in self._y_titles[number])
         widest = max(width_of(text, SMALL_TEXT) for text in labels)
-        return _GAP / 2 + max(titles, default=_GAP) + widest + _TICK
+        return self._indent(number) + max(titles, default=_GAP) + widest + _TICK
+
+    def _indent(self, number: int) -> float:
+        """Return the space left of a column's y titles. A neighbour's last x label needs some."""
+        return _TICK + _GAP / 2 if number and self._y_titles[number] else _GAP / 2
 
     def _fit_axes(self, figure: go.Figure, panel: _Panel) -> None:
         """Set the ranges and labels of a panel's axes, and fit its markers and their texts."""
@@ -296,7 +300,7 @@ class _Grid:
         for number, titles in enumerate(self._y_titles):
             for title, sharing in titles:
                 first, last = (places[each.row, each.column] for each in (sharing[0], sharing[-1]))
-                left = first.left - self._margins[number] + _GAP / 2
+                left = first.left - self._margins[number] + self._indent(number)
                 middle = (first.top + last.bottom) / 2
                 yield _text(title, left, middle, TEXT, xanchor="left", textangle=-90)
 

@@ -108,7 +108,9 @@ def _set_symbol(trace: go.Scatter, curve_number: int) -> None:
     if has_symbol_per_point:
         # Whether a point is hollow has a meaning here, so only the shape changes.
         shape = _FILLED_SYMBOLS[curve_number % len(_FILLED_SYMBOLS)]
-        trace.marker.symbol = [symbol.replace("circle", shape) for symbol in trace.marker.symbol]
+        trace.marker.symbol = [
+            f"{shape}-open" if symbol.endswith("-open") else shape for symbol in trace.marker.symbol
+        ]
     else:
         trace.marker.symbol = _SYMBOLS[curve_number % len(_SYMBOLS)]
 

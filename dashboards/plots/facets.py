@@ -7,6 +7,7 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from operator import itemgetter
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -26,7 +27,7 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.estimates.estimate import AT_LEAST, Estimate
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import cell
+from experiments.results.rows import Point, cell
 
 Draw = Callable[[Curve, str, str], Sequence[Json]]
 """Returns the traces of a curve, given the columns of both axes. The first one has its markers."""
@@ -170,11 +171,13 @@ def bars(
     *,
     measures_in: Direction = "rows",
     numbers: Mapping[str, str] = {},
+    number_of: Callable[[Point], str] | None = None,
     **options: Any,
 ) -> go.Figure:
     """Plot measures as a group of bars for each value of `layout.x`, with a number above each.
 
-    `numbers` names the column with these texts for a measure. By default they are its medians.
+    `numbers` names the column with these texts for a measure. Otherwise `number_of` writes them,
+    and by default they are the medians.
     """
     cells = _cells(layout, measures, measures_in)
     bounds = sum(
@@ -197,10 +200,11 @@ def bars(
     subplots = []
     for each, (y_axis, y_scale) in zip(cells, y_axes, strict=True):
         y = each.shown.y
+        texts = itemgetter(numbers[y.column]) if y.column in numbers else number_of
         traces = [
             trace
             for curve in each.panel.curves
-            for trace in _curve_bars(curve, y.column, ticks, numbers.get(y.column, ""))
+            for trace in _curve_bars(curve, y.column, ticks, texts)
         ]
         axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (tops[y_scale] or 1.0)]}
         place = each.row, each.column, each.labels
@@ -437,11 +441,13 @@ def _capacity_mark(layout: Layout) -> tuple[go.Scatter, str]:
     return entry, "Short lines show the computed limit of the modelled hosts."
 
 
-def _curve_bars(curve: Curve, measure: str, ticks: Mapping[str, str], number: str) -> list[Json]:
-    """Return the bars of a curve, and the numbers above them from the column `number`, if any."""
+def _curve_bars(
+    curve: Curve, measure: str, ticks: Mapping[str, str], number_of: Callable[[Any], str] | None
+) -> list[Json]:
+    """Return the bars of a curve, and the numbers above them."""
     rows = curve.rows.assign(group=curve.rows["x_label"].map(ticks))
-    if number:
-        rows = rows.assign(number=rows[number])
+    if number_of:
+        rows = rows.assign(number=[*map(number_of, curve.records)])
     hovers = [
         hover_text(f"{curve.name}, {figure_text(cell(point, 'x_label'))}", point)
         for point in curve.records

@@ -14,12 +14,11 @@ import plotly.graph_objects as go
 from numpy.typing import NDArray
 
 from dashboards.findings import Comparison, HostLoad
-from dashboards.plots.builders import Axis
 from dashboards.plots.curves import KEYS, LOADS, Curve
 from dashboards.plots.dimensions import letters, repeats_protocol
-from dashboards.plots.facets import Shown, bars, lines
 from dashboards.plots.grid import with_printed_values
 from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
+from dashboards.plots.peak_marks import throughput_bars, throughput_lines
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import plain_text
 from experiments.results.estimates.intervals import interval
@@ -60,15 +59,14 @@ def throughput(
             keys = [each.setting for each in layout.printed if AUTO not in each.values]
             where = {key: cell(comparison.faster, key) for key in keys}
             layout = place_settings(points, replace(view, x=layout.x, where=where))
-    measures = [Shown(Axis.of(THROUGHPUT))]
     has_lines = any(len(curve.records) > 1 for panel in layout.panels for curve in panel.curves)
     is_single = len(layout.panels) == 1
     if not (layout.is_x_numeric and has_lines):
         height = _PANEL_PIXELS if is_single else 0
-        return bars(throughput.title, layout, measures, notes=notes, panel_height=height)
+        return throughput_bars(throughput.title, layout, notes, panel_height=height)
     if not is_single or view.log_y:
-        return lines(throughput.title, layout, measures, notes=notes)
-    return _labelled_lines(layout, measures, notes)
+        return throughput_lines(throughput.title, layout, notes)
+    return _labelled_lines(layout, notes)
 
 
 def _layout_of_curves(comparison: Comparison, view: View) -> Layout:
@@ -79,7 +77,7 @@ def _layout_of_curves(comparison: Comparison, view: View) -> Layout:
     return place_settings(rows, view, x=comparison.along, pooled=sorted(tuned - {"peak_role"}))
 
 
-def _labelled_lines(layout: Layout, measures: Sequence[Shown], notes: Sequence[str]) -> go.Figure:
+def _labelled_lines(layout: Layout, notes: Sequence[str]) -> go.Figure:
     """Plot a single panel with the name and the throughput of each curve beside its line."""
     curves = sorted(layout.panels[0].curves, key=lambda curve: curve.records[-1][THROUGHPUT])
     last_rates = np.array([curve.records[-1][THROUGHPUT] for curve in curves])
@@ -87,8 +85,8 @@ def _labelled_lines(layout: Layout, measures: Sequence[Shown], notes: Sequence[s
     lines_per_label = 2 + max(text.count("<br>") for text in texts)  # The name has a line, too.
     label_pixels = _LINE_PIXELS * lines_per_label
     plot_pixels = max(_PANEL_PIXELS, label_pixels * len(curves))
-    figure = lines(
-        throughput.title, layout, measures, notes=notes, panel_height=plot_pixels, showlegend=False
+    figure = throughput_lines(
+        throughput.title, layout, notes, panel_height=plot_pixels, showlegend=False
     )
     # With an automatic range, Plotly would change the scale to make room for the labels.
     top = 1.1 * layout.points["throughput_rps_high"].max() or 1.0

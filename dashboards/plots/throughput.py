@@ -7,6 +7,7 @@ from dashboards.plots.builders import Axis
 from dashboards.plots.curves import has_closed_loads, swept_settings, varies
 from dashboards.plots.facets import Shown, bars, lines, title_against
 from dashboards.plots.layout import AUTOMATIC, View, place_settings
+from dashboards.plots.peak_marks import throughput_lines
 from dashboards.style import theme
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.peaks import without_lower_loads
@@ -59,7 +60,7 @@ def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> 
 def _throughput_lines(x: str, title: str, points: pd.DataFrame, view: View) -> go.Figure:
     layout = place_settings(points, view, x=x)
     title = title_against(layout, x, title, "Throughput")
-    return lines(title, layout, [Shown(Axis.of(THROUGHPUT))], has_capacity=True)
+    return throughput_lines(title, layout, has_capacity=True)
 
 
 _RELATIVE = "relative_rps"

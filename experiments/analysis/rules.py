@@ -23,6 +23,7 @@ from experiments.analysis.rule import LIMITING_SETTING, AdvisedSetting, Change, 
 from experiments.analysis.run_facts import SAMPLES_MIN
 from experiments.results.bottlenecks import limits
 from experiments.results.bottlenecks.limit_detection import (
+    BATCH_SHARE_MAX,
     REAL_SATURATED_SHARE,
     WINDOW_FULL_SHARE_MAX,
 )
@@ -196,7 +197,7 @@ _ABOUT_THE_MEASUREMENT = {
     ),
     "few-batches": Rule(
         condition="One batch can hold more than 10% of the measured requests.",
-        finds=lambda runs: runs["batch_share"] > 0.1,
+        finds=lambda runs: runs["batch_share"] > BATCH_SHARE_MAX,
         words="A single batch holds up to {batch_share.max:.0%} of the measured requests, so the "
         "throughput may be off by as much",
         remedy="Measure longer with --set duration_s=SECONDS.",

@@ -18,7 +18,7 @@ from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.rule import Scope
 from experiments.results.bottlenecks import limits
 from experiments.results.bottlenecks.host_resources import is_real
-from experiments.results.bottlenecks.limit_detection import doubt_about
+from experiments.results.bottlenecks.limit_detection import batch_share, doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import POINT, is_valid, varying
@@ -26,7 +26,7 @@ from experiments.results.estimates.precision import is_random
 from experiments.results.metrics import offered_load
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.window_latency import PERCENTILES
-from experiments.results.model.capacity import batch_settings, open_batches
+from experiments.results.model.capacity import batch_settings
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage.tables import is_undecided
 from experiments.suite.revisions import options_today
@@ -101,14 +101,12 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
     configs = [config_of(row) for row in rows]
     windows = np.array([measured_window(row) for row in rows]).reshape(-1, 2)
     warmup_s, duration_s = windows.T
-    batch_requests = np.array([requests for requests, _ in map(open_batches, configs)])
-    answered_together = runs["in_flight"].clip(upper=np.minimum(batch_requests, runs["clients"]))
     depends_on_seed = [_was_random(config, row) for config, row in zip(configs, rows, strict=True)]
     return {
         "warmup_s": warmup_s,
         "duration_s": duration_s,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
-        "batch_share": answered_together / runs["completed"].replace(0, np.nan),
+        "batch_share": np.array([*map(batch_share, rows, configs)], float),
         "batch_fill_share": runs["batch_bytes_mean"] / [*map(_batch_bytes_max, configs)],
         "timeout_conflict": [timeout_conflict(config) for config in configs],
         "limiting_setting": [limit_in_words(row) for row in rows],

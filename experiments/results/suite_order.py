@@ -32,6 +32,14 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
         table.attrs[_ORDER] = tuple(order)
 
 
+def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:
+    """Return the rows of several tables, with the orders of their suites one after the other."""
+    whole = pd.concat(tables)
+    if order := tuple(entry for table in tables for entry in table.attrs.get(_ORDER, ())):
+        whole.attrs[_ORDER] = tuple(dict.fromkeys(order))
+    return whole
+
+
 def positions(table: pd.DataFrame, key: str) -> dict[str, int]:
     """Return the position of each text that the suite of a table lists for a setting."""
     entries = (entry.partition("=") for entry in table.attrs.get(_ORDER, ()))

@@ -46,7 +46,7 @@ _KINDS: list[dict[str, list[Any]]] = [
 
 _SETTINGS = [*_AXES, "clients", "arrival_rate_rps", "dissemination_window", "batch_delay_ms"]
 _NUMBER = re.compile(r"(?<![\w.])(\d+(?:,\d{3})*(?:\.(\d+))?)(?!\d|th\b)( k\b| M\b|%)?")
-_RATIO = re.compile(r"( to (at least |at most )?[\d.]+)?( or more)? times")
+_RATIO = re.compile(r"( to (at least |at most )?[\d.]+)? times")
 _MILLISECONDS = re.compile(r"( to (\N{GREATER-THAN OR EQUAL TO} )?[\d.]+)? ms")
 _COUNT = re.compile(r"((,| and) [^,.]+? in \d+)*( of \d+)? (combinations|comparisons|peaks)")
 
@@ -79,6 +79,8 @@ def assert_in_table(text: str, points: pd.DataFrame) -> None:
             low, high = number - error, number + error
             if prose.endswith("at least ", 0, match.start()):
                 low, high = number, number + 0.1
+            elif re.search(r"at least [\d.]+ to $", prose[: match.start()]):  # It may be a bound.
+                high = number + 0.1
             elif prose.endswith("at most ", 0, match.start()):
                 low, high = number - 0.1, number
             is_known = any(low - 1e-9 <= each <= high + 1e-9 for each in times)

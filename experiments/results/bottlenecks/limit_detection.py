@@ -8,6 +8,7 @@ The first of these causes that applies is the limit:
    or, if they were not full, the delay for which they wait.
 4. A client actor, the link of the clients, or a machine that actors share was saturated.
 5. Something that cannot be seen on real hosts may have been saturated: the limit is undetermined.
+   So it is below the computed capacity, if one more of few batches would have saturated a resource.
 6. The run reached the computed capacity, so its busiest resource is the limit. In a short run, the
    utilization of a saturated resource can stay just below the threshold.
 7. Full batches, or between regions any batches, waited for a window, or hosts applied backpressure.
@@ -31,7 +32,7 @@ from experiments.results.bottlenecks.limit_evidence import EVIDENCE, older_evide
 from experiments.results.bottlenecks.limits import WINDOWS, Cause, Doubt, busiest_resource, cause_of
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.offered_load import answers_offered_rate
-from experiments.results.model.capacity import batch_settings, capacity
+from experiments.results.model.capacity import batch_settings, capacity, open_batches
 from experiments.results.rows import Run, RunOrPoint, as_run, cell, runs_in
 from experiments.suite.run_config import RunConfig, config_of
 
@@ -59,6 +60,9 @@ FOLLOWER_LAG_SHARE_MAX = 0.05
 BATCH_LOSS_SHARE_MAX = 0.15
 """Share of a saturated resource that small batches may waste."""
 
+BATCH_SHARE_MAX = 0.1
+"""Share of the measured requests that one batch may hold. A run with more has too few batches."""
+
 BACKLOG_SHARE_MAX = 0.5
 """Share of the time for which a full batch may wait for the window."""
 
@@ -85,7 +89,8 @@ def limited_by(run: Run) -> Cause:
     for cause, column in _HARNESS.items():
         if column in run and cell(run, column) >= REAL_SATURATED_SHARE:
             return cause
-    if not config.is_limited and doubt_about(run):
+    is_undetermined = _lacks_one_batch(run) if config.is_limited else _doubt_on_real_hosts(run)
+    if is_undetermined:
         return Cause.UNDETERMINED
     return busiest_resource(run).cause if is_at_capacity(run) else _cause_on_idle_hosts(run, config)
 
@@ -100,7 +105,30 @@ def is_at_capacity(run: Run) -> bool:
     return run["throughput_rps"] >= AT_CAPACITY_SHARE * run.get("capacity_rps", math.inf)
 
 
+def batch_share(run: Run, config: RunConfig) -> float:
+    """Return the share of the measured requests that one batch can hold; nan without any."""
+    batch_requests, _ = open_batches(config)
+    return min(run["in_flight"], batch_requests, run["clients"]) / (run["completed"] or math.nan)
+
+
 def doubt_about(run: Run) -> Doubt | None:
+    """Return why the limit of a run may be undetermined, if for any reason."""
+    return Doubt.FEW_BATCHES if _lacks_one_batch(run) else _doubt_on_real_hosts(run)
+
+
+def _lacks_one_batch(run: Run) -> bool:
+    """Return whether modelled hosts served few batches, and one more would have saturated them.
+
+    A search for the peak chooses the length of its runs itself.
+    """
+    config = config_of(run)
+    if run["tuned"] or not config.is_limited or is_at_capacity(run):
+        return False
+    share = batch_share(run, config)
+    return share > BATCH_SHARE_MAX and run["busiest_share"] * (1 + share) >= SATURATED_SHARE
+
+
+def _doubt_on_real_hosts(run: Run) -> Doubt | None:
     """Return what may have limited a run on real hosts unseen, if anything.
 
     With one client for each host, no request waits for another, so nothing can be saturated.

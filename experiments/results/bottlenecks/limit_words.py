@@ -72,6 +72,8 @@ def doubt_in_words(doubt: Doubt) -> str:
             return "a disk was busy all the time, which it also is while it could take more"
         case Doubt.REAL_SYSTEM:
             return "the threads, the queues and the disk of a real system cannot be seen"
+        case Doubt.FEW_BATCHES:
+            return "the run is so short that one more batch would have saturated a resource"
         case _:
             assert_never(doubt)
 

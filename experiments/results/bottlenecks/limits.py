@@ -86,6 +86,8 @@ class Doubt(Enum):
     """A real disk was busy all the time. With group commit, it may still have taken more."""
     REAL_SYSTEM = auto()
     """The threads, the queues and the disk of a real system cannot be seen."""
+    FEW_BATCHES = auto()
+    """The run has so few batches that one more would have saturated its busiest resource."""
 
 
 class Place(StrEnum):

@@ -113,6 +113,11 @@ def is_held_back(row: RunOrPoint) -> bool:
     return row[THROUGHPUT] < CAPACITY_SHARE_MIN * capacity_rps
 
 
+def reached_peak(row: RunOrPoint) -> bool:
+    """Return whether a row saturated a resource, and its fixed settings did not hold it back."""
+    return is_peak(row) and not is_held_back(row)
+
+
 def gain_over(design: RunOrPoint, baseline: RunOrPoint) -> Gain:
     """Return `compare_peaks` of two runs or points."""
     return compare_peaks(Peak.of(design), Peak.of(baseline))

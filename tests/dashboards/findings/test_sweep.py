@@ -11,6 +11,7 @@ import pytest
 from dashboards.findings import Findings, find
 from dashboards.plots.layout import place_settings
 from experiments.analysis.result_checks import check_results
+from experiments.results import suite_order
 from experiments.results.bottlenecks.limit_detection import limited_by
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.estimates.points import aggregate_repeats
@@ -41,7 +42,7 @@ def test_the_range_of_gains_comes_with_its_ends_and_its_trends() -> None:
     assert facts(found.sentence) == ["S-Paxos", "2.0", "6.0", "JPaxos"]
     assert re.search("hosts.*request size", found.sentence)
     assert re.search("largest with 7 hosts.*smallest with 3 hosts", found.reason)
-    assert re.search("grows with the number of hosts.*hardly.*request size", found.reason)
+    assert "It grows as the number of hosts increases." in found.reason
     assert [fact.settings["replicas"] for fact in found.facts[:2]] == [7, 3]
 
 
@@ -55,7 +56,7 @@ def test_a_missed_peak_makes_its_gain_a_bound_and_is_named() -> None:
 def test_a_gain_over_a_missed_peak_is_not_in_the_range() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
     found = findings_of(below_peak(runs, "protocol == 'jpaxos' and replicas == 7"))
-    assert numbers(found.sentence) == ["2.0", "4.0", "7"]
+    assert numbers(found.sentence) == ["2.0", "4.0", "7", "6.0"]
     assert re.search("Where the peaks.*unknown with 7 hosts", found.sentence)
     assert "at most 6" in found.facts[2].value
 
@@ -63,7 +64,7 @@ def test_a_gain_over_a_missed_peak_is_not_in_the_range() -> None:
 def test_each_of_two_values_gets_its_own_sentence() -> None:
     runs = sweep_of(gain_by_hosts, disk=["ssd", "cloud-volume"])
     found = findings_of(below_peak(runs, "disk == 'cloud-volume'"))
-    assert re.search(r"ssd, S-Paxos.* 2\.0 .*JPaxos\..*cloud-volume, neither", found.sentence)
+    assert re.search(r"ssd, S-Paxos.* 2\.0 .*JPaxos\..*cloud-volume, .* not reach", found.sentence)
 
 
 @pytest.mark.parametrize(("tuned", "is_bound"), [("", True), ("clients window", False)])
@@ -102,7 +103,7 @@ def test_every_protocol_is_named() -> None:
 def test_a_single_protocol_gets_the_range_of_its_peaks() -> None:
     found = findings_of(sweep_of(gain_by_hosts, protocol=["jpaxos"], replicas=[3, 5, 7]))
     assert facts(found.sentence) == ["JPaxos", "100", "300"]
-    assert "falls with the number of hosts" in found.reason
+    assert "falls as the number of hosts" in found.reason
 
 
 def test_a_setting_whose_zero_means_no_limit_has_no_trend() -> None:
@@ -152,10 +153,10 @@ def test_bounds_that_hardly_differ_are_not_ranked() -> None:
     assert "1,008 requests/s" in found.facts[1].text, "no prefix beside 600 requests/s"
 
 
-def test_a_bound_within_a_range_makes_its_end_a_bound() -> None:
+def test_a_bound_within_a_range_makes_the_range_a_bound() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
     found = findings_of(below_peak(runs, "protocol == 'spaxos' and replicas == 5"))
-    assert "2.0 to 6.0 or more times" in found.sentence
+    assert "at least 2 to 6.0 times" in found.sentence
 
 
 def failover(timeouts_ms: list[float], faults: list[str]) -> Findings:
@@ -172,10 +173,9 @@ def failover(timeouts_ms: list[float], faults: list[str]) -> Findings:
     )
 
 
-def test_a_trend_that_depends_on_another_setting_is_given_for_each_of_its_values() -> None:
+def test_a_trend_that_depends_on_another_setting_is_not_named() -> None:
     reason = failover([300.0, 600.0, 1200.0], ["kill", "pause"]).reason
-    assert re.search(r"JPaxos and S-Paxos[^.]*kill[^.]*hardly depends on suspect", reason)
-    assert re.search(r"JPaxos and S-Paxos[^.]*pause[^.]*grows with suspect", reason)
+    assert "grows" not in reason
     assert re.search(r"Raft is clearly behind[^.]*kill", reason)
 
 
@@ -184,7 +184,7 @@ def test_a_tie_of_the_best_does_not_hide_a_protocol_that_is_behind() -> None:
     assert all("Raft" in fact.value for fact in (first, second, leaderless))
 
 
-def test_a_latency_is_not_called_flat_along_loads_that_overload() -> None:
+def test_a_latency_has_no_trend_beside_overloads() -> None:
     def results(arrival_rate_rps: float, replicas: int, **_: Any) -> dict[str, Any]:
         if arrival_rate_rps == 300:
             return {"overloaded": 1.0, "throughput_rps": 250.0, "latency_ms_p50": math.nan}
@@ -193,7 +193,7 @@ def test_a_latency_is_not_called_flat_along_loads_that_overload() -> None:
 
     found = findings_of(sweep_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0, 300.0]))
     assert "latency" in found.sentence
-    assert "hardly" not in found.reason
+    assert "grows" not in found.reason
     assert found.facts[-1].title == "Peak throughput"
 
 
@@ -318,7 +318,7 @@ def test_clients_beside_the_first_host_of_different_regions_have_one_place() -> 
 def test_a_bound_at_the_low_end_of_a_range_may_also_pass_its_high_end() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7])
     found = findings_of(below_peak(runs, "protocol == 'spaxos' and replicas == 3"))
-    assert "6.0 or more times" in found.sentence
+    assert "at least 2 to 6.0 times" in found.sentence
 
 
 def test_a_throughput_below_the_peak_comes_with_its_load() -> None:
@@ -370,10 +370,37 @@ def test_cases_have_the_order_of_their_suite(tmp_path: Path) -> None:
     assert place_settings(aggregate_repeats(stored)).x_labels == list(cases)
 
 
-def test_a_trend_of_the_known_gains_says_where_these_are() -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7], window=[1, 2])
-    found = findings_of(below_peak(runs, "window == 1"))
-    assert re.search(r"known with window = 2[^.]*grows with the number of hosts", found.reason)
+def test_unknown_gains_get_their_measured_ratios_and_rule_out_a_trend() -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7], request_bytes=[100, 200])
+    found = findings_of(below_peak(runs, "request_bytes == 100 and replicas > 3"))
+    assert re.search(r"unknown, S-Paxos had 4\.0 to 6\.0 times", found.sentence)
+    assert "grows" not in found.reason
+
+
+def test_a_plateau_is_no_growth_and_its_highest_point_has_a_narrow_lead() -> None:
+    runs = sweep_of(protocol=["jpaxos"], window=[1, 2, 4])
+    reason = findings_of(runs.assign(throughput_rps=[100.0, 300.0, 310.0])).reason
+    assert "grows" not in reason
+    assert numbers(reason) == ["4", "10%", "1"]
+
+
+@pytest.mark.parametrize(("completed", "is_open"), [(60, True), (6000, False)])
+def test_a_busy_run_of_few_batches_has_no_known_limit(completed: int, is_open: bool) -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5]).assign(egress_mbit_s=10.0, capacity_rps=700.0)
+    runs = runs.assign(busiest_share=0.8, in_flight=30.0, completed=completed)
+    runs = runs.assign(limited_by=[limited_by(run).value for run in runs_in(runs)])
+    assert set(runs["limited_by"]) == {"undetermined" if is_open else "clients"}
+    assert ("may not have reached" in findings_of(runs).reason) == is_open
+    assert ("undetermined-limit" in set(check_results(runs)["rule"])) == is_open
+
+
+def test_the_cases_of_several_folders_keep_the_order_of_their_suites() -> None:
+    tables = []
+    for cases in (["ssd", "cloud"], ["memory", "disk"]):
+        tables.append(pd.DataFrame({"case": sorted(cases)}))
+        suite_order.remember(tables[-1], {"cases": dict.fromkeys(cases)})
+    ordered = suite_order.in_order(suite_order.concatenated(tables), ["case"])
+    assert list(ordered["case"]) == ["ssd", "cloud", "memory", "disk"]
 
 
 def test_the_conditions_keep_the_rate_of_each_disk_with_its_sync() -> None:

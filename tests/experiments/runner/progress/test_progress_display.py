@@ -60,6 +60,14 @@ def test_a_point_shows_the_median_of_its_repeats_and_its_settings() -> None:
     ]
 
 
+def test_the_table_tells_the_two_windows_apart() -> None:
+    first, second = (
+        _printed({run.run_id: _row() | {"limited_by": window} for run in RUNS})
+        for window in ("window", "dissemination_window")
+    )
+    assert ("dissem" in first, "dissem" in second) == (False, True)
+
+
 def test_a_missing_number_is_shown_as_a_dash() -> None:
     """For instance the CPU of a simulated run whose hosts have no modelled CPU."""
     row = _row() | {"cpu_us_per_request": math.nan}

@@ -1,0 +1,61 @@
+"""Marks the throughputs that are not known to be peaks, in a figure that also has peaks."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import plotly.graph_objects as go
+
+from dashboards.plots.builders import Axis
+from dashboards.plots.curves import LOADS, Curve
+from dashboards.plots.facets import Shown, bars, lines
+from dashboards.plots.layout import Layout
+from dashboards.plots.traces import measured_line
+from dashboards.style import theme
+from experiments.results.estimates.gains import reached_peak
+from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import Point
+
+_MEASURES = (Shown(Axis.of(THROUGHPUT)),)
+
+
+def throughput_lines(
+    title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
+) -> go.Figure:
+    """Plot the throughput as `lines` does, with hollow markers where it is no known peak."""
+    if _needs_marks(layout):
+        notes = [*notes, "Hollow markers are not known to be peaks."]
+        options["draw"] = _marked_line
+    return lines(title, layout, _MEASURES, notes=notes, **options)
+
+
+def throughput_bars(
+    title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
+) -> go.Figure:
+    """Plot the throughput as `bars` does, with an asterisk where it is no known peak."""
+    if layout.view.log_y:  # Bars need a zero.
+        return throughput_lines(title, replace(layout, is_x_numeric=False), notes, **options)
+    if _needs_marks(layout):
+        notes = [*notes, "* Not known to be a peak."]
+        options["number_of"] = _marked_number
+    return bars(title, layout, _MEASURES, notes=notes, **options)
+
+
+def _needs_marks(layout: Layout) -> bool:
+    """Return whether only some points are peaks. Along a load, the curves show that themselves."""
+    curves = [curve for panel in layout.panels for curve in panel.curves]
+    kinds = {reached_peak(point) for curve in curves for point in curve.records}
+    return layout.x not in LOADS and len(kinds) > 1
+
+
+def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
+    trace = measured_line(curve, x, y)
+    shape = trace["marker"]["symbol"]
+    symbols = [shape if reached_peak(point) else f"{shape}-open" for point in curve.records]
+    outline = {"width": 2, "color": theme.colour(curve.protocol)}
+    return [trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}]
+
+
+def _marked_number(point: Point) -> str:
+    number = theme.format_si(point[THROUGHPUT])
+    return number if reached_peak(point) else f"{number}*"
