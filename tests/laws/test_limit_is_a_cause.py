@@ -76,7 +76,10 @@ def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -
 @pytest.mark.long
 @pytest.mark.parametrize("design", [{"clients": 4}, {"clients": 100, "groups": 0}])
 def test_a_busy_cpu_is_no_peak_if_many_more_clients_would_fill_the_batches(design: dict) -> None:
-    """They reach 833 and 3,590 requests/s, and with enough clients 1,672 and 4,548."""
+    """They reach 833 and 3,590 requests/s, and with enough clients 1,672 and 4,548.
+
+    With 200 clients, the groups lose less than `BATCH_LOSS_SHARE_MAX`, which counts as a peak.
+    """
     hosts = {"protocol": "raft", "replicas": 5, "network_delay_ms": 0.4, "modelled_cores": 2}
     costs = {"cpu_us_per_client_request": 900, "cpu_us_per_executed_request": 250}
     load = {"cpu_us_per_message": 150, "request_bytes": 200, "warmup_s": 0.5, "duration_s": 1}

@@ -253,9 +253,11 @@ def test_a_single_client_waits_for_the_timer_of_tcp_if_a_message_is_lost() -> No
 
 @pytest.mark.parametrize("cost", ["cpu_us_per_client_request", "cpu_us_per_executed_request"])
 def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
-    load = {"clients": 4000, "window": 8, "warmup_s": 0.2, "duration_s": 0.5}
+    """With a few large batches, the leader would idle while its followers execute them."""
+    load = {"clients": 4000, "window": 8, "batch_bytes_max": 8000}
     hosts = {"protocol": "raft", "network_delay_ms": 0.1, "modelled_cores": 8, cost: 100}
-    assert measure(**hosts, **load)["throughput_rps"] == pytest.approx(80_000, rel=0.15)
+    run = measure(**hosts, **load, warmup_s=0.2, duration_s=0.5)
+    assert run["throughput_rps"] == pytest.approx(80_000, rel=0.1)
 
 
 @pytest.mark.long
