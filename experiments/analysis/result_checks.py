@@ -69,7 +69,10 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
     rows = []
     for name, rule in RULES.items():
         table = tables[rule.scope]
-        matching_rows = table.loc[rule.finds(table).astype(bool), [*_needed_columns(rule), *folder]]
+        is_found = rule.finds(table).astype(bool)
+        if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.
+            continue
+        matching_rows = table.loc[is_found, [*_needed_columns(rule), *folder]]
         for facts in matching_rows.to_dict("records"):
             words = wording.of_run(rule.words, facts)
             row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
