@@ -16,6 +16,7 @@ from experiments.suite import Suite, expand, load_suite
 from tests.dashboards.app.browsing import CHROMIUM, Site, chromium, open_site
 from tests.support import shared_browser
 from tests.support.fake_backend import FakeBackend
+from tests.support.shared_folder import shared_folder
 
 # Long enough for a busy machine.
 expect.set_options(timeout=60_000)
@@ -39,17 +40,21 @@ clients = [10, 100]
 def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Write two valid result folders and a broken one."""
     root = tmp_path_factory.mktemp("root")
-    path = tmp_path_factory.mktemp("suites") / "small.toml"
-    path.write_text(SUITE)
-    suite = load_suite(str(path))
-    # Runs this short take less time than the start of a process. They need a thread, because the
-    # event loop of a browser may run in the current one.
-    with ThreadPoolExecutor(1) as thread:
-        thread.submit(_simulate, suite, root / "before").result()
+    simulated = shared_folder(tmp_path_factory, "small", _write_results)
+    shutil.copytree(simulated / "results", root / "before")
     shutil.copytree(root / "before", root / "after")
     (root / "broken").mkdir()
     (root / "broken" / "runs.parquet").write_bytes(b"half a fi")
     return root
+
+
+def _write_results(folder: Path) -> None:
+    path = folder / "small.toml"
+    path.write_text(SUITE)
+    # Runs this short take less time than the start of a process. They need a thread, because the
+    # event loop of a browser may run in the current one.
+    with ThreadPoolExecutor(1) as thread:
+        thread.submit(_simulate, load_suite(str(path)), folder / "results").result()
 
 
 def _simulate(suite: Suite, folder: Path) -> None:

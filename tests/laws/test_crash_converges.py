@@ -23,6 +23,7 @@ def rate_after(faults: str, settings: Settings) -> float:
     return window["completed"].sum() / length_s
 
 
+@pytest.mark.long
 def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
     settings = steady(loaded(draw))
     timeout_ms = max(300, round(1000 * settings["warmup_s"]))  # Several latencies.

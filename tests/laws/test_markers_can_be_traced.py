@@ -23,6 +23,7 @@ from dashboards.style import theme
 from dashboards.style.markup import plain_text
 from experiments.results.estimates.peaks import AT, BELOW
 from experiments.results.estimates.points import aggregate_repeats
+from experiments.results.rows import records_of
 from tests.dashboards.result_set import runs_of
 from tests.laws.drawn import Draw
 
@@ -144,7 +145,7 @@ def assert_is_traceable(figure: go.Figure, sweep: Sweep) -> None:
             assert rows[along].is_monotonic_increasing
             assert rows[along].is_unique
         around = text_around(figure, trace)
-        for index, row in enumerate(rows.to_dict("records")):
+        for index, row in enumerate(records_of(rows)):
             tick = trace.x[index]
             label = labels.get(trace.customdata[index])
             text = f"{around} {plain_text(tick) if isinstance(tick, str) else ''} {label}"

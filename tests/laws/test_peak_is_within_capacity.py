@@ -40,6 +40,7 @@ def test_a_peak_is_within_the_capacity(draw: Draw) -> None:
     assert share_of_capacity(suite) <= GAIN
 
 
+@pytest.mark.long
 def test_a_peak_of_advice_is_within_the_capacity(draw: Draw) -> None:
     hosts = {
         "replicas": draw.choice((3, 5, 7)),

@@ -88,6 +88,7 @@ def assert_all_are_drawn(folder: Path) -> None:
     assert "cannot be drawn" not in texts(findings.layout(ResultIndex(folder.parent), ""))
 
 
+@pytest.mark.long
 def test_suitable_figures_are_drawn(draw: Draw, tmp_path: Path) -> None:
     suite = drawn_suite(draw)
     failing = draw.randrange(4) if draw.chance(0.5) else None

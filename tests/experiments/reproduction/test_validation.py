@@ -56,20 +56,8 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "names",
-    [
-        pytest.param(["etcd on a slow disk", "LogCabin"], marks=pytest.mark.slow, id="two studies"),
-        # Alone, these take most of the usual limit. Other tests share the cores with them.
-        pytest.param(
-            [*STUDIES], marks=[pytest.mark.long, pytest.mark.timeout(1800)], id="all studies"
-        ),
-    ],
-)
-def test_the_shipped_scorecard_is_what_the_validation_computes(
-    names: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(validation, "all_studies", lambda: [STUDIES[name] for name in names])
+@pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit. Other tests share the cores.
+def test_the_shipped_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
     for study in validation.validate(tmp_path, Terminal(quiet=True)).studies:
         errors = _errors_of(SHIPPED[study.name])
         assert _errors_of(study) == pytest.approx(errors, abs=0.01), "run `make scorecard`"
