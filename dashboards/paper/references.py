@@ -26,7 +26,21 @@ _FILE_ENTRIES = {
 }
 """The text of each entry of references.bib, by its key."""
 
-_ACCENTS = dict(zip("\u0300\u0301\u0302\u0303\u0307\u0308\u030c\u0327", "`'^~.\"vc", strict=True))
+_ACCENTS = {
+    "\N{COMBINING ACUTE ACCENT}": "'",
+    "\N{COMBINING BREVE}": "u",
+    "\N{COMBINING CARON}": "v",
+    "\N{COMBINING CEDILLA}": "c",
+    "\N{COMBINING CIRCUMFLEX ACCENT}": "^",
+    "\N{COMBINING DIAERESIS}": '"',
+    "\N{COMBINING DOT ABOVE}": ".",
+    "\N{COMBINING DOUBLE ACUTE ACCENT}": "H",
+    "\N{COMBINING GRAVE ACCENT}": "`",
+    "\N{COMBINING MACRON}": "=",
+    "\N{COMBINING OGONEK}": "k",
+    "\N{COMBINING RING ABOVE}": "r",
+    "\N{COMBINING TILDE}": "~",
+}
 """LaTeX's command for each combining character. BibTeX sorts and abbreviates only ASCII."""
 _LETTERS = {"ł": "l", "Ł": "L", "ø": "o", "Ø": "O", "ß": "ss"}
 """LaTeX's command for each letter that is not an ASCII letter with a combining character."""
@@ -90,8 +104,8 @@ def _split_at_citations(text: str) -> list[str]:
 
     A mark with an unknown key counts as ordinary text.
     """
-    known_key = "|".join(_all_entries())
-    return re.split(rf"\[@((?:(?:{known_key}),?)+)\]", text)
+    key = f"(?:{'|'.join(_all_entries())})"
+    return re.split(rf"\[@({key}(?:,{key})*)\]", text)
 
 
 def _all_entries() -> dict[str, str]:

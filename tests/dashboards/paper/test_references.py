@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 import yaml
 
 from actors.protocols.registry import replicated_protocols
@@ -30,3 +31,14 @@ def test_the_citation_file_names_this_version() -> None:
     assert citation["version"] == __version__
     assert f"title = {{{citation['title']}}}" in references.bibtex(["paxoscope"])
     assert {"cff-version", "message", "title", "authors"} <= {*citation}
+
+
+@pytest.mark.parametrize("mark", ["[@spaxos,]", "[@spaxosraft]", "[@spaxos,,raft]"])
+def test_a_malformed_mark_is_ordinary_text(mark: str) -> None:
+    assert references.cited_in(f"{mark} and Raft[@raft,spaxos]") == ["raft", "spaxos"]
+    assert references.write(mark, references.PLAIN) == mark
+
+
+def test_letters_with_accents_become_commands() -> None:
+    commands = r"{\r{A}}{\k{e}}{\={o}}{\u{g}}{\H{o}}{\'{e}}"
+    assert references._escape_field("Åęōğőé") == commands
