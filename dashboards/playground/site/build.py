@@ -47,7 +47,7 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     InputError if two result folders have the same name, or if a file cannot be read.
     """
     reports = _by_report_name(results)
-    lock = downloads.lock(offline=offline)
+    lock = downloads.read_lock(offline=offline)
     pyodide = downloads.pyodide(lock) if offline else {}
     code_mirror, code_mirror_links = _code_mirror(offline=offline)
     code = modules.archive()
@@ -88,7 +88,7 @@ def _by_report_name(folders: Iterable[Path]) -> dict[str, Path]:
 def _code_mirror(*, offline: bool) -> tuple[dict[str, bytes], list[tuple[str, str]]]:
     """Return the files of CodeMirror to include, and the address and hash of each file to load."""
     if not offline:
-        return {}, downloads.LINKS
+        return {}, downloads.CODE_MIRROR_LINKS
     files = {f"codemirror/{name}": content for name, content in downloads.code_mirror().items()}
     return files, [(name, downloads.integrity(content)) for name, content in files.items()]
 

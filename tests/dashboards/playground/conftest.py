@@ -11,8 +11,8 @@ from dashboards.playground.site import build, downloads
 @pytest.fixture(scope="session")
 def offline_site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Write a site that needs no other host. Skip the test without the files of Pyodide."""
-    if downloads.FOLDER not in os.environ:
-        pytest.skip(f"{downloads.FOLDER} names no folder")
+    if downloads.FOLDER_VARIABLE not in os.environ:
+        pytest.skip(f"{downloads.FOLDER_VARIABLE} names no folder")
     folder = tmp_path_factory.mktemp("site")
     build.write(folder, offline=True)
     return folder

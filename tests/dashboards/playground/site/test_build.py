@@ -9,7 +9,9 @@ import subprocess
 import sys
 import tarfile
 from hashlib import sha256
+from http.client import IncompleteRead
 from pathlib import Path
+from unittest import mock
 from urllib.parse import unquote, urlsplit
 
 import pytest
@@ -37,8 +39,8 @@ def pyodide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     for name in (*runtime, "numpy.whl", "msgspec.whl"):
         (folder / name).write_text(name)
     hashes = {name: downloads.integrity(name.encode()).partition("-")[2] for name in runtime}
-    monkeypatch.setattr(downloads, "_RUNTIME", hashes)
-    monkeypatch.setenv(downloads.FOLDER, str(folder))
+    monkeypatch.setattr(downloads, "_PYODIDE_FILES", hashes)
+    monkeypatch.setenv(downloads.FOLDER_VARIABLE, str(folder))
     return folder
 
 
@@ -81,7 +83,7 @@ def test_a_changed_file_of_pyodide_is_refused(pyodide: Path, tmp_path: Path, nam
 
 
 def test_a_changed_download_is_refused(pyodide: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv(downloads.FOLDER)
+    monkeypatch.delenv(downloads.FOLDER_VARIABLE)
     monkeypatch.setattr(downloads, "CODE_MIRROR", f"{pyodide.as_uri()}/")
     (pyodide / "lib").mkdir()
     (pyodide / "lib" / "codemirror.css").write_text("Something else.")
@@ -89,9 +91,20 @@ def test_a_changed_download_is_refused(pyodide: Path, monkeypatch: pytest.Monkey
         downloads.code_mirror()
 
 
+def test_a_download_that_breaks_off_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(downloads.FOLDER_VARIABLE, raising=False)
+    urlopen = mock.MagicMock()
+    urlopen.return_value.__enter__.return_value.read.side_effect = IncompleteRead(b"half", 4)
+    monkeypatch.setattr("urllib.request.urlopen", urlopen)
+    with pytest.raises(InputError, match=r"cannot read lib/codemirror\.css"):
+        downloads.code_mirror()
+
+
 @pytest.mark.usefixtures("pyodide")
 def test_a_site_that_loads_python_from_elsewhere_has_the_hashes_of_the_official_files() -> None:
-    wheels = [name for name in downloads.hashes(downloads.lock(offline=False)) if ".whl" in name]
+    wheels = [
+        name for name in downloads.hashes(downloads.read_lock(offline=False)) if ".whl" in name
+    ]
     assert [name.split("-")[:2] for name in wheels] == [["msgspec", "0.20.0"], ["numpy", "2.4.6"]]
 
 
