@@ -30,17 +30,22 @@ class Row(NamedTuple):
         return self.cells[0].startswith("#")
 
     @property
+    def is_spaced(self) -> bool:
+        """Whether spaces separate the cells, rather than delimiters."""
+        return bool(self.spans)
+
+    @property
     def text(self) -> str:
         """The words of all cells."""
         return " ".join(self.cells)
 
     def is_right_of(self, body: Sequence[Self]) -> bool:
         """Return whether this header is indented beyond the first cell of the row below it."""
-        return bool(self.spans) and self.spans[0].start >= body[0].spans[0].stop
+        return self.is_spaced and self.spans[0].start >= body[0].spans[0].stop
 
     def with_empty_corner(self) -> Self:
         """Return this header with an empty cell before its first."""
-        spans = [range(0), *self.spans] if self.spans else ()
+        spans = [range(0), *self.spans] if self.is_spaced else ()
         return self._replace(cells=["", *self.cells], spans=spans)
 
     def below(self, header: Self) -> Self:

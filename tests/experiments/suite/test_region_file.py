@@ -163,3 +163,19 @@ def test_a_run_is_identified_by_the_round_trips_and_not_by_their_file(tmp_path: 
     assert run_id(path) == run_id(TABLE)
     path.write_text(MATRIX.replace("120", "130"))
     assert run_id(path) != run_id(TABLE)
+
+
+@pytest.mark.parametrize(
+    ("title", "time"),
+    [
+        *[(title, "0.22") for title in ("RTT_s", "RTT (Seconds)", "RTT (S)", "Time In Secs")],
+        *[(title, "220000") for title in ("Latency_us", "RTT_US", "RTT [usec]")],
+    ],
+)
+def test_a_unit_in_a_title_may_have_capitals(tmp_path: Path, title: str, time: str) -> None:
+    assert read(tmp_path, f"from,to,{title}\nnorth,south,{time}\n") == "north south 220"
+
+
+def test_the_abbreviation_of_a_place_is_no_unit(tmp_path: Path) -> None:
+    text = "Latency in US regions\n,Ohio (US),Halifax (NS)\nOhio (US),0,30\nHalifax (NS),30,0\n"
+    assert read(tmp_path, text) == "ohio-us halifax-ns 30"

@@ -1,0 +1,76 @@
+"""Reads a table in which each row is a pair: two regions and their round trip."""
+
+import re
+from collections.abc import Collection, Sequence
+
+from experiments.errors import brief
+from experiments.suite.region_file.cells import Cell, Table, is_time
+from experiments.suite.region_file.titles import (
+    TITLE_ROWS_MAX,
+    name_of,
+    names_in,
+    region_name,
+    unit_in,
+)
+from experiments.suite.text_tables import Row
+
+
+def find_pairs(rows: Sequence[Row]) -> Table | None:
+    """Return the table of the pairs in these rows, if there are any. Raise ValueError."""
+    # Other comments stay for now, because they may name the unit.
+    rows = [row for row in rows if not (row.is_comment and is_pair(row))]
+    if not any(map(is_pair, rows[:TITLE_ROWS_MAX])):
+        return None
+    regions = {name for row in rows if is_pair(row) for name in names_in(row)[:2]}
+    start = next(index for index, row in enumerate(rows) if _is_meant_as_pair(row, regions))
+    unit = unit_in([title.text for title in rows[:start]])
+    table = Table()
+    for row in rows[start:]:
+        if not (row.is_comment or _is_footnote(row, regions)):
+            table.add(_read_pair(row, unit))
+    table.names = list(dict.fromkeys(name for pair in table.cells for name in pair))
+    return table
+
+
+def is_pair(row: Row) -> bool:
+    """Return whether a row consists of two names and a time."""
+    if len(row.cells) != 3:
+        return False
+    *regions, time = row.cells
+    return is_time(time) and all(region_name(cell) and not is_time(cell) for cell in regions)
+
+
+def _is_meant_as_pair(row: Row, regions: Collection[str]) -> bool:
+    """Return whether a row is a pair, or one with a mistake such as a wrong separator."""
+    if is_pair(row):
+        return True
+    if row.is_comment:
+        return False
+    words = re.split(r"[\s,;|]+", row.cells[0]) if len(row.cells) == 1 else row.cells
+    known_regions = [word for word in words[:2] if region_name(word) in regions]
+    ends_with_time = len(words) == 3 and words[-1][:1].isdigit()
+    return len(known_regions) == 2 or (len(known_regions) == 1 and ends_with_time)
+
+
+def _is_footnote(row: Row, regions: Collection[str]) -> bool:
+    if _is_meant_as_pair(row, regions):
+        return False
+    # If spaces separate the cells, each word of a sentence is a cell.
+    is_sentence = row.is_spaced and name_of(row) not in regions
+    return is_sentence or len(row.cells) < 3
+
+
+def _read_pair(row: Row, unit: str) -> Cell:
+    """Return the round trip of a row, which is blank if the row has none. Raise ValueError."""
+    if len(row.cells) == 1:
+        raise ValueError(
+            f"line {row.line}: {brief(row.text)!r} must have the separators of the other rows"
+        )
+    if len(row.cells) > 3:
+        raise ValueError(
+            f"line {row.line}: {brief(row.cells[3])!r} is one cell too many; "
+            "a row must have two regions and their round trip"
+        )
+    source, target = names_in(row)[:2]
+    time = row.cells[2] if len(row.cells) == 3 else ""
+    return Cell(row.line, source, target, time, unit)
