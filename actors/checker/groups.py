@@ -11,8 +11,11 @@ from dataclasses import replace
 
 import numpy as np
 
-from actors.checker.checkers import checker
-from actors.checker.history import History, RecordedReplica, Recorder, Request
+from actors.checker.history import History
+from actors.checker.recorded_service import RecordedService
+from actors.checker.recorder import Recorder
+from actors.checker.tags import Request
+from actors.checker.violations import checker
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.execution.service import Workload, is_keyed
 from actors.protocols.groups.group import Group, groups_of
@@ -23,7 +26,7 @@ from actors.protocols.node import Effect, Send, Throttle
 from actors.protocols.registry import ReplicaNode
 from actors.protocols.request_batch import U32
 from actors.protocols.types import NodeId, ReplicaId
-from actors.simulation.process import DrainObserver, Process
+from actors.simulation.process import DrainObserver, Process, WriteState
 
 
 class GroupsRecorder(Recorder):
@@ -49,7 +52,7 @@ class GroupsRecorder(Recorder):
             inner = Redirect(group.hosts[inner.leader])
         super().record_received(sender, inner)
 
-    def service(self, host: ReplicaId, group: int = 0) -> RecordedReplica:
+    def service(self, host: ReplicaId, group: int = 0) -> RecordedService:
         """Create the service of a group for a new incarnation of a replica."""
         return self._recorders[group].service(self._groups[group].hosts.index(host))
 
@@ -75,9 +78,9 @@ class GroupsRecorder(Recorder):
             if not entry.replace and (observer := processes[entry.group].disk.observer):
                 observer(*entry.records)
 
-        def observe(effects: Sequence[Effect] | None, is_synced: bool) -> None:
+        def observe(effects: Sequence[Effect], writes: WriteState) -> None:
             for group, observer in observers.items():
-                observer(effects and _sends_of(self._groups[group], effects), is_synced)
+                observer(effects and _sends_of(self._groups[group], effects), writes)
             if effects:
                 self._observe_backpressure(host, node, effects)
 
@@ -96,13 +99,14 @@ class GroupsRecorder(Recorder):
             self.violations = backpressure(host, node, limit, self._clock())
 
     def histories(
-        self, settled: Collection[ReplicaId] = (), *, may_lag: bool = False
+        self, up: Collection[ReplicaId] = (), *, has_settled: bool = True
     ) -> list[History]:
-        """Return the history of each group. `settled` are hosts, as in `history`."""
+        """Return the history of each group. `up` names hosts, as in `history`."""
         histories = []
         for group, recorder in zip(self._groups, self._recorders, strict=True):
-            members = [member for member, host in enumerate(group.hosts) if host in settled]
-            histories.append(replace(recorder.history(members, may_lag=may_lag), group=group))
+            members = [member for member, host in enumerate(group.hosts) if host in up]
+            history = recorder.history(members, has_settled=has_settled)
+            histories.append(replace(history, group=group))
         return histories
 
 

@@ -57,7 +57,7 @@ from actors.protocols.spaxos.batch_ids import decode_ids
 from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.status import log_of
 from actors.protocols.types import BatchId, Instance, ReplicaId, View
-from actors.simulation.process import DrainObserver, Process
+from actors.simulation.process import DrainObserver, Process, WriteState
 
 _SENT_IN_PHASE_1 = (Prepare, PrepareOk, RequestVote, VoteGranted, VoteWithEntries)
 _SENT_FOR_READS: dict[ReadsFrom, tuple[type[Message], ...]] = {
@@ -172,23 +172,23 @@ class PaxosMonitor(Monitor):
                 watched.has_newer_steps = True
 
     def _observe(
-        self, watched: _Incarnation, effects: Sequence[Effect] | None, is_synced: bool
+        self, watched: _Incarnation, effects: Sequence[Effect], writes: WriteState
     ) -> None:
         """Record the messages of a drain, and what the replica has decided before it.
 
-        Decisions are recorded only if the disk `is_synced`. Until then a crash may undo them, and
-        no message has revealed them. `effects` is None if the drain is postponed.
+        Decisions are recorded only if the writes are synced. Until then a crash may undo them, and
+        no message has revealed them.
         """
         if not watched.has_joined:
             watched.has_joined = not watched.ordering.is_recovering
-        for effect in effects or ():
+        for effect in effects:
             if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
                 self._note_message(watched, effect.message)
         # After a postponed drain, the next one has the messages of several events.
-        watched.has_newer_steps = effects is None
-        watched.is_synced = is_synced
+        watched.has_newer_steps = writes == "unwritten"
+        watched.is_synced = writes == "synced"
         log = watched.ordering.log
-        if is_synced and log.first_undecided > watched.decided:
+        if watched.is_synced and log.first_undecided > watched.decided:
             first = max(watched.decided, log.first_retained)  # A snapshot may have skipped some.
             for instance in range(first, log.first_undecided):
                 self.steps.append(self._decision(watched.host, instance, log.entry(instance)))

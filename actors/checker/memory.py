@@ -12,7 +12,7 @@ During a fault, a node may also hold what it cannot execute yet, as far as its l
 from collections import deque
 from collections.abc import Collection, Iterator, Mapping
 
-from actors.checker.checkers import checker
+from actors.checker.violations import checker
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.group import groups_of
 from actors.protocols.groups.nodes import replicas_by_group

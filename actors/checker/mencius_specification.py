@@ -1,9 +1,8 @@
 """The specification of Mencius, and the monitor that records the steps for it in a simulation.
 
-Only the owner of an instance may bring a request: in ballot 0 it suggests a value, or skips.
-Another replica may revoke the instance in a higher ballot b, which belongs to replica b mod n. A
-promise covers all instances of one owner below some `end`, which is itself an instance of that
-owner, and so names it.
+The instances of each owner have views of their own, which Mencius calls ballots. Only the owner may
+bring a request: in ballot 0 it suggests a value, or skips. Another replica may revoke the instance
+in a higher ballot b, which belongs to replica b mod n.
 
 `MenciusMonitor` reads these steps from the journals of all replicas. `MenciusSpecification` applies
 them in order, and its methods yield a description of each rule that a step breaks. So it sees a
@@ -15,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import NamedTuple
 
 from actors.checker.monitor import LogStep, Monitor
 from actors.protocols.log.consensus import NO_OP
@@ -35,7 +35,14 @@ from actors.protocols.node import Effect
 from actors.protocols.quorums import Quorums, bits
 from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import Instance, ReplicaId
-from actors.simulation.process import DrainObserver, Process
+from actors.simulation.process import DrainObserver, Process, WriteState
+
+
+class _Promise(NamedTuple):
+    """A promise to accept no lower ballot in the instances of one owner below `end`."""
+
+    ballot: Ballot = 0
+    end: Instance = 0
 
 
 class MenciusSpecification:
@@ -44,8 +51,8 @@ class MenciusSpecification:
     def __init__(self, replicas: int, quorums: Quorums) -> None:
         self._replicas = replicas
         self._quorums = quorums
-        self._promises = [[(0, 0)] * replicas for _ in range(replicas)]
-        """By owner and replica: the promised ballot, and the end of its instances."""
+        self._promises = [[_Promise()] * replicas for _ in range(replicas)]
+        """The latest promise, by owner and by the replica that has made it."""
         self._proposed: defaultdict[Instance, dict[Ballot, bytes]] = defaultdict(dict)
         """The value proposed in each ballot, by instance. A skip is the no-op in ballot 0."""
         self._voters: defaultdict[tuple[Instance, Ballot], int] = defaultdict(int)
@@ -68,10 +75,10 @@ class MenciusSpecification:
             case PromiseRangeRecord(ballot, end):
                 owner = end % self._replicas  # The end is an instance of the revoked owner.
                 promises = self._promises[owner]
-                promised, promised_end = promises[replica]
-                if ballot < promised or end < promised_end:
-                    yield f"takes back its promise of ballot {promised}"
-                promises[replica] = ballot, end
+                earlier = promises[replica]
+                if ballot < earlier.ballot or end < earlier.end:
+                    yield f"takes back its promise of ballot {earlier.ballot}"
+                promises[replica] = _Promise(ballot, end)
             case AcceptRecord(instance, ballot, value):
                 yield from self._accept(replica, instance, ballot, value)
             case AcceptNoOpsRecord(ballot, first, end):
@@ -79,7 +86,7 @@ class MenciusSpecification:
                     yield from self._accept(replica, instance, ballot, NO_OP)
             case LearnRecord(instance, value) if self.decided.get(instance) != value:
                 what = "a no-op" if value == NO_OP else "a value"
-                yield f"learns {what} in instance {instance} that is neither skipped nor chosen"
+                yield f"learns {what} in instance {instance} that is neither skipped nor decided"
 
     def _skip(self, replica: ReplicaId, instance: Instance) -> Iterator[str]:
         if instance % self._replicas != replica:
@@ -125,7 +132,7 @@ class MenciusSpecification:
                 if self._quorums.can_decide(voters):
                     yield (
                         f"proposes a new value in instance {instance} in ballot {ballot}, although "
-                        f"ballot {lower} has chosen another one, or still can"
+                        f"ballot {lower} has decided another one, or still can"
                     )
 
     def _able_to_vote(self, instance: Instance, ballot: Ballot) -> int:
@@ -133,8 +140,8 @@ class MenciusSpecification:
         promises = self._promises[instance % self._replicas]
         return bits(
             replica
-            for replica, (promised, end) in enumerate(promises)
-            if promised <= ballot or instance >= end
+            for replica, promise in enumerate(promises)
+            if promise.ballot <= ballot or instance >= promise.end
         )
 
 
@@ -175,10 +182,10 @@ class MenciusMonitor(Monitor):
         if not isinstance(record, StartRecord):
             self.steps.append(LogStep(self._clock(), host, record))
 
-    def _observe(self, watched: _Incarnation, _: Sequence[Effect] | None, is_synced: bool) -> None:
+    def _observe(self, watched: _Incarnation, _: Sequence[Effect], writes: WriteState) -> None:
         """Record new decisions once the disk is synced. Until then, a crash could undo them."""
         log = watched.log
-        if is_synced:
+        if writes == "synced":
             for instance in range(max(watched.decided, log.first_retained), log.first_undecided):
                 self._record_step(watched.host, LearnRecord(instance, log.entry(instance).value))
             watched.decided = log.first_undecided

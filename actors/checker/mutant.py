@@ -82,8 +82,7 @@ def mutant(
 ) -> Callable[[Method], Mutant]:
     """Return a decorator that turns a faulty function into a `Mutant` of the method `original`.
 
-    Without `scenarios`, the mutant runs in those that change views often. Among these, "plots" are
-    the adversarial scenarios.
+    Without `scenarios`, the mutant runs in those that change views often.
     """
     scenarios = scenarios or ("views", "network", "plots")
 

@@ -12,8 +12,9 @@ import re
 import zlib
 from collections.abc import Iterator, Sequence
 
-from actors.checker.history import ExecutionLog, History, Invocation, Request, Response
+from actors.checker.history import ExecutionLog, History, Invocation, Response
 from actors.checker.monitor import LogStep
+from actors.checker.tags import Request
 from actors.checker.violations import Fact, Violation, proof_of
 from actors.protocols.groups.group import Group
 from actors.protocols.log.durable_state import (
@@ -46,23 +47,23 @@ def call(history: History, request: Request) -> list[Fact]:
     return [client_event(event) for event in history.calls.get(request, ()) if event]
 
 
-def execution(order: ExecutionLog, position: int) -> list[Fact]:
+def execution(log: ExecutionLog, position: int) -> list[Fact]:
     """Return when a replica executed a position of its log, if that was recorded."""
-    text = f"{order} executes {order.requests[position]} at position {position}"
-    if position >= len(order.times_s):
+    text = f"{log} executes {log.requests[position]} at position {position}"
+    if position >= len(log.times_s):
         return []
-    return [Fact(order.times_s[position], text, order.host)]
+    return [Fact(log.times_s[position], text, log.host)]
 
 
-def executions(order: ExecutionLog, request: Request) -> list[Fact]:
+def executions(log: ExecutionLog, request: Request) -> list[Fact]:
     """Return the first two executions of a request by a replica."""
-    positions = [position for position, other in enumerate(order.requests) if other == request]
-    return [fact for position in positions[:2] for fact in execution(order, position)]
+    positions = [position for position, other in enumerate(log.requests) if other == request]
+    return [fact for position in positions[:2] for fact in execution(log, position)]
 
 
-def last_execution(order: ExecutionLog) -> list[Fact]:
+def last_execution(log: ExecutionLog) -> list[Fact]:
     """Return after which request a replica executes nothing more."""
-    last = execution(order, len(order.commands) - 1) if order.commands else []
+    last = execution(log, len(log.commands) - 1) if log.commands else []
     return [fact._replace(text=f"{fact.text}, and nothing after it") for fact in last]
 
 
@@ -71,13 +72,13 @@ def stall(history: History) -> list[Fact]:
 
     Return nothing if all requests are answered, and all replicas have executed equally many.
     """
-    latest = {order.host: order for order in history.orders if not order.is_replaced}
-    facts = [fact for order in latest.values() for fact in last_execution(order)]
+    latest = {log.host: log for log in history.logs if not log.is_replaced}
+    facts = [fact for log in latest.values() for fact in last_execution(log)]
     unanswered = [sent for sent, replied in history.calls.values() if replied is None]
     if unanswered:
         oldest = client_event(unanswered[0])
         return [*facts, oldest._replace(text=f"{oldest.text}, which is never answered")]
-    lengths = {len(order.commands) for order in latest.values()}
+    lengths = {len(log.commands) for log in latest.values()}
     return [] if len(lengths) == 1 else facts
 
 

@@ -6,12 +6,13 @@ A query that nobody can answer breaks no other rule, but costs work for as long 
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from actors.checker.checkers import checker
+from actors.checker.violations import checker
 from actors.protocols.groups.nodes import replicas_by_group
 from actors.protocols.messages import Alive, Heartbeats, Lease, kind_of
 from actors.protocols.node import Effect, Send
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.messages import BatchAck, BatchStatus
+from actors.simulation.process import WriteState
 from actors.simulation.system import System
 
 _PERIODIC = {Alive, Heartbeats, Lease, BatchAck, BatchStatus}
@@ -34,8 +35,8 @@ def quiet(system: System, deadline_s: float) -> Iterator[str]:
         return
     sent: Counter[str] = Counter()
 
-    def count(effects: Sequence[Effect] | None, _is_synced: bool) -> None:
-        kinds = (kind_of(effect.message) for effect in effects or () if isinstance(effect, Send))
+    def count(effects: Sequence[Effect], _writes: WriteState) -> None:
+        kinds = (kind_of(effect.message) for effect in effects if isinstance(effect, Send))
         for kind in kinds:
             if kind not in _PERIODIC and kind.__module__.startswith("actors.protocols"):
                 sent[kind.__name__] += 1
@@ -43,7 +44,7 @@ def quiet(system: System, deadline_s: float) -> Iterator[str]:
     # Clients and coordinators rightly keep asking whether their dead replica is back.
     for host in filter(system.has_recovered, range(config.replicas)):
         for address in system.nodes_of(host):
-            world.process(address).watches.append(count)
+            world.process(address).observers.append(count)
     end_s = world.now + deadline_s
     while world.now < end_s:
         sent.clear()

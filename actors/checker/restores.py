@@ -12,8 +12,8 @@ each protocol.
 from collections.abc import Iterator
 from functools import partial
 
-from actors.checker.checkers import checker
-from actors.checker.history import RecordedReplica
+from actors.checker.recorded_service import RecordedService
+from actors.checker.violations import checker
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.nodes import create_replica, replicas_by_group
 from actors.protocols.log.leader_log import LeaderLog
@@ -86,8 +86,8 @@ def restore(
 def _restart_copy(host: ReplicaId, disk: Disk, config: WorkloadConfig) -> ReplicaNode:
     """Return the replica that would restart from a disk, once all its writes are synced."""
 
-    def create_service(_group: int) -> RecordedReplica:
-        return RecordedReplica(SERVICES.find(config.service).service(), lambda: 0)
+    def create_service(_group: int) -> RecordedService:
+        return RecordedService(SERVICES.find(config.service).service(), lambda: 0)
 
     return create_replica(host, config, create_service, disk.records_once_synced())
 

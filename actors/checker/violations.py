@@ -4,11 +4,17 @@ A violation is one line that begins with the name of its checker. Safety comes f
 protocol whose replicas have diverged often stalls too, and then the stall is only a symptom.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from enum import IntEnum
-from typing import NamedTuple, Self
+from functools import wraps
+from typing import NamedTuple, ParamSpec, Self
 
 from actors.protocols.types import ReplicaId
+
+SHOWN_BYTES = 24
+"""How much of a command, a reply or a state a violation shows."""
+
+_P = ParamSpec("_P")
 
 
 class Severity(IntEnum):
@@ -72,3 +78,22 @@ def severity(violation: str) -> Severity:
 def worst_first(violations: Iterable[str]) -> list[str]:
     """Sort violations by severity. Equally severe ones keep their order."""
     return sorted(violations, key=severity)
+
+
+def checker(rule: Callable[_P, Iterator[str]]) -> Callable[_P, list[str]]:
+    """Turn a generator of violations into a function that lists them, each after its name."""
+    name = rule.__name__.replace("_", " ")
+
+    @wraps(rule)
+    def check(*arguments: _P.args, **options: _P.kwargs) -> list[str]:
+        return [
+            Violation(f"{name}: {what}", proof_of(what)) for what in rule(*arguments, **options)
+        ]
+
+    return check
+
+
+def format_bytes(value: bytes) -> str:
+    """Return the beginning of a value as hexadecimal digits."""
+    rest = f"... ({len(value)} bytes)" if len(value) > SHOWN_BYTES else ""
+    return f"0x{value[:SHOWN_BYTES].hex()}{rest}"

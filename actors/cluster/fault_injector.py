@@ -44,28 +44,28 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     def __post_init__(self) -> None:
         super().__init__(self.config, find_protocol(self.config.protocol), self.events)
-        self._group = self.lifecycle.group
+        self._actors = self.lifecycle.group
         self._delays_ms: dict[Link, float] = {}
         self._announced_as_paused: frozenset[NodeId] = frozenset()
         self._view = self.lifecycle.view
         self._leader = self.lifecycle.leader
         self._restarts: list[asyncio.Task[None]] = []
-        self._began_at = self._end_at = 0.0
+        self._real_began_at = self._real_end_at = 0.0
 
     # --- Time ---
 
     async def run(self, load_s: float, ago_s: float = 0.0) -> None:
         """Inject the faults that are due in a load of `load_s` seconds that began `ago_s` ago."""
-        self._began_at = time.monotonic() - ago_s * self.config.dilation
-        self._end_at = self._began_at + load_s * self.config.dilation
+        self._real_began_at = time.monotonic() - ago_s * self.config.dilation
+        self._real_end_at = self._real_began_at + load_s * self.config.dilation
         self._schedule_changed = asyncio.Event()
         if self._leader != 0:  # Readers of the events assume that host 0 leads at first.
             self.events.append(
                 (0.0, "view", f"replica-{self._leader}", self._name_view(self._view))
             )
-        for replica in self._group.with_role("replica"):
-            self._group.spawn(self._track_leader, replica)
-        while self._left_s > 0:
+        for replica in self._actors.with_role("replica"):
+            self._actors.spawn(self._track_leader, replica)
+        while self._real_time_left_s > 0:
             await self._wait_for_next_fault()
             await self._inject_due_faults()
         await self._end()
@@ -73,14 +73,15 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _wait_for_next_fault(self) -> None:
         """Wait until a fault is due, the schedule changes or the load ends."""
         due_in_s = self.schedule.next_s + self.window_start_s - self._now_s()
-        wait_s = max(0.0, min(due_in_s * self.config.dilation, self._left_s))
+        wait_s = max(0.0, min(due_in_s * self.config.dilation, self._real_time_left_s))
         self._schedule_changed.clear()
         with suppress(TimeoutError):
             await asyncio.wait_for(self._schedule_changed.wait(), wait_s)
 
     async def _inject_due_faults(self) -> None:
         """Inject the faults that are due. Consecutive ones with the same verb happen at once."""
-        leads = self._left_s <= 0 or await self._leader_still_leads()
+        has_load_ended = self._real_time_left_s <= 0
+        leads = has_load_ended or await self._leader_still_leads()
         due = []
         while self.schedule.next_s + self.window_start_s <= self._now_s():
             due.append(self.schedule.pop_next(self._leader, leads=leads))
@@ -90,16 +91,16 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     def _now_s(self) -> float:
         """Return the time since the load began, in seconds of the run, which may be slowed down."""
-        return (time.monotonic() - self._began_at) / self.config.dilation
+        return (time.monotonic() - self._real_began_at) / self.config.dilation
 
     @property
-    def _left_s(self) -> float:
-        """The real time until the load ends."""
-        return max(0.0, self._end_at - time.monotonic())
+    def _real_time_left_s(self) -> float:
+        """The time until the load ends, by the clock of the machine."""
+        return max(0.0, self._real_end_at - time.monotonic())
 
     async def _end(self) -> None:
         """Resume paused actors, restore links and finish restarts, so replicas can catch up."""
-        for address in list(self._group.members):
+        for address in list(self._actors.members):
             if await self.lifecycle.set_paused([address], False):
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
         await self._announce_pauses()
@@ -116,25 +117,27 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     async def _track_leader(self, replica: NodeId) -> None:
         """Record the views that a replica leads, and keep track of the leader."""
-        while self._left_s > 0:
-            view = await self._group.call(replica, "wait_for_leadership", self._view, self._left_s)
+        while self._real_time_left_s > 0:
+            view = await self._actors.call(
+                replica, "wait_for_leadership", self._view, self._real_time_left_s
+            )
             if view is not None:
                 has_groups = self.config.group_count > 1
                 # Leaders hand over their leadership only if the hosts run several logs (groups).
-                is_successor = has_groups and await self._group.call(replica, "is_successor")
+                is_successor = has_groups and await self._actors.call(replica, "is_successor")
                 self._on_leads(replica.number, view, is_successor=is_successor)
 
     async def _leader_still_leads(self) -> bool:
         """Return whether the latest leader still leads. A paused one is assumed to."""
         leader = NodeId("replica", self._leader)
-        answers = await self._group.call_all([leader], "is_leader")
-        return bool(answers.get(leader, leader in self._group.members))
+        answers = await self._actors.call_all([leader], "is_leader")
+        return bool(answers.get(leader, leader in self._actors.members))
 
     # --- Actions ---
 
     async def _inject(self, fault: ScheduledFault) -> None:
         if fault.action.verb == "restart" and not fault.is_skipped:
-            self._restarts.append(self._group.spawn(self._restart, fault))
+            self._restarts.append(self._actors.spawn(self._restart, fault))
         else:
             has_hit = not fault.is_skipped and await self._act(fault.action)
             self._record_fault(fault, has_hit)
@@ -157,9 +160,10 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     async def _announce_pauses(self) -> None:
         """Tell modelled hosts which of their actors are paused, if that has changed."""
-        hosts = self._group.with_role("replica", "coordinator")
-        paused = frozenset(actor for actor in hosts if self._group.members[actor].is_paused)
-        if self.config.egress_mbit_s and paused != self._announced_as_paused:
+        hosts = self._actors.with_role("replica", "coordinator")
+        paused = frozenset(actor for actor in hosts if self._actors.members[actor].is_paused)
+        has_modelled_uplinks = self.config.egress_mbit_s > 0
+        if has_modelled_uplinks and paused != self._announced_as_paused:
             self._announced_as_paused = paused
             # Not the paused ones, which might handle several such calls in any order later.
             awake = [actor for actor in hosts if actor not in paused]
@@ -179,13 +183,13 @@ class FaultInjector(Injector[Awaitable[bool]]):
         if self._announced_as_paused:
             await self._call_running(killed, "set_paused_peers", self._announced_as_paused)
         await self.lifecycle.join_run(killed, self._now_s())
-        restarted = self._group.running(killed)
+        restarted = self._actors.running(killed)
         if not restarted:
             return False  # Killed again meanwhile.
         self._record_event("restart", target)
         for replica in [actor for actor in restarted if actor.role == "replica"]:
-            self._group.spawn(self._track_leader, replica)
-            if not await self._group.call(replica, "wait_recovered", self._left_s):
+            self._actors.spawn(self._track_leader, replica)
+            if not await self._actors.call(replica, "wait_recovered", self._real_time_left_s):
                 return False
         self._record_event("recovered", target)
         return True
@@ -209,13 +213,13 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _set_delays(self, delays_ms: dict[Link, float]) -> bool:
         """Give all hosts the delays of the faulty links; return whether any host is running."""
         self._delays_ms = delays_ms
-        hosts = self._group.with_role("replica", "coordinator")
+        hosts = self._actors.with_role("replica", "coordinator")
         return await self._call_running(hosts, "set_link_delays", delays_ms)
 
     async def _call_running(
         self, addresses: Iterable[NodeId], method: str, *arguments: object
     ) -> bool:
         """Call the actors that are running; return whether there are any."""
-        running = self._group.running(addresses)
-        await self._group.call_all(running, method, *arguments)
+        running = self._actors.running(addresses)
+        await self._actors.call_all(running, method, *arguments)
         return bool(running)

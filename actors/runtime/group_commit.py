@@ -4,7 +4,7 @@ A message must not leave before the records ahead of it are durable. `SyncBarrie
 that without any I/O. `GroupCommit` does the writing, in a thread, so that the node keeps running.
 
 The barrier has the writes of the running sync in `syncing`, and later ones in `queued`. Its flag
-`holds_up` is set while a new message would have to wait for any of them.
+`needs_sync` is set while a new message would have to wait for any of them.
 
 A write is a `Store`, which appends a record, or a `ReplaceRecords`, which rewrites the journal.
 """
@@ -67,8 +67,8 @@ class GroupCommit:
         for effect in effects:
             if isinstance(effect, Write):
                 barrier.write(effect)
-            elif isinstance(effect, Send) and barrier.holds_up:
-                barrier.hold(effect)
+            elif isinstance(effect, Send) and barrier.needs_sync:
+                barrier.delay_until_synced(effect)
             else:
                 at_once.append(effect)
         self._sync_if_needed()
@@ -83,7 +83,7 @@ class GroupCommit:
         """Begin a real or a modelled sync, if none is running and messages would wait for one."""
         barrier = self._barrier
         model = self._model
-        if barrier.syncing or not barrier.holds_up:
+        if barrier.syncing or not barrier.needs_sync:
             return
         # A modelled disk limits the size of a sync. But if the journal is to be replaced, one sync
         # takes all queued writes, because the new journal supersedes the records before it.

@@ -21,7 +21,7 @@ class SyncBarrier:
     """The unsynced writes of a node, and the messages that wait for them."""
 
     def __init__(self) -> None:
-        self.holds_up = False
+        self.needs_sync = False
         """Whether new messages must wait for a sync."""
         self.syncing: list[Write] = []
         """The writes of the sync that runs, if one does."""
@@ -29,7 +29,7 @@ class SyncBarrier:
         """The writes of later syncs."""
         self._write_count = 0
         self._required_count = 0  # New messages wait until this many writes are synced.
-        self._held: deque[tuple[int, Send]] = deque()
+        self._delayed: deque[tuple[int, Send]] = deque()
         """The messages that wait, each after the number of writes that must be synced for it."""
 
     def write(self, effect: Write) -> None:
@@ -38,11 +38,11 @@ class SyncBarrier:
         self._write_count += 1
         if isinstance(effect, ReplaceRecords) or not effect.lazy:
             self._required_count = self._write_count
-            self.holds_up = True
+            self.needs_sync = True
 
-    def hold(self, effect: Send) -> None:
+    def delay_until_synced(self, effect: Send) -> None:
         """Delay a message until the writes before it are synced."""
-        self._held.append((self._required_count, effect))
+        self._delayed.append((self._required_count, effect))
 
     def begin_sync(self, bytes_max: float = math.inf) -> int:
         """Begin to sync the queued writes, until they exceed `bytes_max`; return their bytes."""
@@ -57,17 +57,17 @@ class SyncBarrier:
         """Complete the sync and return the messages that may be sent now, in order."""
         self.syncing = []
         synced_count = self._write_count - len(self.queued)
-        self.holds_up = self._required_count > synced_count
+        self.needs_sync = self._required_count > synced_count
         released: list[Send] = []
-        while self._held and self._held[0][0] <= synced_count:
-            _, send = self._held.popleft()
+        while self._delayed and self._delayed[0][0] <= synced_count:
+            _, send = self._delayed.popleft()
             released.append(send)
         return released
 
     def discard(self) -> None:
         """Drop the unsynced writes, and the messages that wait for them."""
         self.syncing = []
-        self.holds_up = False
+        self.needs_sync = False
         self._required_count = 0
         self.queued.clear()
-        self._held.clear()
+        self._delayed.clear()

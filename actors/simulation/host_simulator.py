@@ -19,7 +19,7 @@ A bundle is *local* if it stays on its host. Heartbeats are urgent: they overtak
 wait in a network interface. The frames that a real transport would send are only counted.
 
 Client actors have no limits. Their requests take no network delay, and replies take it twice
-(`_delay_to_s`), which gives the same latency. A recording undoes this shift (`_shown_s`).
+(`_delay_to_s`), which gives the same latency. A recording undoes this shift (`_recorded_time_s`).
 
 `_plan(time, process, function, *arguments)` schedules a call, which waits while `process` is
 paused. Events of the network must not wait, so they belong to the dummy process `_itself`.
@@ -42,7 +42,7 @@ from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
 from actors.runtime.metrics import BIN_S, ActorMetrics, MetricsTable, end_of_bin_s
 from actors.simulation.network import Network, Pair
-from actors.simulation.process import DrainObserver, Process
+from actors.simulation.process import Delivery, DrainObserver, Process
 from actors.simulation.recording import MessageRecord, Recording
 from actors.simulation.simulator import Simulator, notice_disconnect
 from actors.transport.codec import encode
@@ -183,7 +183,7 @@ class HostSimulator(Simulator):
         self._ports: dict[NodeId, Port] = {}
         self._tables: list[tuple[NodeId, MetricsTable]] = []
 
-    def add(self, address: NodeId, node: Node, watch: DrainObserver | None = None) -> None:
+    def add(self, address: NodeId, node: Node, observer: DrainObserver | None = None) -> None:
         """Start a node at an address where none is up, and measure it."""
         self._store_metrics(address)
         port = Port(self.process(address), self._create_limits(address, node))
@@ -193,7 +193,7 @@ class HostSimulator(Simulator):
             for peer in self.nodes:
                 if self.process(peer).is_paused:
                     self._announce_pause(peer)
-        super().add(address, node, watch)
+        super().add(address, node, observer)
         if self.now < self.load_begins_at:  # Nothing is measured before.
             self._plan(self.load_begins_at, port.process, self._sample, port)
         else:
@@ -258,7 +258,7 @@ class HostSimulator(Simulator):
         # A reply also takes the delay of its request, which has none.
         return 2 * self._delay_s if receiver.role == "client_actor" else self._delay_s
 
-    def _shown_s(self, address: NodeId) -> float:
+    def _recorded_time_s(self, address: NodeId) -> float:
         """Return the time at which a recording shows what a node does now.
 
         For clients it is one network delay earlier, because a reply takes its request's delay, too.
@@ -303,9 +303,9 @@ class HostSimulator(Simulator):
         super()._perform(process, effects)
         self._send_outbox(process)
 
-    def _release(self, process: Process, sends: Sequence[Send]) -> None:
+    def _send_after_sync(self, process: Process, sends: Sequence[Send]) -> None:
         """Send the messages that have waited for a sync of the disk."""
-        super()._release(process, sends)
+        super()._send_after_sync(process, sends)
         self._send_outbox(process)
 
     def _begin_sync(self, process: Process) -> float:
@@ -328,7 +328,7 @@ class HostSimulator(Simulator):
         port = self._ports[me]
         bundles: dict[tuple[NodeId, bool], list[MessageRecord]] = {}  # By receiver and urgency.
         may_wait = port.limits is not None and not port.limits.is_unlimited
-        shown_s = self._shown_s(me)
+        shown_s = self._recorded_time_s(me)
         for effect in port.outbox:
             kind = kind_of(effect.message)
             size = len(encode(effect.message))
@@ -572,14 +572,14 @@ class HostSimulator(Simulator):
         port = self._ports[receiver.address]
         from_clients = sender.role == "client_actor"
         now = receiver.clock_s(self.now)
-        shown_s = self._shown_s(receiver.address)
+        shown_s = self._recorded_time_s(receiver.address)
         for record in bundle.messages[part]:
             record.arrived_s = shown_s
             message = record.message
             port.bytes_arriving[from_clients] -= record.size
             port.metrics.received(kind_of(message), record.size, bundle.is_local)
             if receiver.unread is not None and from_clients:  # The node applies backpressure.
-                receiver.unread.append((receiver.incarnation, sender, message))
+                receiver.unread.append(Delivery(receiver, receiver.incarnation, sender, message))
             else:
                 node.on_message(sender, message, now)
         if not bundle.messages:

@@ -145,11 +145,15 @@ class Recording:
         return self._late_s.get(len(self.messages) - 1, 0.0)
 
     def observe(
-        self, address: NodeId, node: Node, now: float, world_s: Callable[[float], float] = float
+        self,
+        address: NodeId,
+        node: Node,
+        now: float,
+        to_simulated_s: Callable[[float], float] = float,
     ) -> None:
         """Record the changes of a replica or a client actor since the last call.
 
-        `world_s` converts a time of the node's clock.
+        `to_simulated_s` converts a time of the node's clock.
         """
         if address.role == "client_actor":
             self._record_completed(address, cast(ClientPool, node), now)
@@ -160,7 +164,7 @@ class Recording:
                 self.quorums = log.quorums
                 self.is_raft = isinstance(log.log, RaftEntries)
                 election_at = log.election_at
-                expires_s = None if election_at is None else world_s(election_at)
+                expires_s = None if election_at is None else to_simulated_s(election_at)
                 self._record_timer(address, expires_s, now)
 
     def _record_completed(self, address: NodeId, clients: ClientPool, now: float) -> None:

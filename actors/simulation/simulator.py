@@ -11,7 +11,7 @@ import gc
 import heapq
 import random
 from collections import Counter, deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import count
 from typing import Any
@@ -30,7 +30,7 @@ from actors.protocols.node import (
 from actors.protocols.types import NodeId, is_host_local
 from actors.simulation.disk import DiskFullError
 from actors.simulation.network import Network, NetworkPath
-from actors.simulation.process import DrainObserver, Process, Step
+from actors.simulation.process import Delivery, DrainObserver, Process
 from actors.simulation.recording import MessageRecord, Recording
 from actors.simulation.trace import Event, Log, Verb
 from actors.transport.codec import ARRAY_OF_ONE, FrameDecoder, encode
@@ -66,9 +66,9 @@ class Simulator:
         """Number of messages sent, by type. Each receiver counts."""
         self.never_lost: type[Message] | None = None
         """Messages of this type pass all cuts."""
-        self.holds_back: Callable[[NodeId, NodeId, Message], bool] | None = None
-        """Given a sender, a receiver and a message, returns whether it waits for `release_held`."""
-        self._held_back: list[tuple[Process, int, NodeId, Message]] = []
+        self.withholds: Callable[[NodeId, NodeId, Message], bool] | None = None
+        """Selects by sender, receiver and message those that wait for `deliver_withheld`."""
+        self._withheld: list[Delivery] = []
         self._random = random.Random(seed)  # noqa: S311 - a simulation, reproducible by design.
         self._log = log
         self._frame_bytes_max = frame_bytes_max
@@ -96,12 +96,12 @@ class Simulator:
         process = self._itself
         try:
             while events and events[0][0] <= end:
-                self.now, _, process, step, arguments = pop(events)
+                self.now, _, process, function, arguments = pop(events)
                 if process.deferred_events is not None:
-                    process.deferred_events.append((step, arguments))
+                    process.deferred_events.append((function, arguments))
                     continue
-                step(*arguments)
-                if process.event_s:
+                function(*arguments)
+                if process.busy_per_event_s:
                     self._mark_busy(process)
                 if until is not None and until():
                     return True
@@ -122,27 +122,25 @@ class Simulator:
         return holds
 
     def _plan(
-        self, time: float, process: Process, step: Callable[..., None], *arguments: object
+        self, time: float, process: Process, function: Callable[..., None], *arguments: object
     ) -> None:
-        """Schedule `step(*arguments)`. It is deferred while `process` is paused or busy."""
-        heapq.heappush(self._events, (time, next(self._order), process, step, arguments))
+        """Schedule `function(*arguments)`. It is deferred while `process` is paused or busy."""
+        heapq.heappush(self._events, (time, next(self._order), process, function, arguments))
 
     # --- Nodes ---
 
-    def add(self, address: NodeId, node: Node, watch: DrainObserver | None = None) -> None:
+    def add(self, address: NodeId, node: Node, observer: DrainObserver | None = None) -> None:
         """Start a node at an address where none is up.
 
-        A restarted node continues with the clock of its address. `watch` is called after each drain
-        of the node.
+        A restarted node continues with the clock of its address. `observer` is called after each
+        drain of the node.
         """
         assert address not in self.nodes, address
         process = self.process(address)
         self.nodes[address] = process.node = node
-        process.watches = [watch] if watch else []
-        if (recording := self._recording) is not None:
-            process.watches.append(
-                lambda *_: recording.observe(address, node, self._shown_s(address), process.world_s)
-            )
+        process.observers = [observer] if observer else []
+        if self._recording is not None:
+            process.observers.append(lambda *_: self._record_state(process, node))
         self.log_event("start", address)
         node.start(process.clock_s(self.now))
         self._drain(process)
@@ -162,7 +160,7 @@ class Simulator:
         """Schedule `action(node, now)` for a node that is up, with the time of its clock."""
         self._plan(self.now, self._processes[address], self._act, address, action)
 
-    def perform(self, address: NodeId) -> None:
+    def drain(self, address: NodeId) -> None:
         """Drain a node and schedule its effects. Call this after changing a node from outside."""
         self._drain(self._processes[address])
 
@@ -180,8 +178,9 @@ class Simulator:
         if process.node is not None and not process.is_paused:
             self.log_event("pause", address)
             process.is_paused = True
-            # A new queue, so that `_run_deferred` stops working on the old one.
-            process.deferred_events = deque(process.deferred_events or ())
+            process.interruptions += 1
+            if process.deferred_events is None:
+                process.deferred_events = deque()
 
     def resume(self, address: NodeId) -> None:
         """Let a paused node process its deferred events and continue."""
@@ -189,14 +188,13 @@ class Simulator:
         if process.is_paused:
             self.log_event("resume", address)
             process.is_paused = False
-            self._plan(self.now, self._itself, self._run_deferred, process, process.deferred_events)
+            self._plan_deferred(process, self.now)
 
-    def release_held(self) -> None:
-        """Deliver the messages that `holds_back` has chosen, in order, and hold back no more."""
-        for receiver, *arguments in self._held_back:
-            self._plan(self.now, receiver, self._deliver, receiver, *arguments)
-        self.holds_back = None
-        self._held_back.clear()
+    def deliver_withheld(self) -> None:
+        """Deliver the messages that `withholds` has selected, in order, and withhold no more."""
+        self._deliver_now(self._withheld)
+        self.withholds = None
+        self._withheld.clear()
 
     def log_event(
         self,
@@ -215,8 +213,8 @@ class Simulator:
         self, receiver: Process, incarnation: int, sender: NodeId, message: Message
     ) -> None:
         """Pass a message to a node. `incarnation` is that of the receiver when it was sent."""
-        if self.holds_back is not None and self.holds_back(sender, receiver.address, message):
-            self._held_back.append((receiver, incarnation, sender, message))
+        if self.withholds is not None and self.withholds(sender, receiver.address, message):
+            self._withheld.append(Delivery(receiver, incarnation, sender, message))
             return
         node = receiver.node
         # A message to an earlier incarnation reaches the current one only by chance.
@@ -227,7 +225,7 @@ class Simulator:
             self.log_event("lose", receiver.address, message, sender)
             return
         if receiver.unread is not None and sender.role == "client_actor":  # Backpressure.
-            receiver.unread.append((incarnation, sender, message))
+            receiver.unread.append(Delivery(receiver, incarnation, sender, message))
             return
         if self._log is not None:
             self.log_event("receive", receiver.address, message, sender)
@@ -238,10 +236,13 @@ class Simulator:
             later = self.now + self.network.delay_max_s
             self._plan(later, receiver, self._drain, receiver)
             receiver.is_drained = False
-            for watch in receiver.watches:
-                watch(None, False)
+            receiver.notify_observers("unwritten")
         else:
             self._drain(receiver)
+
+    def _deliver_now(self, deliveries: Iterable[Delivery]) -> None:
+        for delivery in deliveries:
+            self._plan(self.now, delivery.receiver, self._deliver, *delivery)
 
     def _expire(self, process: Process, name: str, at: float) -> None:
         if process.node is None or process.timers.get(name) != at:
@@ -262,74 +263,68 @@ class Simulator:
         if incarnation != process.incarnation:
             return
         self.log_event("sync", process.address)
-        self._release(process, process.disk.end_sync())
-        if process.disk.holds_up:  # More writes have come during the sync.
+        self._send_after_sync(process, process.disk.end_sync())
+        if process.disk.needs_sync:  # More writes have come during the sync.
             self._sync(process)
         elif process.is_drained:
-            for watch in process.watches:
-                watch((), True)
+            process.notify_observers("synced")
 
     def _mark_busy(self, process: Process) -> None:
         """Defer the further events of a slow node for the time that its last event takes."""
         if process.node is not None and process.deferred_events is None:
-            deferred: deque[Step] = deque()
-            process.deferred_events = deferred
-            self._plan(
-                self.now + process.event_s, self._itself, self._run_deferred, process, deferred
-            )
+            process.deferred_events = deque()
+            self._plan_deferred(process, self.now + process.busy_per_event_s)
 
-    def _run_deferred(self, process: Process, deferred: deque[Step]) -> None:
+    def _plan_deferred(self, process: Process, time: float) -> None:
+        """Schedule the deferred events for a time, unless a pause or a crash comes first."""
+        self._plan(time, self._itself, self._run_deferred, process, process.interruptions)
+
+    def _run_deferred(self, process: Process, interruptions_before: int) -> None:
         """Process the deferred events: all of them, or only the first if the node is slow."""
-        while process.deferred_events is deferred:  # Another pause or a crash replaces the queue.
-            if not deferred:
+        while process.interruptions == interruptions_before:
+            if not process.deferred_events:
                 process.deferred_events = None
                 return
-            step, arguments = deferred.popleft()
-            step(*arguments)
-            if process.event_s:
-                self._plan(
-                    self.now + process.event_s, self._itself, self._run_deferred, process, deferred
-                )
+            function, arguments = process.deferred_events.popleft()
+            function(*arguments)
+            if process.busy_per_event_s:
+                free_at = self.now + process.busy_per_event_s
+                self._plan(free_at, self._itself, self._run_deferred, process, interruptions_before)
                 return
 
     # --- Effects of a node ---
 
     def _drain(self, process: Process) -> None:
-        """Perform all effects of a node, and start a sync if its writes need one.
-
-        A disk `holds_up` messages while it has writes that must be synced first. Each of the
-        `watches` gets the effects, or None if they were not taken, and whether the disk is synced.
-        """
-        node, watches, disk = process.node, process.watches, process.disk
+        """Perform all effects of a node, and start a sync if its writes need one."""
+        node, observers, disk = process.node, process.observers, process.disk
         process.is_drained = True
         try:
             while node is not None:
                 effects = node.drain()
                 if effects:
                     self._perform(process, effects)
-                for watch in watches:  # Only now does the disk show the writes of these effects.
-                    watch(effects, not disk.holds_up)
+                for observer in observers:  # Only now does the disk have the writes.
+                    observer(effects, "unsynced" if disk.needs_sync else "synced")
                 if not effects:
                     break
         except DiskFullError:
-            for watch in watches:
-                watch(None, False)
+            process.notify_observers("unwritten")
             self.log_event("disk full", process.address)
             self.crash(process.address)
-        if disk.holds_up and not disk.syncing:
+        if disk.needs_sync and not disk.syncing:
             self._sync(process)
 
     def _perform(self, process: Process, effects: Sequence[Effect]) -> None:
         """Send the messages, set the timers and queue the writes of one drain."""
         for effect in effects:
             if isinstance(effect, Send):
-                if not process.disk.holds_up:
-                    self._send(process, effect)
+                if process.disk.needs_sync:
+                    process.disk.delay_until_synced(effect)
                 else:
-                    process.disk.hold(effect)
+                    self._send(process, effect)
             elif isinstance(effect, SetTimer):
                 process.timers[effect.name] = effect.at
-                at = max(self.now, process.world_s(effect.at))
+                at = max(self.now, process.to_simulated_s(effect.at))
                 self._plan(at, process, self._expire, process, effect.name, effect.at)
             elif isinstance(effect, Store | ReplaceRecords):
                 process.disk.write(effect)
@@ -339,14 +334,11 @@ class Simulator:
                     self._throttle(process, on=effect.on)
 
     def _throttle(self, process: Process, *, on: bool) -> None:
-        """Hold back messages from clients, or deliver those held back, in order."""
-        unread = process.unread
+        """Leave further messages from clients unread, or deliver the unread ones, in order."""
+        self._deliver_now(process.unread or ())
         process.unread = deque() if on else None
-        for incarnation, sender, message in unread or ():
-            self._plan(self.now, process, self._deliver, process, incarnation, sender, message)
 
-    def _release(self, process: Process, sends: Sequence[Send]) -> None:
-        """Send messages that have waited for a sync."""
+    def _send_after_sync(self, process: Process, sends: Sequence[Send]) -> None:
         for send in sends:
             self._send(process, send)
 
@@ -377,7 +369,7 @@ class Simulator:
             if not delays_s and type(message) is self.never_lost:
                 delays_s = (self.network.delay_min_s,)
             if self._recording is not None:
-                self._record(sender.address, address, message, delays_s)
+                self._record_message(sender.address, address, message, delays_s)
             for delay_s in delays_s:
                 arguments = (receiver, receiver.incarnation, sender.address, message)
                 event = (now + delay_s, next(order), receiver, deliver, arguments)
@@ -389,7 +381,7 @@ class Simulator:
         self._decoder.check(effect.message)
         self.sent[type(effect.message)] += len(effect.to)
 
-    def _record(
+    def _record_message(
         self, sender: NodeId, receiver: NodeId, message: Message, delays_s: Sequence[float]
     ) -> None:
         """Record the copies of a message, which leave at once."""
@@ -400,7 +392,12 @@ class Simulator:
             record = MessageRecord(sender, receiver, message, size, now, now, arrived_s)
             self._recording.send(record)
 
-    def _shown_s(self, address: NodeId) -> float:  # noqa: ARG002 - the same for all nodes here.
+    def _record_state(self, process: Process, node: Node) -> None:
+        assert self._recording is not None
+        at_s = self._recorded_time_s(process.address)
+        self._recording.observe(process.address, node, at_s, process.to_simulated_s)
+
+    def _recorded_time_s(self, address: NodeId) -> float:  # noqa: ARG002 - for subclasses.
         """Return the time at which a recording shows what a node does now."""
         return self.now
 

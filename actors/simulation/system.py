@@ -96,8 +96,8 @@ class System:
         if address.role == "replica":
             service = partial(recorder.service, host) if recorder else self._new_service
             replica = create_replica(host, self.config, service, records)
-            watch = recorder.watch(host, replica, process) if recorder else None
-            self.world.add(address, replica, watch)
+            observer = recorder.watch(host, replica, process) if recorder else None
+            self.world.add(address, replica, observer)
         else:
             assert self._protocol.coordinator is not None
             self.world.add(address, self._protocol.coordinator(host, self.config, records))
@@ -234,10 +234,10 @@ class System:
 
     # --- Slow hosts and clocks ---
 
-    def slow_down(self, who: ReplicaId | NodeId, event_s: float) -> None:
-        """Keep a host or a node busy for `event_s` after each event; 0 ends this."""
+    def slow_down(self, who: ReplicaId | NodeId, busy_per_event_s: float) -> None:
+        """Keep a host or a node busy for `busy_per_event_s` after each event; 0 ends this."""
         for address in self._addresses(who):
-            self.world.process(address).event_s = event_s
+            self.world.process(address).busy_per_event_s = busy_per_event_s
 
     def set_clock(self, who: ReplicaId | NodeId, rate: float, ahead_s: float = 0.0) -> None:
         """Make the clock of a host or a node run at `rate`, starting `ahead_s` ahead."""

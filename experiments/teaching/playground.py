@@ -264,7 +264,7 @@ def _start_clients(system: System, script: Script) -> None:
         client.on_message(NodeId("replica", script.leader), Redirect(host), world.now)
         client.latencies = LatencyTimeline()  # Its times count from the start.
         client.start(world.now)
-        world.perform(NodeId("client_actor", number))
+        world.drain(NodeId("client_actor", number))
         client.stop()
 
     _for_clients(system, system.resume)

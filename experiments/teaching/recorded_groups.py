@@ -65,14 +65,18 @@ class GroupRecording(Recording):
         self._observers = [Recording() for _ in self.hosts_by_group]
 
     def observe(
-        self, address: NodeId, node: Node, now: float, world_s: Callable[[float], float] = float
+        self,
+        address: NodeId,
+        node: Node,
+        now: float,
+        to_simulated_s: Callable[[float], float] = float,
     ) -> None:
         """Record the changes of a client actor, or of each replica of a host."""
         if address.role != "replica":
-            super().observe(address, node, now, world_s)
+            super().observe(address, node, now, to_simulated_s)
             return
         for group, replica in replicas_by_group(node).items():
-            self._observers[group].observe(address, replica, now, world_s)
+            self._observers[group].observe(address, replica, now, to_simulated_s)
             self._take_states(group)
 
     def crash(self, address: NodeId, now: float) -> None:

@@ -1,1 +1,1 @@
-"""Adversarial scenarios, or attacks: sequences of faults that wait for certain states."""
+"""Attacks: sequences of faults that wait for certain states."""

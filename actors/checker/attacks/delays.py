@@ -38,7 +38,7 @@ class DelayAttacks(AttackSteps):
         # The first leader is elected again, and is left with one host less than a majority.
         yield self._force_election(leader, 0.005, has_no_op)
         yield from self._repartition([leader, *rest[: self._majority - 2]], self._leads(leader))
-        yield self._release_held(self._short_delay(0.01), self._has_filled_window(leader))
+        yield self._deliver_withheld(self._short_delay(0.01), self._has_filled_window(leader))
         yield self._heal(self._rng.uniform(0.01, 0.03))
 
     def _batches_out_of_sequence(self) -> Iterator[Fault]:
@@ -57,7 +57,7 @@ class DelayAttacks(AttackSteps):
         yield self._delay_proposals(leader, self._system.config.window, after_s=0.006)
         yield self._force_election(leader)
         yield self._heal(0.02, self._is_ahead(leader, [former]))
-        yield self._release_held(0.0, installs)
+        yield self._deliver_withheld(0.0, installs)
         yield self._force_election(former, self._short_delay(0.02))
 
     # --- Steps ---
@@ -66,7 +66,7 @@ class DelayAttacks(AttackSteps):
         link = NodeId("replica", sender), NodeId("replica", receiver)
 
         def act() -> None:
-            self._world.holds_back = lambda source, target, _: (source, target) == link
+            self._world.withholds = lambda source, target, _: (source, target) == link
 
         return Fault(0.0, f"hold back messages from replica {sender} to {receiver}", act, when)
 
@@ -82,10 +82,10 @@ class DelayAttacks(AttackSteps):
             def is_held(_sender: NodeId, _receiver: NodeId, message: Message) -> bool:
                 return type(message) is Propose and message.instance in instances
 
-            self._world.holds_back = is_held
+            self._world.withholds = is_held
 
         words = f"hold back the proposals of the next {number} instances of replica {leader}"
         return Fault(after_s, words, act)
 
-    def _release_held(self, after_s: float, when: Condition = always) -> Fault:
-        return Fault(after_s, "deliver the messages held back", self._world.release_held, when)
+    def _deliver_withheld(self, after_s: float, when: Condition = always) -> Fault:
+        return Fault(after_s, "deliver the messages held back", self._world.deliver_withheld, when)

@@ -2,8 +2,8 @@
 
 Unlike in other attacks, all times here count from the start of the run, in seconds. An attack also
 sets what the checker expects: `faults_s` is how long the faults last, the leader must not be
-replaced in the interval `leader_stays_s`, and replies must not pause in the interval
-`service_stays_s`.
+replaced in the interval `leader_must_stay`, and replies must not pause in the interval
+`replies_must_flow`.
 
 `_follower_returns` attacks catching up, and the next two attack the bounds on memory and work. The
 others are for systems with several groups. Host `LEADER` is the preferred leader of the first
@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from math import inf
 
-from actors.checker.attacks.steps import AttackSteps
+from actors.checker.attacks.steps import AttackSteps, Interval
 from actors.checker.faults import Fault
 from actors.protocols.messages import InGroup, Message, TimeoutNow
 from actors.protocols.quorums import bits
@@ -42,7 +42,7 @@ class LoadAttacks(AttackSteps):
         yield self._partition([follower], self._others(follower), after_s=leaves_s)
         if not self._has_leader:  # Mencius rightly revokes the instances of a missing host.
             return
-        self.leader_stays_s = 0.0, inf
+        self.leader_must_stay = Interval(0.0, inf)
         if self._rng.random() < 0.5:
             # Take the hosts that complete a quorum out of `others`. The rest will be cut off.
             needed = [LEADER, follower]
@@ -121,9 +121,10 @@ class LoadAttacks(AttackSteps):
         def act() -> None:
             harm()
             if self._leads(STAND_IN)() and self._has_leader:
-                self.leader_stays_s = self._world.now, self.faults_s
+                self.leader_must_stay = Interval(self._world.now, self.faults_s)
                 # After three timeouts, the new leader's peers have reported whom they suspect.
-                self.service_stays_s = self._world.now + 3 * self._timeout_s, self.faults_s
+                informed_s = self._world.now + 3 * self._timeout_s
+                self.replies_must_flow = Interval(informed_s, self.faults_s)
 
         yield from self._replace_leader(at_s)
         yield Fault(at_s + 0.5 * self._timeout_s, words, act)
@@ -133,7 +134,7 @@ class LoadAttacks(AttackSteps):
         self.faults_s = 6 * self._system.config.suspect_timeout_ms / 1e3
 
         def act() -> None:
-            self._world.holds_back = _is_transfer
+            self._world.withholds = _is_transfer
 
         yield Fault(0.0, "hold back all TimeoutNow messages", act)
         yield from self._replace_leader(self._short_delay(0.05))
@@ -153,7 +154,7 @@ class LoadAttacks(AttackSteps):
             return delay_s == 0
 
         def act() -> None:
-            self._world.holds_back = crash_soon
+            self._world.withholds = crash_soon
 
         yield Fault(0.0, f"crash host {LEADER} {delay_s * 1e3:g} ms after a TimeoutNow", act)
         yield from self._replace_leader(self._short_delay(0.05))

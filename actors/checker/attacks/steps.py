@@ -19,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import product
 from math import inf
-from typing import cast
+from typing import NamedTuple, cast
 
 from actors.checker.faults import FAULTS_S, Condition, Fault, Hosts, always
 from actors.protocols.log.leader_log import LeaderLog
@@ -30,6 +30,16 @@ from actors.protocols.types import NodeId, ReplicaId, other_replicas
 from actors.simulation.system import System
 
 
+class Interval(NamedTuple):
+    """An interval of simulated time."""
+
+    since_s: float
+    until_s: float
+
+
+NEVER = Interval(inf, inf)
+
+
 class AttackSteps:
     """Draws the steps of attacks on a system, and the conditions that they wait for."""
 
@@ -38,10 +48,10 @@ class AttackSteps:
         """Number of restarted hosts."""
         self.faults_s = FAULTS_S
         """How long the faults last, unless an attack takes longer."""
-        self.leader_stays_s = inf, inf
-        """From when and until when the leader reaches all hosts that it needs."""
-        self.service_stays_s = inf, inf
-        """From when and until when nothing must interrupt the replies to clients."""
+        self.leader_must_stay = NEVER
+        """When the leader reaches all hosts that it needs."""
+        self.replies_must_flow = NEVER
+        """When nothing must interrupt the replies to clients."""
         self._system = system
         self._world = system.world
         self._rng = rng

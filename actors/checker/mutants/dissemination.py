@@ -98,7 +98,7 @@ def former_holder_counted(_self: Stability, _replica: ReplicaId) -> None:
 @mutant(IncarnationVector.learn_all, "plots-epoch", protocols=SPAXOS, replicas=(5,))
 def restarts_not_passed_on(self: IncarnationVector, sender: ReplicaId, epochs: list[int]) -> bool:
     """A replica learns of a restart only from the restarted replica (epoch)."""
-    return not (epochs and self.learn(sender, epochs[sender]))
+    return not epochs or self.learn(sender, epochs[sender])
 
 
 @mutant(IncarnationVector.learn_all, "forgotten", protocols=SPAXOS, replicas=(5,))

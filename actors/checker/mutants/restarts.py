@@ -23,7 +23,7 @@ from actors.protocols.log.durable_state import (
     TermRecord,
 )
 from actors.protocols.log.log import Log
-from actors.protocols.log.recovery import Recovery
+from actors.protocols.log.recovery import Recovery, RejoinCondition
 from actors.protocols.log.snapshot_transfer import SnapshotTransfer, StateSnapshot
 from actors.protocols.messages import CatchUpQuery, PrepareOk, RecoveryResponse, SnapshotChunk
 from actors.protocols.node import Effect, Send
@@ -128,19 +128,19 @@ def recovery_skipped(self: Recovery, *arguments: Any) -> None:
 
 
 @mutant(Recovery.rejoin_condition, "plots-epoch", "epoch", replicas=(3,))
-def recovered_too_early(self: Recovery) -> tuple[View, Instance, list[int]] | None:
+def recovered_too_early(self: Recovery) -> RejoinCondition | None:
     """A replica rejoins before it has the leader's open instances (epoch)."""
     if not self.in_progress or len(self._responses) < self._majority:
         return None
     view = max(response.view for response in self._responses.values())
-    return view, 0, []  # It waits for no instance and for no payload.
+    return RejoinCondition(view, next_instance=0, held=[])
 
 
 @mutant(Recovery.rejoin_condition, "plots-restarts", "epoch")
-def counted_itself(self: Recovery) -> tuple[View, Instance, list[int]] | None:
+def counted_itself(self: Recovery) -> RejoinCondition | None:
     """A restarted replica counts itself among the majority that has answered (epoch)."""
     self._majority -= 1
-    condition: tuple[View, Instance, list[int]] | None = counted_itself.original(self)
+    condition: RejoinCondition | None = counted_itself.original(self)
     self._majority += 1
     return condition
 

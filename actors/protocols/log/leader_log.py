@@ -361,15 +361,15 @@ class LeaderLog(Learner):
     # --- Recovery ---
 
     def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
-        if self._epochs.learn(sender, message.epoch):
+        if not self._epochs.learn(sender, message.epoch):
             return  # Sent by a former incarnation.
         self._log_retention.record_contact(sender, now)
         if sender == self.leader:
             self._leadership.on_restart(sender, now)
         elif self.leader != self._me or self.is_leader:
             # A candidate does not answer, because it does not know yet which instances are open.
-            opened = self._consensus.next_instance if self.is_leader else 0
-            self._recovery.respond(sender, self.view, opened, self._held_payloads())
+            next_instance = self._consensus.next_instance if self.is_leader else 0
+            self._recovery.respond(sender, self.view, next_instance, self._held_payloads())
 
     def _on_recovery_response(self, sender: ReplicaId, message: RecoveryResponse, _: float) -> None:
         self._epochs.learn_all(sender, message.epochs)

@@ -8,11 +8,12 @@ The rules are those of EpochSS in JPaxos. docs/internals/recovery.md explains wh
 - A restarted replica queries all others. It rejoins only after a majority has responded, including
   the leader of the highest view among the responses. That leader knows every instance in which the
   former incarnation may have voted. Responses of former incarnations do not count.
-- Before it rejoins, it executes all instances that this leader had opened. In S-Paxos it also
+- Before it rejoins, it executes all instances below the next one of this leader. In S-Paxos it also
   stores all batches that the responding replicas store.
 """
 
 from itertools import zip_longest
+from typing import NamedTuple
 
 from actors.protocols.config import Config
 from actors.protocols.log.peers import Peers
@@ -49,11 +50,11 @@ class IncarnationVector:
         return list(self._numbers) if self._enabled else []
 
     def learn(self, replica: ReplicaId, epoch: int) -> bool:
-        """Record a number; return whether it belongs to a former incarnation."""
+        """Record a number; return whether it is that of the latest incarnation of `replica`."""
         if epoch > self._numbers[replica]:
             self._numbers[replica] = epoch
             self.restarted.add(replica)
-        return epoch < self._numbers[replica]
+        return epoch == self._numbers[replica]
 
     def learn_all(self, sender: ReplicaId, epochs: list[int]) -> bool:
         """Record the numbers that `sender` knows; return whether it is in its latest incarnation.
@@ -70,6 +71,16 @@ class IncarnationVector:
         """Return `restarted` and clear it."""
         restarted, self.restarted = self.restarted, set()
         return restarted
+
+
+class RejoinCondition(NamedTuple):
+    """What a restarted replica must reach before it rejoins `view`."""
+
+    view: View
+    next_instance: Instance
+    """The next instance of the leader. All below it must be executed."""
+    held: list[int]
+    """For each origin of batches, the sequence up to which all must be stored."""
 
 
 class Recovery:
@@ -114,13 +125,8 @@ class Recovery:
         """Return whether `sender` has restarted since, and may have forgotten this restart."""
         return response.epochs[sender] < self._epochs[sender]
 
-    def rejoin_condition(self) -> tuple[View, Instance, list[int]] | None:
-        """Return the conditions to rejoin, or None if they are not known yet.
-
-        These are the view to join, the first instance that need not be executed, and per origin the
-        sequence up to which all batches must be stored. Only protocols that disseminate batches
-        have origins: an origin is the coordinator that has created and numbered a batch.
-        """
+    def rejoin_condition(self) -> RejoinCondition | None:
+        """Return the condition to rejoin, or None if it is not known yet."""
         by_sender = {
             sender: response
             for sender, response in self._responses.items()
@@ -138,19 +144,18 @@ class Recovery:
             max(response.held[origin] for response in responses if origin < len(response.held))
             for origin in range(origins)
         ]
-        return view, leader_response.next, held
+        return RejoinCondition(view, leader_response.next, held)
 
     def finish(self, executed: Instance, held: list[int]) -> View | None:
         """Return the view to rejoin, if this replica has executed and stores enough by now."""
         condition = self.rejoin_condition()
         if condition is None:
             return None
-        view, must_execute, must_hold = condition
-        if executed < must_execute or not self._holds_all(must_hold, held):
+        if executed < condition.next_instance or not self._holds_all(condition.held, held):
             return None
         self.in_progress = False
         self._responses.clear()
-        return view
+        return condition.view
 
     def _holds_all(self, wanted: list[int], held: list[int]) -> bool:
         """Return whether, for each origin, the stored batches reach the `wanted` sequence."""
@@ -160,7 +165,11 @@ class Recovery:
 
     # --- The other replicas' side ---
 
-    def respond(self, sender: ReplicaId, view: View, opened: Instance, held: list[int]) -> None:
+    def respond(
+        self, sender: ReplicaId, view: View, next_instance: Instance, held: list[int]
+    ) -> None:
         """Send a restarted replica the state that it must reach. Its epoch is known already."""
-        response = RecoveryResponse(self._epochs[sender], view, opened, held, self._epochs.vector())
+        response = RecoveryResponse(
+            self._epochs[sender], view, next_instance, held, self._epochs.vector()
+        )
         self._out.send(NodeId("replica", sender), response)

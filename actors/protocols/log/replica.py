@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import Sequence
 
-from actors.plugins.idle_log import IdleLog
+from actors.plugins.idle_log import BackwardCompatible
 from actors.protocols.config import Config
 from actors.protocols.display import Slot
 from actors.protocols.execution.client_sessions import ClientSessions
@@ -72,7 +72,7 @@ class LogReplica:
         return {**self.ordering.counts(), **self.executor.counts()}
 
 
-class BasicReplica(IdleLog):
+class BasicReplica(BackwardCompatible):
     """A replica that serves clients and executes batches. A protocol orders them.
 
     It passes each batch of new requests to `replicate`. A protocol defines that, and handles its
@@ -87,6 +87,7 @@ class BasicReplica(IdleLog):
     ) -> None:
         if records and config.crash_model == "crash_stop":
             raise RestartError("a replica cannot restart with crash_model = crash_stop")
+        super().__init__(me, config, records)
         self.me = me
         """The number of this replica, from 0."""
         self.others = other_replicas(me, config.replicas)
@@ -99,9 +100,8 @@ class BasicReplica(IdleLog):
         protocol = protocol_of(config)
         # Two underscores, because protocols of earlier releases may use any other name.
         self.__leader = None if protocol and protocol.clients_go_to != "leader" else LEADER
-        self._idle_log_of = me, config, records
         self.__no_ops = 0
-        self.__executed: deque[bytes] = deque(maxlen=16)  # The last ones, for the playground.
+        self.__last_executed: deque[bytes] = deque(maxlen=16)  # For the playground.
         self._sessions = ClientSessions(config, self.out)
         self._replicated = 0
         self._waiting: dict[int, bytes] = {}  # Batches that have overtaken earlier ones.
@@ -119,8 +119,8 @@ class BasicReplica(IdleLog):
         `NO_OP` in place of a batch fills a number that nobody uses.
         """
         self._waiting[number] = batch
-        while (due := self._waiting.pop(self.executor.batches + self.__no_ops, None)) is not None:
-            self.__executed.append(due)
+        while (due := self._waiting.pop(self.__next_number, None)) is not None:
+            self.__last_executed.append(due)
             if due == NO_OP:
                 self.__no_ops += 1
             else:
@@ -152,24 +152,34 @@ class BasicReplica(IdleLog):
 
     def status(self) -> Status:
         """Return who leads, if anyone does, and how many batches and no-ops were executed."""
-        decided = self.executor.batches + self.__no_ops
-        return Status(self.__leader, self.__leader == self.me, decided=decided)
+        return Status(self.__leader, is_leader=self.__leader == self.me, decided=self.__next_number)
 
     def show_slot(self, instance: int) -> Slot:
         """Return for the playground the batch that `execute` has got for this number, if any."""
-        age = self.executor.batches + self.__no_ops - instance
+        age = self.__next_number - instance
         if age <= 0:
             return Slot(self._waiting.get(instance), is_learned=instance in self._waiting)
-        return Slot(self.__executed[-age] if age <= len(self.__executed) else None, is_learned=True)
+        is_remembered = age <= len(self.__last_executed)
+        return Slot(self.__last_executed[-age] if is_remembered else None, is_learned=True)
 
     def gauges(self) -> dict[str, float]:
         """Return who leads, and the number of pending requests."""
-        return {**status_of(self).gauges(), "pending_requests": self._sessions.pending}
+        return {**self.__status.gauges(), "pending_requests": self._sessions.pending}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, answered and executed requests."""
-        decided = {"instances_decided": status_of(self).decided}
+        decided = {"instances_decided": self.__status.decided}
         return {**self._sessions.counts(), **decided, **self.executor.counts()}
+
+    @property
+    def __next_number(self) -> int:
+        """The number of the batch to execute next."""
+        return self.executor.batches + self.__no_ops
+
+    @property
+    def __status(self) -> Status:
+        """The result of `status`, even if a protocol uses that name for something else."""
+        return status_of(self)
 
 
 FixedLeaderReplica = BasicReplica

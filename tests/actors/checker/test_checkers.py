@@ -9,17 +9,13 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from actors.checker.checkers import SAFETY, check_all, leadership, liveness, real_time, replies
-from actors.checker.history import (
-    ExecutionLog,
-    History,
-    Invocation,
-    Request,
-    Response,
-    tag_command,
-)
+from actors.checker.checkers import SAFETY, check_all
+from actors.checker.history import ExecutionLog, History, Invocation, Response
+from actors.checker.linearizability import real_time, replies
 from actors.checker.monitor import LogStep, Proposal
+from actors.checker.progress import leadership, liveness
 from actors.checker.specification import ReplicatedLogSpecification
+from actors.checker.tags import Request, tag_command
 from actors.protocols.log.durable_state import AcceptRecord, LearnRecord, PromiseRecord
 from actors.protocols.quorums import Majority
 from actors.protocols.request_batch import ByteStringArray
@@ -70,7 +66,7 @@ class HistoryBuilder:
 
     def history(self) -> History:
         orders = [
-            ExecutionLog(host, 0, list(self.commands), list(self.moments), settled=True)
+            ExecutionLog(host, 0, list(self.commands), list(self.moments), is_settled=True)
             for host in range(REPLICAS)
         ]
         return History(kv.KvService, 2, list(self.events), orders)
@@ -105,10 +101,10 @@ def failing_checkers(history: History) -> set[str]:
     return {violation.partition(":")[0] for violation in check_all(history)}
 
 
-def with_orders(history: History, change: Callable[[ExecutionLog], ExecutionLog | None]) -> History:
+def with_logs(history: History, change: Callable[[ExecutionLog], ExecutionLog | None]) -> History:
     """Replace each execution log by the result of `change`. Remove it if that is None."""
-    changed = [change(order) for order in history.orders]
-    return replace(history, orders=[order for order in changed if order])
+    changed = [change(order) for order in history.logs]
+    return replace(history, logs=[order for order in changed if order])
 
 
 def with_rows(history: History, rows: Sequence[int], hosts: Sequence[int] = (0, 1, 2)) -> History:
@@ -123,7 +119,7 @@ def with_rows(history: History, rows: Sequence[int], hosts: Sequence[int] = (0, 
             moments=[order.moments[row] for row in rows],
         )
 
-    return with_orders(history, change)
+    return with_logs(history, change)
 
 
 def with_command(
@@ -135,7 +131,7 @@ def with_command(
         commands = [*order.commands[:row], command, *order.commands[row + 1 :]]
         return replace(order, commands=commands) if order.host in hosts else order
 
-    return with_orders(history, change)
+    return with_logs(history, change)
 
 
 def with_state(
@@ -147,7 +143,7 @@ def with_state(
         ByteStringArray.from_bytes_list([store.put(key, value) for key, value in values.items()])
     )
     state = service.snapshot()
-    return with_orders(history, lambda o: replace(o, state=state) if o.host in hosts else o)
+    return with_logs(history, lambda o: replace(o, state=state) if o.host in hosts else o)
 
 
 def with_events(history: History, events: Sequence[Invocation | Response]) -> History:
@@ -188,15 +184,15 @@ def test_services_may_have_the_state_that_follows_from_their_logs() -> None:
 
 def test_a_replica_may_lag_or_crash() -> None:
     history = with_rows(correct_history(), range(2), hosts=[2])
-    unsettled = with_orders(history, lambda o: replace(o, settled=o.host != 2))
+    unsettled = with_logs(history, lambda o: replace(o, is_settled=o.host != 2))
     assert check_all(unsettled) == []
 
 
 def test_a_replica_may_crash_and_restart_from_a_snapshot() -> None:
     history = with_rows(correct_history(), range(2), hosts=[2])
-    former = replace(history.orders[2], settled=False)
-    restored = replace(history.orders[0], host=2, incarnation=1, moments=[10] * 6)
-    assert check_all(replace(history, orders=[*history.orders[:2], former, restored])) == []
+    former = replace(history.logs[2], is_settled=False)
+    restored = replace(history.logs[0], host=2, incarnation=1, moments=[10] * 6)
+    assert check_all(replace(history, logs=[*history.logs[:2], former, restored])) == []
 
 
 def test_an_unacknowledged_request_may_be_executed_or_not() -> None:
@@ -234,7 +230,7 @@ def moved_before(history: History, event: int, other: int) -> History:
 
 
 def executed_at(history: History, row: int, moment: int) -> History:
-    return with_orders(
+    return with_logs(
         history,
         lambda o: replace(o, moments=[*o.moments[:row], moment, *o.moments[row + 1 :]]),
     )
@@ -258,9 +254,9 @@ BAD: dict[str, tuple[Callable[[History], History], set[str]]] = {
     "a former life that executed otherwise": (
         lambda h: replace(
             h,
-            orders=[
-                ExecutionLog(0, 0, h.orders[0].commands[:1] + h.orders[0].commands[2:3], [9, 9]),
-                *h.orders,
+            logs=[
+                ExecutionLog(0, 0, h.logs[0].commands[:1] + h.logs[0].commands[2:3], [9, 9]),
+                *h.logs,
             ],
         ),
         {"agreement"},
@@ -321,14 +317,14 @@ BAD: dict[str, tuple[Callable[[History], History], set[str]]] = {
         {"durability"},
     ),
     "an acknowledged request that nobody has settled with": (
-        lambda h: with_orders(with_rows(h, [0, 1, 2, 3, 5]), lambda o: replace(o, settled=False)),
+        lambda h: with_logs(with_rows(h, [0, 1, 2, 3, 5]), lambda o: replace(o, is_settled=False)),
         {"durability"},
     ),
     "an acknowledged request that only a replica which crashed has executed": (
         lambda h: replace(
             with_rows(h, range(5)),
-            orders=[replace(h.orders[0], settled=False)]
-            + [o for o in with_rows(h, range(5)).orders if o.host],
+            logs=[replace(h.logs[0], is_settled=False)]
+            + [o for o in with_rows(h, range(5)).logs if o.host],
         ),
         {"durability"},
     ),
@@ -369,7 +365,7 @@ def with_two_reads_swapped() -> History:
     builder = HistoryBuilder()
     builder.call(0, 1, store.get(b"k"))
     builder.call(1, 1, store.get(b"k"))
-    return with_orders(
+    return with_logs(
         builder.history(),
         lambda o: replace(o, commands=o.commands[::-1], moments=[4, 4]),
     )
@@ -511,14 +507,14 @@ def test_random_correct_histories_pass(history: History) -> None:
 def test_lagging_replicas_pass_if_they_have_not_settled(
     history: History, data: st.DataObject
 ) -> None:
-    length = data.draw(st.integers(0, len(history.orders[0].commands)))
+    length = data.draw(st.integers(0, len(history.logs[0].commands)))
     lagging = with_rows(history, range(length), hosts=[1])
-    assert check_all(with_orders(lagging, lambda o: replace(o, settled=o.host != 1))) == []
+    assert check_all(with_logs(lagging, lambda o: replace(o, is_settled=o.host != 1))) == []
 
 
 def draw_row(history: History, data: st.DataObject) -> int:
     """Draw a row of the execution log. Skip histories with an empty log."""
-    length = len(history.orders[0].commands)
+    length = len(history.logs[0].commands)
     assume(length)
     return data.draw(st.integers(0, length - 1))
 
@@ -526,7 +522,7 @@ def draw_row(history: History, data: st.DataObject) -> int:
 @given(correct_histories(steps_min=6), st.data())
 def test_a_repeated_execution_is_always_caught(history: History, data: st.DataObject) -> None:
     row, at = draw_row(history, data), draw_row(history, data)
-    rows = list(range(len(history.orders[0].commands)))
+    rows = list(range(len(history.logs[0].commands)))
     assert "integrity" in failing_checkers(with_rows(history, [*rows[:at], row, *rows[at:]]))
 
 
@@ -536,17 +532,17 @@ def test_a_lost_acknowledged_request_is_always_caught(
 ) -> None:
     acknowledged = [request for request, call in history.calls.items() if call.replied]
     assume(acknowledged)
-    lost = history.orders[0].requests.index(data.draw(st.sampled_from(acknowledged)))
+    lost = history.logs[0].requests.index(data.draw(st.sampled_from(acknowledged)))
     hosts = data.draw(st.sampled_from([(0,), (2,), (0, 1, 2)]))
-    rows = [row for row in range(len(history.orders[0].commands)) if row != lost]
+    rows = [row for row in range(len(history.logs[0].commands)) if row != lost]
     assert "durability" in failing_checkers(with_rows(history, rows, hosts))
 
 
 @given(correct_histories(steps_min=6), st.data())
 def test_an_altered_command_is_always_caught(history: History, data: st.DataObject) -> None:
     row = draw_row(history, data)
-    position = data.draw(st.integers(0, len(history.orders[0].commands[row]) - 1))
-    altered = bytearray(history.orders[0].commands[row])
+    position = data.draw(st.integers(0, len(history.logs[0].commands[row]) - 1))
+    altered = bytearray(history.logs[0].commands[row])
     altered[position] ^= data.draw(st.integers(1, 255))
     assume(bytes(altered) not in {e.command for e in history.events if isinstance(e, Invocation)})
     assert "validity" in failing_checkers(with_command(history, row, bytes(altered)))
@@ -570,7 +566,7 @@ def test_an_altered_reply_is_always_caught(
 def test_swapping_two_sequential_requests_is_always_caught(
     history: History, data: st.DataObject
 ) -> None:
-    calls = [history.calls[request] for request in history.orders[0].requests]
+    calls = [history.calls[request] for request in history.logs[0].requests]
     sequential_pairs = [
         (i, j)
         for (i, one), (j, other) in itertools.combinations(enumerate(calls), 2)
@@ -649,7 +645,7 @@ def orders_of(history: History) -> list[tuple[Request, ...]]:
 def executed(history: History, requests: Sequence[Request]) -> History:
     commands = [history.calls[request].sent.command for request in requests]
     return replace(
-        history, orders=[ExecutionLog(0, 0, commands, [len(history.events)] * len(commands))]
+        history, logs=[ExecutionLog(0, 0, commands, [len(history.events)] * len(commands))]
     )
 
 

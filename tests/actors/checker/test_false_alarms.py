@@ -5,7 +5,7 @@ import random
 import pytest
 
 from actors.checker.checkers import check_all
-from actors.checker.history import Recorder
+from actors.checker.recorder import Recorder
 from actors.protocols.config import CrashModel, WorkloadConfig
 from actors.protocols.log.durable_state import DurableState, LearnRecord, PromiseRecord
 from actors.protocols.messages import Lease, Message, Prepare, ReadIndex, ReadIndexQuery, Requests
@@ -37,7 +37,7 @@ class RecordedSystem(System):
         """Deliver messages in one step, in which no time passes and so no sync ends."""
         for sender, message in received:
             self.replicas[host].on_message(sender, message, self.world.now)
-        self.world.perform(replica(host))
+        self.world.drain(replica(host))
 
     def restart_without_unsynced_writes(self, host: ReplicaId) -> None:
         self.world.process(replica(host)).disk.crash(Lowest())
@@ -57,7 +57,7 @@ def with_unsynced_decision() -> RecordedSystem:
     system = RecordedSystem(crash_model="full", accept_to="all")
     system.cut(2)
     assert system.world.run(1.0, lambda: system.replicas[1].ordering.log.first_undecided > 0)
-    assert system.world.process(R1).disk.holds_up
+    assert system.world.process(R1).disk.needs_sync
     return system
 
 

@@ -7,19 +7,12 @@ from typing import cast
 import numpy as np
 import pytest
 
-from actors.checker.checkers import check_all, liveness
-from actors.checker.history import (
-    History,
-    Invocation,
-    RecordedReplica,
-    Recorder,
-    Request,
-    Response,
-    TaggedWorkload,
-    request_of,
-    tag_command,
-    untag_command,
-)
+from actors.checker.checkers import check_all
+from actors.checker.history import History, Invocation, Response
+from actors.checker.progress import liveness
+from actors.checker.recorded_service import RecordedService
+from actors.checker.recorder import Recorder
+from actors.checker.tags import Request, TaggedWorkload, request_of, tag_command, untag_command
 from actors.protocols.config import CrashModel, WorkloadConfig
 from actors.protocols.log.durable_state import (
     AcceptRecord,
@@ -50,8 +43,8 @@ FIRST, SECOND = (
 )
 
 
-def recorded(service: NullService | KvService, moment: int = 0) -> RecordedReplica:
-    return RecordedReplica(service, lambda: moment)
+def recorded(service: NullService | KvService, moment: int = 0) -> RecordedService:
+    return RecordedService(service, lambda: moment)
 
 
 # --- Tags ---------------------------------------------------------------------------------------
@@ -86,7 +79,7 @@ def test_a_service_executes_untagged_commands_and_their_order_is_recorded() -> N
     first = service.execute(ByteStringArray.from_bytes_list([FIRST]))
     second = service.execute(ByteStringArray.from_bytes_list([SECOND, FIRST]))
     assert [*first.values(), *second.values()] == [b"\0", b"\0v", b"\0"]
-    assert service.order == [FIRST, SECOND, FIRST]
+    assert service.commands == [FIRST, SECOND, FIRST]
     assert service.moments == [4, 4, 4]
 
 
@@ -95,7 +88,7 @@ def test_a_command_without_a_tag_is_recorded() -> None:
     assert list(service.execute(ByteStringArray.from_bytes_list([b"abc"])).values()) == [
         bytes([kv.Status.MALFORMED])
     ]
-    assert service.order == [b"abc"]
+    assert service.commands == [b"abc"]
 
 
 def test_a_snapshot_contains_the_state_and_the_execution_log() -> None:
@@ -104,9 +97,9 @@ def test_a_snapshot_contains_the_state_and_the_execution_log() -> None:
     later.restore(former.snapshot())
     replies = later.execute(ByteStringArray.from_bytes_list([SECOND]))
     assert list(replies.values()) == [b"\0v"]
-    assert later.order == [FIRST, SECOND]
+    assert later.commands == [FIRST, SECOND]
     assert later.moments == [9, 9]
-    assert former.order == [FIRST]
+    assert former.commands == [FIRST]
 
 
 def test_a_snapshot_replaces_the_execution_log() -> None:
@@ -114,7 +107,7 @@ def test_a_snapshot_replaces_the_execution_log() -> None:
     snapshot = service.snapshot()
     service.execute(ByteStringArray.from_bytes_list([FIRST]))
     service.restore(snapshot)
-    assert service.order == service.moments == []
+    assert service.commands == service.moments == []
 
 
 def test_only_logs_that_a_snapshot_contradicts_are_kept() -> None:
@@ -123,12 +116,12 @@ def test_only_logs_that_a_snapshot_contradicts_are_kept() -> None:
     sender.execute(ByteStringArray.from_bytes_list([FIRST]))
     receiver.execute(ByteStringArray.from_bytes_list([FIRST]))
     receiver.restore(sender.snapshot())
-    assert len(recorder.history().orders) == 2
+    assert len(recorder.history().logs) == 2
     sender.execute(ByteStringArray.from_bytes_list([SECOND]))
     receiver.execute(ByteStringArray.from_bytes_list([tag_command(Request(2, 1), store.get(b"k"))]))
     receiver.restore(sender.snapshot())
     history = recorder.history()
-    assert [(str(o), o.requests) for o in history.orders] == [
+    assert [(str(o), o.requests) for o in history.logs] == [
         ("replica 0", [(0, 1), (1, 1)]),
         ("replica 1", [(0, 1), (1, 1)]),
         ("replica 1 before a snapshot", [(0, 1), (2, 1)]),
@@ -142,9 +135,9 @@ def test_a_replaced_log_counts_even_if_it_was_not_synced() -> None:
     sender, receiver = recorder.service(0), recorder.service(1)
     sender.execute(ByteStringArray.from_bytes_list([FIRST]))
     receiver.execute(ByteStringArray.from_bytes_list([SECOND]))
-    receiver.synced = 0
+    receiver.observe_disk("unsynced")
     receiver.restore(sender.snapshot())
-    assert recorder.history().orders[-1].requests == [(1, 1)]
+    assert recorder.history().logs[-1].requests == [(1, 1)]
 
 
 @pytest.mark.parametrize("snapshot", [b"", b"\xc1", NullService().snapshot()])
@@ -193,11 +186,11 @@ def test_a_host_serves_clients_by_a_reply_or_a_useful_redirect() -> None:
     recorder = Recorder(config, Clock())
     clients = recorder.clients(0)
     clients.start(0.0)
-    recorder.silent.update(range(3))
+    recorder.silent_hosts.update(range(3))
 
     def silent_after(host: ReplicaId, answer: Redirect | Replies) -> set[ReplicaId]:
         clients.on_message(NodeId("replica", host), answer, 0.0)
-        return set(recorder.silent)
+        return set(recorder.silent_hosts)
 
     assert silent_after(0, Redirect(0)) == {0, 1, 2}
     assert silent_after(1, Redirect(0)) == {0, 1, 2}
@@ -265,7 +258,7 @@ def observe(
         recorder.service(host)
         process = Process(NodeId("replica", host))
         replica.watch = recorder.watch(host, cast(ReplicaNode, replica), process)
-    replica.watch(effects, True)
+    replica.watch(effects, "synced")
 
 
 def recorder_of(protocol: str = "spaxos") -> Recorder:
@@ -380,13 +373,13 @@ def test_each_incarnation_has_its_own_log_and_only_the_last_can_settle() -> None
     former.execute(ByteStringArray.from_bytes_list([FIRST]))
     later.restore(former.snapshot())
     later.execute(ByteStringArray.from_bytes_list([SECOND]))
-    orders = recorder.history(settled=[1]).orders
-    assert [(o.host, o.incarnation, o.requests, o.settled) for o in orders] == [
+    logs = recorder.history(up=[1]).logs
+    assert [(o.host, o.incarnation, o.requests, o.is_settled) for o in logs] == [
         (1, 0, [(0, 1)], False),
         (1, 1, [(0, 1), (1, 1)], True),
     ]
-    assert list(map(str, orders)) == ["replica 1", "replica 1 in incarnation 1"]
-    assert [o.state for o in orders] == [None, later.state()]
+    assert list(map(str, logs)) == ["replica 1", "replica 1 in incarnation 1"]
+    assert [o.state for o in logs] == [None, later.state()]
 
 
 # --- Whole systems ------------------------------------------------------------------------------
@@ -428,12 +421,12 @@ def test_the_history_of_a_system_that_loses_its_leader_is_complete(
     (clients,) = system.clients
     clients.stop()
     system.world.run(5.0)
-    history = recorder.history(settled=[1, 2])
+    history = recorder.history(up=[1, 2])
     assert check_all(history) == []
     assert liveness(history, range(config.clients), healed_at_s=0.1, bound_s=2.0, requests=2) == []
     acknowledged = [request for request, call in history.calls.items() if call.replied]
     assert len(acknowledged) == clients.completed_per_client().sum()
-    assert len(history.orders[1].commands) >= len(acknowledged)
+    assert len(history.logs[1].commands) >= len(acknowledged)
     assert {host for host, _, _ in decisions(recorder)} == {0, 1, 2}
     assert bool(history.proposals) == PROTOCOLS.find(protocol).orders_ids
 

@@ -6,7 +6,7 @@ from itertools import islice
 
 import pytest
 
-from actors.checker import scenarios
+from actors.checker import case_run
 from actors.checker.mutant import Mutant, cases
 from actors.checker.mutants import groups, mencius, raft, restarts
 from actors.checker.scenarios import Case, run_case
@@ -106,7 +106,7 @@ def test_the_steps_of_a_group_are_events_of_its_hosts() -> None:
 def test_a_stall_with_groups_shows_the_views_of_the_stalled_group(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 1.0)
     deliver = GroupedReplica._deliver
 
     def ignore_requests(

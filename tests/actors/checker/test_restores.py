@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from actors.checker.history import Recorder
+from actors.checker.recorder import Recorder
 from actors.checker.restores import restore
 from actors.checker.violations import checker_of
 from actors.protocols.config import WorkloadConfig

@@ -6,7 +6,7 @@ from itertools import accumulate, cycle
 
 import pytest
 
-from actors.checker import scenarios
+from actors.checker import case_run
 from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_scenarios, run_case
 from actors.checker.violations import checker_of
 from actors.protocols.execution.client_sessions import ClientSessions
@@ -79,7 +79,7 @@ def test_an_error_names_its_replica_and_instance_and_the_history_is_still_checke
 def test_missing_progress_names_what_clients_and_replicas_wait_for(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 1.0)
     monkeypatch.setattr(Paxos, "_record_votes", lambda *_: None)
     problems = run_case(Case(1, "jpaxos", 3, "none")).problems
     stuck = [problem for problem in problems if "client 0 has 0 requests acknowledged" in problem]
@@ -98,7 +98,7 @@ def test_a_coordinator_that_ignores_clients_is_reported(monkeypatch: pytest.Monk
             on_message(self, sender, message, now)
 
     monkeypatch.setattr(SPaxosCoordinator, "on_message", ignore_clients)
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 1.0)
     expected = "liveness: hosts [1] do not answer a client in 1 s"
     assert run_case(Case(1, "spaxos", 3, "none")).problems == [expected]
 
@@ -107,7 +107,7 @@ def test_replicas_that_do_not_redirect_clients_are_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(ClientSessions, "redirect", lambda _self, _leader: None)
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 1.0)
     expected = "liveness: hosts [1, 2] do not answer a client in 1 s"
     assert run_case(Case(1, "jpaxos", 3, "none")).problems == [expected]
 
@@ -154,7 +154,7 @@ def test_a_backlog_is_a_leak_only_if_the_leader_does_not_order_it(
     monkeypatch.setattr(ReplicatedLog, "propose", note_proposal)
     monkeypatch.setattr(JPaxosReplica, "on_timer", order_again)
     monkeypatch.setattr(JPaxosReplica, "gauges", with_backlog)
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 1.0)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 1.0)
     problems = run_case(Case(1, "jpaxos", 3, "none")).problems
     assert [problem.split(":")[0] for problem in problems] == ([] if is_ordering else ["memory"])
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from actors.checker import scenarios
+from actors.checker import case_run
 from actors.checker.checkers import check_all
-from actors.checker.history import RecordedReplica
+from actors.checker.recorded_service import RecordedService
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
 from actors.protocols.paxos.replicated_log import ReplicatedLog
@@ -15,7 +15,7 @@ from actors.simulation.system import System
 from tests.actors.checker.test_checkers import (
     BAD,
     correct_history,
-    with_orders,
+    with_logs,
     with_wrong_decision,
 )
 from tests.support.mentions import mentions
@@ -36,7 +36,7 @@ def test_a_violation_is_its_line_and_reaches_another_process_with_its_proof() ->
 def proven(name: str) -> list[str]:
     """Return the violations of a history with an error, whose executions have times."""
     history = BAD[name][0](correct_history())
-    return check_all(with_orders(history, lambda each: replace(each, times_s=each.moments)))
+    return check_all(with_logs(history, lambda each: replace(each, times_s=each.moments)))
 
 
 def test_the_proof_of_a_disagreement_is_what_both_replicas_execute_there() -> None:
@@ -78,12 +78,12 @@ def _stall_replica_2(monkeypatch: pytest.MonkeyPatch) -> None:
         "take_decided",
         lambda self: iter(()) if self._me == 2 else take_decided(self),
     )
-    monkeypatch.setattr(scenarios, "RECOVERY_DEADLINE_S", 0.2)
+    monkeypatch.setattr(case_run, "RECOVERY_DEADLINE_S", 0.2)
 
 
 def test_a_stall_does_not_hide_a_wrong_state(monkeypatch: pytest.MonkeyPatch) -> None:
     _stall_replica_2(monkeypatch)
-    monkeypatch.setattr(RecordedReplica, "state", lambda _: b"wrong")
+    monkeypatch.setattr(RecordedService, "state", lambda _: b"wrong")
     problems = run_case(Case(1, "jpaxos", 3, "none")).problems
     assert [*dict.fromkeys(map(checker_of, problems))] == ["state", "liveness"]
 

@@ -46,7 +46,8 @@ def test_each_scenario_judges_a_replica_that_inherits_nothing(
     monkeypatch: pytest.MonkeyPatch, scenario: str
 ) -> None:
     load(monkeypatch, "loner", FROM_SCRATCH)
-    monkeypatch.setattr("actors.checker.nemesis.LEADER_S", 0.1)  # It has nothing to wait for.
+    for module in ("general", "extra"):  # It has nothing to wait for.
+        monkeypatch.setattr(f"actors.checker.nemesis.{module}.PHASE_S", 0.1)
     # Odd seeds may have regions, in which all clients use one host, so that nobody disagrees.
     problems = run_case(Case(2, "loner", 3, scenario)).problems
     checkers = {problem.partition(":")[0] for problem in problems}

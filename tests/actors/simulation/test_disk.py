@@ -26,27 +26,27 @@ def synced(*effects: Store | ReplaceRecords) -> Disk:
 def test_messages_after_a_record_wait_for_its_sync_and_keep_their_order() -> None:
     disk = Disk()
     disk.write(Store(b"a"))
-    assert disk.holds_up
-    disk.hold(send(1))
-    disk.hold(send(2))
+    assert disk.needs_sync
+    disk.delay_until_synced(send(1))
+    disk.delay_until_synced(send(2))
     disk.begin_sync()
     assert disk.end_sync() == [send(1), send(2)]
     assert disk.records == [b"a"]
-    assert not disk.holds_up
+    assert not disk.needs_sync
 
 
 def test_a_sync_covers_only_records_written_before_it_began() -> None:
     disk = Disk()
     disk.write(Store(b"a"))
-    disk.hold(send(1))
+    disk.delay_until_synced(send(1))
     disk.write(Store(b"b"))
-    disk.hold(send(2))
+    disk.delay_until_synced(send(2))
     disk.begin_sync()
     disk.write(Store(b"c"))
-    disk.hold(send(3))
+    disk.delay_until_synced(send(3))
     assert disk.end_sync() == [send(1), send(2)]
     assert disk.records == [b"a", b"b"]
-    assert disk.holds_up
+    assert disk.needs_sync
     disk.begin_sync()
     assert disk.end_sync() == [send(3)]
     assert disk.records == [b"a", b"b", b"c"]
@@ -55,7 +55,7 @@ def test_a_sync_covers_only_records_written_before_it_began() -> None:
 def test_a_lazy_record_delays_no_message_and_shares_the_next_sync() -> None:
     disk = Disk()
     disk.write(Store(b"lazy", lazy=True))
-    assert not disk.holds_up
+    assert not disk.needs_sync
     disk.write(Store(b"a"))
     disk.begin_sync()
     disk.end_sync()
@@ -85,10 +85,10 @@ def test_a_crash_keeps_a_random_prefix_of_the_unsynced_records() -> None:
 def test_a_crash_drops_held_messages_and_the_current_sync() -> None:
     disk = synced(Store(b"a"))
     disk.write(Store(b"b"))
-    disk.hold(send(1))
+    disk.delay_until_synced(send(1))
     disk.begin_sync()
     disk.crash(random.Random(1))
-    assert not disk.holds_up
+    assert not disk.needs_sync
     kept = list(disk.records)
     disk.write(Store(b"c"))
     disk.begin_sync()

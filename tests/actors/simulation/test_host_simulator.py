@@ -72,7 +72,7 @@ class Hosts:
 
     def send(self, sender: NodeId, to: NodeId, number: int) -> None:
         self.peers[sender].send(to, number)
-        self.world.perform(sender)
+        self.world.drain(sender)
 
 
 def test_a_crash_is_noticed_behind_the_messages_sent_before_it() -> None:
@@ -139,7 +139,7 @@ def with_backlog_for_tokyo() -> Hosts:
     hosts = Hosts(egress_mbit_s=100.0)
     hosts.world.pause(TOKYO)
     hosts.peers[PARIS].fill_buffer_of(TOKYO)
-    hosts.world.perform(PARIS)
+    hosts.world.drain(PARIS)
     hosts.send(PARIS, TOKYO, 7)
     hosts.world.run(1.0)
     return hosts

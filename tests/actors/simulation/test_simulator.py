@@ -206,7 +206,7 @@ def test_a_slow_node_needs_time_for_each_event() -> None:
     world = Simulator(1, Network(**FIXED))
     node = Recorder()
     world.add(R1, node)
-    world.process(R1).event_s = 1.0
+    world.process(R1).busy_per_event_s = 1.0
     world.add(R0, Recorder(to=[R1, R1, R1]))
     world.run(10.0)
     assert node.events == [(0.25, R0), (1.25, R0), (2.25, R0)]
@@ -216,7 +216,7 @@ def test_a_pause_does_not_make_a_slow_node_faster() -> None:
     world = Simulator(1, Network(**FIXED))
     node = Recorder()
     world.add(R1, node)
-    world.process(R1).event_s = 1.0
+    world.process(R1).busy_per_event_s = 1.0
     world.add(R0, Recorder(to=[R1, R1, R1, R1]))
     world.schedule(1.5, lambda: world.pause(R1))
     world.schedule(1.75, lambda: world.resume(R1))
@@ -290,28 +290,28 @@ def test_a_message_is_sent_when_the_record_before_it_is_synced() -> None:
 
 def test_an_observer_is_notified_when_a_record_is_synced() -> None:
     """Otherwise decisions that a node loses in a crash would count as violations."""
-    notified: list[tuple[int, bool]] = []
+    notified: list[tuple[int, str]] = []
     world = Simulator(1, Network(**FIXED))
     node = Recorder(to=[R1], records=[b"a"])
-    world.add(R0, node, lambda effects, is_synced: notified.append((len(effects), is_synced)))
+    world.add(R0, node, lambda effects, writes: notified.append((len(effects), writes)))
     stored, no_effects = notified
     assert stored[0] > 0
-    assert not stored[1]
-    assert no_effects == (0, False)
+    assert stored[1] == "unsynced"
+    assert no_effects == (0, "unsynced")
     world.run(1.0)
-    assert notified[-1] == (0, True)
+    assert notified[-1] == (0, "synced")
 
 
 def test_events_before_the_next_drain_count_as_not_synced() -> None:
-    notified: list[bool] = []
+    notified: list[str] = []
     world = Simulator(1, Network(**FIXED, coalesced_delivery=1.0))
-    world.add(R1, Recorder(), lambda _, is_synced: notified.append(is_synced))
-    assert notified == [True]
+    world.add(R1, Recorder(), lambda _, writes: notified.append(writes))
+    assert notified == ["synced"]
     world.add(R0, Recorder(to=[R1]))
     world.run(FIXED["delay_max_s"])
-    assert notified == [True, False]
+    assert notified == ["synced", "unwritten"]
     world.run(1.0)
-    assert notified == [True, False, True]
+    assert notified == ["synced", "unwritten", "synced"]
 
 
 def test_messages_that_wait_for_a_sync_are_lost_in_a_crash() -> None:
@@ -381,7 +381,7 @@ def test_requests_wait_while_a_node_throttles_clients() -> None:
     world.run(0.5)
     assert host.events == [(0.1, R1)]
     effects.append(Throttle(False))
-    world.perform(R0)
+    world.drain(R0)
     world.run(0.5)
     assert host.events == [(0.1, R1), (0.5, CLIENT_ACTOR), (0.5, CLIENT_ACTOR)]
 

@@ -236,7 +236,7 @@ def test_clients_make_progress_despite_false_suspicions(protocol: str, n: int) -
         system.world.run(0.05)
         host = turn % n
         system.replicas[host].suspect_leader(system.world.now)
-        system.world.perform(NodeId("replica", host))
+        system.world.drain(NodeId("replica", host))
     assert_progress_of_all_clients(system)
     assert_settles_safely(system)
 

@@ -659,7 +659,7 @@ def test_after_all_hosts_restart_clients_find_any_leader_soon(protocol: str, win
         system.crash(host)
         system.disconnect(host)
     system.clients[0].start(system.world.now)
-    system.world.perform(NodeId("client_actor", 0))
+    system.world.drain(NodeId("client_actor", 0))
     system.world.run(1.0)
     for host in range(3):
         system.restart(host)

@@ -47,9 +47,9 @@ def epochs(me: ReplicaId = 0, epoch: int = 1, *, crash_model: str = "epoch") -> 
 
 def test_the_highest_known_incarnation_number_is_stored() -> None:
     known = epochs(1, 4)
-    assert not known.learn(2, 3)
-    assert known.learn(2, 2), "of a former incarnation"
-    assert not known.learn(2, 3)
+    assert known.learn(2, 3)
+    assert not known.learn(2, 2), "of a former incarnation"
+    assert known.learn(2, 3)
     assert known.vector() == [1, 4, 3]
 
 

@@ -7,7 +7,7 @@ from itertools import combinations
 
 import pytest
 
-from actors.checker.history import Recorder
+from actors.checker.recorder import Recorder
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig

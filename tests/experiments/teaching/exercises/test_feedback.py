@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from actors.checker import scenarios
+from actors.checker import case_run
 from actors.protocols.messages import Propose
 from experiments.checking.case_options import read_case
 from experiments.teaching.exercises.judge import Verdict, judge
@@ -34,7 +34,7 @@ STALLS = {
 @cache
 def judged(mistake: str) -> tuple[Verdict, Replay]:
     """Return the verdict on a wrong program and its replay. Stalls end early, to save time."""
-    with mock.patch.object(scenarios, "RECOVERY_DEADLINE_S", 1.5):
+    with mock.patch.object(case_run, "RECOVERY_DEADLINE_S", 1.5):
         verdict = judge(wrong_program(mistake))
         return verdict, Replay.of(read_case(verdict.play))
 

@@ -1,0 +1,211 @@
+"""The specialized scenarios, which run in addition to the rotation."""
+
+# ruff: noqa: D401 - the docstrings of scenarios describe what happens.
+
+from collections.abc import Iterator
+from functools import partial
+from itertools import chain
+from math import inf
+
+from actors.checker.attacks.delays import DelayAttacks
+from actors.checker.attacks.load import LoadAttacks
+from actors.checker.attacks.owners import OwnerAttacks
+from actors.checker.attacks.steps import Interval
+from actors.checker.faults import Fault
+from actors.checker.nemesis.general import PHASE_S, GeneralScenarios
+from actors.checker.nemesis.scenario import Catalogue
+from actors.checker.settings import (
+    BACKPRESSURE,
+    GROUPS,
+    LONG_SNAPSHOTS,
+    LONG_TIMEOUTS,
+    LOW_LIMITS,
+    MANY_INSTANCES,
+    MANY_KEYS,
+    SMALL_FRAMES,
+    STABLE_VIEWS,
+    STEADY_LOAD,
+    TWO_GROUPS,
+    backpressure_network,
+    regions_in_turn,
+    steady_network,
+    timely_network,
+    unreliable_network,
+)
+from actors.protocols.registry import Protocol
+from actors.protocols.types import NodeId
+
+EXTRA = Catalogue()
+
+
+def _may_use_raft(protocol: Protocol) -> bool:
+    # A protocol that declares no specification may still use Raft's log.
+    return protocol.specification == "raft" or not protocol.specification
+
+
+def _uses_mencius(protocol: Protocol) -> bool:
+    return protocol.specification == "mencius"
+
+
+def _can_form_groups(protocol: Protocol) -> bool:
+    return protocol.can_form_groups
+
+
+def _orders_ids_by_paxos(protocol: Protocol) -> bool:
+    return protocol.specification == "paxos" and protocol.orders_ids
+
+
+class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
+    """Each method draws the faults of one scenario."""
+
+    @EXTRA.add(**STABLE_VIEWS, crash_model="full", network=timely_network)
+    def unsynced(self) -> Iterator[Fault]:
+        """A replica crashes before it syncs decisions that it has announced (full)."""
+        return self._long_attack(self._restart_after_announcement)
+
+    @EXTRA.add(**STABLE_VIEWS, crash_model="epoch", network=timely_network)
+    def promises(self) -> Iterator[Fault]:
+        """A replica restarts after a promise that only the candidate knows (epoch)."""
+        return self._long_attack(self._restart_after_promise)
+
+    @EXTRA.add(
+        **SMALL_FRAMES | {"journal_bytes_max": 1},
+        crash_model="full",
+        network=timely_network,
+    )
+    def checkpoints(self) -> Iterator[Fault]:
+        """A replica restarts from a checkpoint that it wrote right after a vote (full)."""
+        if not self._has_leader:
+            return self._draw_attacks(self._restart_after_skip, self._revokers_in_turn)
+        return self._draw_attacks(*[self._restart_after_vote] * 3, self._voter_between_rivals)
+
+    @EXTRA.add(**LONG_TIMEOUTS, **GROUPS, network=timely_network)
+    def idle(self) -> Iterator[Fault]:
+        """No requests for many timeouts, during which no leader must be replaced."""
+        yield self._force_election(self._draw_host(), self._draw_time() / 8)
+        clients = NodeId("client_actor", 0)
+        self.faults_s = 4 * PHASE_S
+        yield Fault(
+            self._draw_time() / 4, "pause the clients", partial(self._system.pause, clients)
+        )
+        yield Fault(self.faults_s, "resume the clients", partial(self._system.resume, clients))
+        # At first, Raft may need several elections.
+        self.leader_must_stay = Interval(2 * PHASE_S, inf)
+
+    @EXTRA.add(
+        crash_model="full", suspect_timeout_ms=120, retransmit_timeout_ms=20, suits=_may_use_raft
+    )
+    def split_votes(self) -> Iterator[Fault]:
+        """Two candidates compete, and a voter restarts between their requests (full)."""
+        return self._draw_attacks(self._voter_between_rivals)
+
+    @EXTRA.add(**SMALL_FRAMES, network=timely_network, suits=_may_use_raft)
+    def terms(self) -> Iterator[Fault]:
+        """A candidate crashes, and leaves a bare majority in different terms."""
+        return self._draw_attacks(self._minority_in_a_later_term)
+
+    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, suits=_uses_mencius)
+    def skips(self) -> Iterator[Fault]:
+        """An owner restarts after a skip, and gets requests before any other message (full)."""
+        return self._draw_attacks(self._restart_after_skip)
+
+    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, suits=_uses_mencius)
+    def fills(self) -> Iterator[Fault]:
+        """Replicas restart after voting for a revoker, and then promise the next one (full)."""
+        return self._draw_attacks(self._revokers_in_turn)
+
+    @EXTRA.add(**SMALL_FRAMES, network=timely_network, suits=_uses_mencius, is_encoded=True)
+    def revokers(self) -> Iterator[Fault]:
+        """Two replicas revoke an owner in turn, whose suggestions do not fit a frame."""
+        return self._draw_attacks(self._revokers_in_turn)
+
+    @EXTRA.add(
+        **GROUPS,
+        **MANY_KEYS,
+        regions=regions_in_turn,
+        **BACKPRESSURE,
+        network=backpressure_network,
+        suits=_can_form_groups,
+    )
+    def groups(self) -> Iterator[Fault]:
+        """Several groups share the hosts, which crash, pause and lose their links."""
+        return chain(self.crash(), self._disturbances())
+
+    @EXTRA.add(
+        **GROUPS,
+        crash_model=("epoch", "full", "full"),
+        **MANY_KEYS,
+        **BACKPRESSURE,
+        network=backpressure_network,
+        suits=_can_form_groups,
+    )
+    def groups_restarts(self) -> Iterator[Fault]:
+        """Several groups share the hosts and their journals, and hosts restart."""
+        return chain(self.full(), self._disturbances())
+
+    @EXTRA.add(**MANY_INSTANCES, network=timely_network, suits=_may_use_raft)
+    def late_answers(self) -> Iterator[Fault]:
+        """Answers reach a leader terms later, after its log was truncated and has grown again."""
+        if self._down_max == 1:
+            return self._draw_attacks(self._reordered_batches)
+        return self._long_attack(self._answers_of_an_earlier_term)
+
+    @EXTRA.add(
+        **MANY_INSTANCES | {"retained_log_bytes_max": 1, "journal_bytes_max": 1},
+        crash_model=("crash_stop", "full"),
+        network=timely_network,
+        suits=_orders_ids_by_paxos,
+    )
+    def out_of_sequence(self) -> Iterator[Fault]:
+        """Snapshots and checkpoints are taken while batches are ordered out of sequence."""
+        return self._long_attack(self._batches_out_of_sequence)
+
+    @EXTRA.add(
+        **LONG_SNAPSHOTS,
+        crash_model="full",
+        service="null",
+        network=steady_network,
+        awaits_catch_up=True,
+    )
+    def lagging(self) -> Iterator[Fault]:
+        """A follower fetches a long snapshot under load. It must catch up, and the leader stay."""
+        return self._follower_returns()
+
+    @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, suits=_can_form_groups)
+    def balancing(self) -> Iterator[Fault]:
+        """The first host of a group is slow or deaf, or the transfer back to it fails."""
+        if self._rng.random() < 0.2:
+            return self._failed_transfer()
+        return self._unfit_successor()
+
+    @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, suits=_can_form_groups)
+    def successor(self) -> Iterator[Fault]:
+        """The first host of a group crashes for good while the leadership returns to it."""
+        return self._successor_crashes()
+
+    @EXTRA.add(
+        **LONG_SNAPSHOTS | {"suspect_timeout_ms": 100},
+        service="kv",
+        kv_get_fraction=0.0,
+        network=unreliable_network,
+    )
+    def transfers(self) -> Iterator[Fault]:
+        """Chunks of a snapshot are lost and reordered, and another source takes over."""
+        return self._long_attack(self._source_changes)
+
+    @EXTRA.add(**STEADY_LOAD, network=steady_network, awaits_catch_up=True)
+    def detours(self) -> Iterator[Fault]:
+        """A follower returns under load. It must catch up, although some links stay cut."""
+        follower, *others = self._rng.sample(self._hosts[1:], len(self._hosts) - 1)
+        # It keeps its links to the leader, because in Raft nobody else repairs its log.
+        for other in others[: self._rng.randint(1, len(others))]:
+            mute, deaf = (follower, other), (other, follower)
+            self._lasting_cuts += self._rng.choice(([mute], [mute], [deaf], [mute, deaf]))
+        yield self._partition([follower], self._others(follower), after_s=self._draw_time() / 2)
+
+    @EXTRA.add(**LOW_LIMITS, network=timely_network, outlasts_limits=True)
+    def lasting(self) -> Iterator[Fault]:
+        """A host stays mute, deaf, cut off or down. Memory and work must stay bounded."""
+        if self._rng.random() < 0.25:
+            return self._batch_lost_with_its_host()
+        return self._host_stays_behind()

@@ -1,0 +1,171 @@
+"""The parts that scenarios consist of: independent faults, and random choices among attacks."""
+
+import random
+from collections.abc import Iterator
+from functools import partial
+from itertools import chain, permutations
+
+from actors.checker.attacks.steps import AttackSteps
+from actors.checker.faults import FAULTS_S, Draw, Fault
+from actors.protocols.types import ReplicaId
+from actors.simulation.system import System
+
+
+class RandomFaults(AttackSteps):
+    """Draws faults for scenarios. A kind that is listed twice is twice as likely to be drawn."""
+
+    def __init__(self, system: System, rng: random.Random) -> None:
+        super().__init__(system, rng)
+        self._lasting_cuts: list[tuple[ReplicaId, ReplicaId]] = []
+        """The links, as sender and receiver, that stay cut after the other faults have ended."""
+
+    # --- Several faults ---
+
+    def _draw_faults(self, *kinds: Draw, at_least: int, at_most: int) -> Iterator[Fault]:
+        """Draw a random number of disturbances, each of one of the `kinds`."""
+        for _ in range(self._rng.randint(at_least, at_most)):
+            yield from self._rng.choice(kinds)()
+
+    def _disturbances(self) -> Iterator[Fault]:
+        return self._draw_faults(
+            self._random_election,
+            self._cut_link,
+            self._pause_host,
+            self._random_disconnect,
+            at_least=1,
+            at_most=5,
+        )
+
+    def _crashes_for_good(self) -> Iterator[Fault]:
+        for host in self._rng.sample(self._hosts, self._rng.randint(1, self._down_max)):
+            yield self._crash(host, self._draw_time())
+
+    def _draw_attacks(self, *kinds: Draw, at_most: int = 1) -> Iterator[Fault]:
+        """Draw one or more attacks. Each begins when the previous one has ended."""
+        attacks = (self._rng.choice(kinds)() for _ in range(self._rng.randint(1, at_most)))
+        for number, fault in enumerate(chain.from_iterable(attacks)):
+            yield fault._replace(follows=number > 0)
+
+    def _long_attack(self, kind: Draw) -> Iterator[Fault]:
+        """Draw one attack, and give it twice the usual time."""
+        self.faults_s = 2 * FAULTS_S
+        return self._draw_attacks(kind)
+
+    def _cut_spare_links(
+        self, leader: ReplicaId, quorum: list[ReplicaId], at_s: float
+    ) -> Iterator[Fault]:
+        """Cut random links, but none between the leader and the members of its quorum."""
+        may_cut_between_followers = self._rng.random() < 0.5
+        for one, other in permutations(self._hosts, 2):
+            touches_leader = leader in (one, other)
+            is_needed = touches_leader and one in quorum and other in quorum
+            may_cut = may_cut_between_followers or touches_leader
+            if may_cut and not is_needed and self._rng.random() < 0.7:
+                yield self._partition([one], [other], one_way=True, after_s=at_s)
+
+    def _long_gap(self) -> Iterator[Fault]:
+        """Let a host miss some values and accept many more, which it must then put in a promise."""
+        host, candidate = self._rng.sample(self._hosts[1:], 2)
+        at_s = self._draw_time() / 8
+        cut = partial(self._system.cut, host)
+        yield Fault(at_s, f"cut host {host} from all", cut)
+        yield self._heal(at_s + 0.01)
+        yield Fault(at_s + 0.01, f"cut host {host} from all one-way", partial(cut, one_way=True))
+        lag = partial(self._system.cut, candidate)  # A promise covers what the candidate lacks.
+        yield Fault(at_s + 0.01, f"cut host {candidate} from all", lag)
+        self.faults_s = 2 * FAULTS_S
+        yield self._heal(self.faults_s)
+        yield self._force_election(candidate, self.faults_s)
+
+    def _separate_all_hosts(self) -> Iterator[Fault]:
+        """Separate all hosts. One lags and receives from the others, but gets no answers."""
+        lagging, at_s = self._draw_host(), self._rng.uniform(0.5, 1.5)
+        yield self._partition([lagging], self._others(lagging), after_s=at_s)
+        yield self._heal(2 * at_s)
+        for host in self._hosts:
+            unreached = self._others(host, lagging)
+            yield self._partition([host], unreached, one_way=True, after_s=2 * at_s)
+        yield self._force_election(self._draw_host(), 3 * at_s)
+
+    # --- Links that stay cut ---
+
+    def _draw_cuts_of_a_minority(self) -> list[tuple[ReplicaId, ReplicaId]]:
+        """Draw links to cut for good, all of them to or from a minority of hosts.
+
+        The other hosts, a majority, stay connected.
+        """
+        minority = self._rng.sample(self._hosts, self._rng.randint(1, self._down_max))
+        links = [(one, other) for one in minority for other in self._others(one)]
+        back = [(other, one) for one, other in links]
+        match self._rng.choice(("apart", "mute", "deaf", "some")):
+            case "mute":
+                return links
+            case "deaf":
+                return back
+            case "some":
+                return [link for link in links + back if self._rng.random() < 0.5]
+        return links + back
+
+    def cut_lasting_links(self) -> None:
+        """Cut the links that this scenario cuts for good."""
+        for host, other in self._lasting_cuts:
+            self._system.cut(host, other, one_way=True)
+
+    # --- Single faults ---
+
+    def _draw_time(self) -> float:
+        return self._rng.uniform(0.0, FAULTS_S)
+
+    def _cut_link(self) -> Iterator[Fault]:
+        """Split the hosts or cut one link for a while. Clients reach all hosts."""
+        at_s, host = self._draw_time(), self._draw_host()
+        one_way = self._rng.random() < 0.4
+        other = self._rng.choice([None, *self._others(host)])
+        other_end = "all" if other is None else f"host {other}"
+        words = f"cut host {host} from {other_end}"
+        words += " one-way" if one_way else ""
+        yield Fault(at_s, words, partial(self._system.cut, host, other, one_way=one_way))
+        yield self._heal(at_s + self._rng.uniform(0.01, FAULTS_S / 2))
+
+    def _slow_host(self) -> Iterator[Fault]:
+        yield self._delay_messages(
+            self._draw_host(), self._rng.choice((0.005, 0.03, 0.1)), self._draw_time()
+        )
+
+    def _random_election(self) -> Iterator[Fault]:
+        yield self._force_election(self._draw_host(), self._draw_time())
+
+    def _random_disconnect(self) -> Iterator[Fault]:
+        yield self._break_connections(self._draw_host(), self._draw_time())
+
+    def _break_connections(self, host: ReplicaId, at_s: float) -> Fault:
+        words = f"break the connections of host {host}"
+        return Fault(at_s, words, partial(self._system.disconnect, host))
+
+    def _crash_and_return(self) -> Iterator[Fault]:
+        at_s, host = self._draw_time(), self._draw_host()
+        node = self._rng.choice(self._system.nodes_of(host))
+        yield self._crash(host if self._rng.random() < 0.7 else node, at_s)
+        yield from self._restart_later(host, at_s)
+
+    def _restart_later(self, host: ReplicaId, after_s: float) -> Iterator[Fault]:
+        return self._restart(host, after_s + self._rng.uniform(0.0, FAULTS_S / 2))
+
+    def _pause_host(self) -> Iterator[Fault]:
+        at_s, host = self._draw_time(), self._draw_host()
+        yield Fault(at_s, f"pause host {host}", partial(self._system.pause, host))
+        until_s = at_s + self._rng.uniform(0.005, FAULTS_S / 2)
+        yield Fault(until_s, f"resume host {host}", partial(self._system.resume, host))
+
+    def _overload_host(self) -> Iterator[Fault]:
+        host, busy_per_event_s = self._draw_host(), self._rng.choice((0.0002, 0.001))
+        words = f"host {host} takes {busy_per_event_s * 1e3:g} ms for each event"
+        yield Fault(
+            self._draw_time(), words, partial(self._system.slow_down, host, busy_per_event_s)
+        )
+
+    def _skew_clock(self) -> Iterator[Fault]:
+        host, rate = self._draw_host(), self._rng.choice((0.8, 0.95, 1.05, 1.25))
+        ahead_s = self._rng.choice((0.0, 0.0, 1.0))
+        words = f"run the clock of host {host} at rate {rate:g}, {ahead_s:g} s ahead"
+        yield Fault(self._draw_time(), words, partial(self._system.set_clock, host, rate, ahead_s))
