@@ -22,11 +22,7 @@ from actors.cluster import ray_nodes
 from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.actor_pool import ActorKind, ActorPool
 from actors.cluster.code_version import code_digest
-from actors.cluster.node_actors import (
-    ClientActor,
-    CoordinatorActor,
-    ReplicaActor,
-)
+from actors.cluster.node_actors import ClientActor, CoordinatorActor, ReplicaActor
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import PlacementConfig, PlacementGroups
 from actors.cluster.topology import addresses, peers_of

@@ -25,9 +25,10 @@ from actors.cluster.actor_lifecycle import ACTOR_CLASSES, ActorClasses, ActorLif
 from actors.cluster.actor_pool import ActorPool
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector
-from actors.cluster.node_actors import ClientResults, drain_timeout_s
+from actors.cluster.node_actors import ClientResults
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
+from actors.cluster.run_actors import drain_timeout_s
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
 from actors.faults.schedule import FaultSchedule
 from actors.host_limits.timeouts import timeout_conflict

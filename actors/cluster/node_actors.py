@@ -1,51 +1,29 @@
 """The Ray actors of a run: replicas, coordinators and client actors.
 
 The actor of a node gives it a *runner*, which connects it to an event loop, sockets and a journal.
-The async methods here are what the driver calls remotely.
-
-    RunActor                start, failure, measurements, and reuse for another run
-      LoadActor             adds clients that start and stop
-      NodeActor             adds a node and its connections
-        ReplicaActor
-        CoordinatorActor    batches and disseminates requests, in protocols such as S-Paxos
-        ClientActor         is a LoadActor, too
-
-The classes are plain: `actor_lifecycle` makes Ray actors of them. The actors of real systems use
-`RunActor` and `LoadActor`, too.
 """
 
-import asyncio
-import gc
 import logging
-import os
 import random
-import time
 from collections.abc import Mapping, Sequence
-from contextlib import AsyncExitStack, suppress
-from functools import cache, partial
-from pathlib import Path
+from contextlib import suppress
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy.ma  # noqa: F401 - np.unique imports it when first called, which delayed a failover.
 import ray
 import ray.util
 
-from actors import operating_system
-from actors.cluster.actor_logs import configure_logs
-from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
-from actors.cluster.errors import ClusterError
-from actors.cluster.pinning import cores_for
+from actors.cluster.run_actors import LoadActor, RunActor
 from actors.cluster.topology import addresses, peers_of
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
 from actors.protocols.clients.answer_log import Answers, Rows
-from actors.protocols.clients.client_pool import ClientPool, Load
-from actors.protocols.clients.latency_histogram import Counts, LatencyTable
-from actors.protocols.clients.loading import loading_failure
+from actors.protocols.clients.client_pool import ClientPool
+from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
-from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.nodes import (
     create_replica,
     execution_summaries,
@@ -57,14 +35,12 @@ from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
 from actors.protocols.status import status_of, suspect_leader
-from actors.protocols.types import NodeId, ReplicaId, Role, View, describe_error, is_host_local
+from actors.protocols.types import NodeId, ReplicaId, View, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.host_meter import HostMeter
 from actors.runtime.journal import RecordFile
-from actors.runtime.machine import CpuInterval, CpuUsed, clock_id, cpu_used
-from actors.runtime.metrics import MetricsTable
+from actors.runtime.machine import clock_id
 from actors.runtime.node_runner import NodeRunner
-from actors.runtime.sampled_runner import POLL_S, SampledRunner
 from actors.services.registry import SERVICES
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
@@ -95,176 +71,6 @@ class ClientResults(NamedTuple):
     operations: OperationLatencies
     unsent: LatencyTable | None = None
     """How long requests had waited for a free client when the load ended; None before that."""
-
-
-class RunActor:
-    """An actor of a run: it is started, watched and measured, and may then serve another run.
-
-    `directory` is the run's folder on this Ray node. An actor has one only if it stores records or
-    its host has limits. Its logs name the `run_id`.
-    """
-
-    _role: Role
-    _runner: SampledRunner
-
-    def __init__(
-        self,
-        number: int,
-        config: WorkloadConfig,
-        secret: bytes,
-        directory: str | None = None,
-        run_id: str = "",
-    ) -> None:
-        _freeze_imports()
-        self._me = NodeId(self._role, number)
-        self._run_id = run_id
-        self._config = config
-        self._secret = secret
-        self._directory = Path(directory) if directory else None
-        self._clean_up = AsyncExitStack()
-        """Releases what would otherwise outlive the run in this process, such as open files."""
-        # If this actor is restarted during a run, the CPU of its start belongs to the run.
-        self._cpu_used_before = cpu_used()._replace(process_s=0.0)
-        self._restore()
-
-    def _restore(self) -> None:
-        """Build what the actor runs from the files of the run, if it has any."""
-
-    async def close(self) -> None:
-        """End the run, if there is one, and keep nothing of it."""
-        if hasattr(self, "_clean_up"):  # An idle actor has no attributes.
-            await self._clean_up.aclose()
-            await asyncio.sleep(2 * POLL_S)  # The calls and callbacks of the run end meanwhile.
-            vars(self).clear()
-            gc.collect()
-            operating_system.release_free_memory()  # It would count as memory of the next run.
-
-    async def reuse(self, *arguments: Any) -> None:
-        """Begin another run after `close`, with the arguments of the constructor."""
-        type(self).__init__(self, *arguments)
-
-    async def machine(self) -> str:
-        """Return the id of the machine of this actor. Several Ray nodes may have the same."""
-        return operating_system.machine_id()
-
-    async def pin(self, hosts_on_machine: Sequence[ReplicaId]) -> None:
-        """Restrict this actor, and the processes that it starts, to its cores for this run."""
-        physical_cores = operating_system.physical_cores()
-        cores = cores_for(self._me, hosts_on_machine, self._config.cores_per_host, physical_cores)
-        self._clean_up.callback(operating_system.pin_thread, operating_system.allowed_cores())
-        if not operating_system.pin_thread(cores):  # This thread does all the work.
-            raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
-
-    async def launch(self, code: str) -> tuple[int, TransportAddress]:
-        """Start to listen and to log; return the id of this process and the endpoint.
-
-        Raise ClusterError if this process does not run the code with the digest `code`.
-        """
-        if code != code_digest():
-            raise ClusterError(f"its code differs from that of this command; {OTHER_CODE_ADVICE}")
-        self._clean_up.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
-        configure_logs(self._run_id, self._me)
-        operating_system.raise_limit_of_open_files()  # `ray start` keeps that of its shell.
-        return os.getpid(), await self.listen()
-
-    async def listen(self) -> TransportAddress:
-        """Return the endpoint. An actor that receives no messages has no port."""
-        return TransportAddress(ray.util.get_node_ip_address(), 0)
-
-    async def start(self) -> None:
-        """Start the node."""
-        self._runner.start()
-        _log.info("%s starts", self._me)
-
-    async def start_measuring(self, ago_s: float = 0.0) -> None:
-        """Start to measure, in a run that began `ago_s` seconds ago."""
-        if not ago_s:  # Only a restarted actor joins a run that has begun.
-            self._cpu_used_before = self._cpu_used()
-        self._runner.start_measuring(ago_s)
-
-    async def wait_for_failure(self) -> str:
-        """Wait until the node of this actor stops; return the reason in one line."""
-        # Without a runner, only the end of this process ends the call.
-        failed = self._runner.failed if hasattr(self, "_runner") else asyncio.Future()
-        await asyncio.wait((failed,))
-        if (error := failed.exception()) is None:
-            return "its run has ended"
-        return str(error) if isinstance(error, ClusterError) else describe_error(error)
-
-    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
-        """Return the latest sample and, of a client actor, all latencies since the run began."""
-        return self._runner.metrics.latest(), None
-
-    async def measurements(self) -> tuple[MetricsTable, CpuInterval]:
-        """Return the metrics since `start_measuring`, and the CPU used before it and now."""
-        return self._runner.metrics.table(), (self._cpu_used_before, self._cpu_used())
-
-    def _cpu_used(self) -> CpuUsed:
-        return cpu_used()
-
-
-class LoadActor(RunActor):
-    """An actor that starts clients, and stops them when the load ends."""
-
-    _role = "client_actor"
-    _node: Load
-    _began_at: float | None = None
-    _unsent: LatencyTable | None = None
-
-    async def load_store(self) -> float:
-        """Start the clients, and return how many seconds they took to insert the initial keys.
-
-        The clients keep sending until `run` stops them. Raise ClusterError if loading is too slow.
-        """
-        began_at = await self._begin()
-        check_every_s = self._config.dilation  # One second of the run.
-        while not await self._runner.wait_for(lambda: self._node.loaded_share == 1, check_every_s):
-            if reason := loading_failure(self._node.loaded_share, self._now() - began_at):
-                raise ClusterError(reason)
-        return self._now() - began_at
-
-    async def _begin(self) -> float:
-        """Start the clients unless they run already; return when they started."""
-        if self._began_at is None:
-            self._is_enough = asyncio.Event()
-            await self.start_measuring()
-            await self.start()
-            self._began_at = self._now()
-        return self._began_at
-
-    async def run(self, load_s: float) -> bool:
-        """Load the system for `load_s` seconds; return whether every request was answered then.
-
-        The seconds include those of `load_store`. `end_load` ends the load earlier.
-        """
-        began_at = await self._begin()
-        left_s = began_at + load_s - self._now()
-        with suppress(TimeoutError):
-            await asyncio.wait_for(self._is_enough.wait(), left_s * self._config.dilation)
-        self._node.stop()
-        self._load_s = self._now() - began_at
-        self._unsent = self._node.unsent(self._load_s)
-        return await self.wait_answered(drain_timeout_s(self._config) * self._config.dilation)
-
-    async def wait_answered(self, timeout_s: float) -> bool:
-        """Wait until no request is outstanding; return whether that happened in time."""
-        return await self._runner.wait_for(lambda: not self._node.outstanding, timeout_s)
-
-    async def latency_table(self) -> LatencyTable:
-        """Return the latencies so far."""
-        return self._node.latencies.table()
-
-    async def end_load(self) -> None:
-        """End the load of `run`."""
-        self._is_enough.set()
-
-    async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
-        """Return the latest sample, and all latencies since the run began."""
-        return self._runner.metrics.latest(), self._node.latencies.finished_counts
-
-    def _now(self) -> float:
-        """Return the time in seconds of the run, each of which takes `dilation` real seconds."""
-        return time.monotonic() / self._config.dilation
 
 
 class NodeActor(RunActor):
@@ -496,16 +302,3 @@ def _host_meter_of(
     if me.role == "client_actor" and not replicas and me == min(neighbours):
         return HostMeter(ip, is_alone=True, is_modelled=is_modelled)
     return None
-
-
-@cache  # Only once in a process, because frozen objects are never freed.
-def _freeze_imports() -> None:
-    """Exempt imported modules from garbage collections, which would pause the node."""
-    PROTOCOLS.shipped()
-    gc.collect()
-    gc.freeze()
-
-
-def drain_timeout_s(config: WorkloadConfig) -> float:
-    """Return how long to wait for the last replies of a run. Clients retry lost requests."""
-    return 10.0 + 2 * config.client_timeout_ms / 1e3

@@ -28,7 +28,7 @@ paused. Events of the network must not wait, so they belong to the dummy process
 import math
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import NamedTuple, cast
+from typing import cast
 
 from actors.host_limits.actor_limits import ActorLimits, Chunk
 from actors.host_limits.backlogs import Backlogs
@@ -40,15 +40,16 @@ from actors.protocols.messages import URGENT_MESSAGES, kind_of
 from actors.protocols.node import Effect, Node, Send
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
-from actors.runtime.metrics import BIN_S, ActorMetrics, MetricsTable, end_of_bin_s
+from actors.runtime.metrics import BIN_S, MetricsTable, end_of_bin_s
 from actors.simulation.network import Network, Pair
+from actors.simulation.ports import Bundle, Port
 from actors.simulation.process import Delivery, DrainObserver, Process
 from actors.simulation.recording import MessageRecord, Recording
 from actors.simulation.simulator import Simulator, notice_disconnect
+from actors.simulation.timers import ProcessTimer, WorldTimer
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
 from actors.transport.link_noise import RETRANSMIT_S, LinkNoise
-from actors.transport.transport import Traffic
 
 DISK_SYNC_MAX_S = 0.002
 """The longest time that a disk takes to sync if it is not modelled; half of it on average."""
@@ -59,95 +60,7 @@ FAILOVER_TIMEOUTS = 5
 That is enough for two elections, so the other hosts have taken over when the clients start.
 """
 
-_ALL = slice(None)
-
-
-class _Bundle(NamedTuple):
-    """Messages in flight from one process to another. With none, it ends the connection."""
-
-    port: "Port"
-    """The port of the sender."""
-    receiver: Process
-    receiver_incarnation: int
-    messages: Sequence[MessageRecord]
-    size: int
-    """In bytes, without framing."""
-    frames: int
-    """Frames on a real network: one, or one for each message to or from clients."""
-    is_local: bool
-    left_at: float
-    """When it had passed the network interface of its sender, before any network delay."""
-    is_urgent: bool
-    late_s: float = 0.0
-    """An extra delay that the recording asks for. Other bundles may overtake this one."""
-
-
-class Port:
-    """The network end of one node, from its start to its crash: its queues, limits and metrics.
-
-    `limits` is None for a client actor.
-    """
-
-    def __init__(self, process: Process, limits: ActorLimits | None) -> None:
-        self.process = process
-        self.limits = limits
-        self.metrics = ActorMetrics(BIN_S, cpu_s=lambda: 0.0, rss_bytes=lambda: 0.0)
-        self.outbox: list[Send] = []
-        """The messages that the node has just produced, until they are grouped into bundles."""
-        self.traffic = Traffic(), Traffic()
-        """Indexed by `is_local`: the traffic that leaves the host, and that which stays on it."""
-        self.bytes_leaving = [0, 0]
-        """Indexed by `to_clients`: the bytes in flight to hosts, and to clients."""
-        self.bytes_arriving = [0, 0]
-        """Indexed by `from_clients`: the bytes in flight from hosts, and from clients."""
-        self.frames_dropped = 0
-        self.messages_cut = 0
-        self.crashed_at = math.inf
-
-    @property
-    def queued_bytes(self) -> float:
-        """How many bytes wait for the network or the CPU."""
-        backlog_bytes = self.limits.backlogs.size if self.limits else 0
-        return sum(self.bytes_leaving) + sum(self.bytes_arriving) + backlog_bytes
-
-    def counts(self) -> dict[str, float]:
-        """Return the same counts as the real transport reports."""
-        network_traffic, local_traffic = self.traffic
-        return {
-            **network_traffic.counts("network"),
-            **local_traffic.counts("local"),
-            "frames_dropped": self.frames_dropped,
-            "messages_cut": self.messages_cut,
-            **(self.limits.counts() if self.limits else {"modelled_cpu_s": 0.0}),
-        }
-
-
-class WorldTimer:
-    """The time of a simulation, for the limits of its hosts."""
-
-    resolution_s = 0.0
-
-    def __init__(self, world: Simulator) -> None:
-        self._world = world
-
-    def now(self) -> float:
-        """Return the simulated time."""
-        return self._world.now
-
-    def call_at(self, at: float, act: Callable[[], None]) -> None:
-        """Call `act` at this time."""
-        self._world.schedule(at, act)
-
-
-class _ProcessTimer(WorldTimer):
-    """A timer whose calls wait while a node is paused."""
-
-    def __init__(self, world: Simulator, process: Process) -> None:
-        super().__init__(world)
-        self._process = process
-
-    def call_at(self, at: float, act: Callable[[], None]) -> None:
-        self._world.schedule(at, act, self._process)
+_ALL_MESSAGES = slice(None)
 
 
 class HostSimulator(Simulator):
@@ -174,11 +87,11 @@ class HostSimulator(Simulator):
         self._noise = LinkNoise(config, self._random, self._call_later)
         self._last_arrival: dict[Pair, float] = {}
         """When the last bundle arrives on each link with an extra delay. None may overtake it."""
-        self._crossing: list[_Bundle] = []
+        self._crossing: list[Bundle] = []
         """The bundles of the event that `_plan_crossing` has scheduled last."""
         self._crossing_at: float | None = None
         """The time of that event, while further bundles may join it. Otherwise None."""
-        self._timer = WorldTimer(self)
+        self._world_timer = WorldTimer(self)
         self._resources: dict[ReplicaId, HostResources] = {}
         self._ports: dict[NodeId, Port] = {}
         self._tables: list[tuple[NodeId, MetricsTable]] = []
@@ -214,7 +127,7 @@ class HostSimulator(Simulator):
         for peer in self.nodes:
             receiver = self.process(peer)
             is_local = is_host_local(address, peer)
-            end_of_connection = _Bundle(
+            end_of_connection = Bundle(
                 port,
                 receiver,
                 receiver.incarnation,
@@ -272,8 +185,10 @@ class HostSimulator(Simulator):
         if host not in self._resources:
             self._resources[host] = HostResources(self._config)
         executor = cast(ReplicaNode, node).executor if address.role == "replica" else None
-        own_timer = _ProcessTimer(self, self.process(address))
-        return ActorLimits(self._config, self._resources[host], executor, self._timer, own_timer)
+        own_timer = ProcessTimer(self, self.process(address))
+        return ActorLimits(
+            self._config, self._resources[host], executor, self._world_timer, own_timer
+        )
 
     def metrics(self) -> list[tuple[NodeId, MetricsTable]]:
         """Return the samples of each incarnation of each actor. Call this once, at the end."""
@@ -328,23 +243,23 @@ class HostSimulator(Simulator):
         port = self._ports[me]
         bundles: dict[tuple[NodeId, bool], list[MessageRecord]] = {}  # By receiver and urgency.
         may_wait = port.limits is not None and not port.limits.is_unlimited
-        shown_s = self._recorded_time_s(me)
+        recorded_s = self._recorded_time_s(me)
         for effect in port.outbox:
             kind = kind_of(effect.message)
             size = len(encode(effect.message))
             is_urgent = may_wait and kind in URGENT_MESSAGES
             for to in effect.to:
                 port.metrics.sent(kind, size, is_host_local(me, to))
-                message = MessageRecord(me, to, effect.message, size, shown_s)
+                message = MessageRecord(me, to, effect.message, size, recorded_s)
                 # A recording may delay a message, which then travels alone, or lose it.
                 late_s = self._recording.send(message) if self._recording else 0.0
                 if late_s == 0.0:
                     bundles.setdefault((to, is_urgent), []).append(message)
                 elif late_s < math.inf:
-                    self._offer_bundle(port, to, [message], late_s, False)
+                    self._offer_bundle(port, to, [message], late_s, is_urgent=False)
         port.outbox.clear()
         for (to, is_urgent), messages in bundles.items():
-            self._offer_bundle(port, to, messages, 0.0, is_urgent)
+            self._offer_bundle(port, to, messages, late_s=0.0, is_urgent=is_urgent)
 
     def _offer_bundle(
         self,
@@ -352,6 +267,7 @@ class HostSimulator(Simulator):
         to: NodeId,
         messages: Sequence[MessageRecord],
         late_s: float,
+        *,
         is_urgent: bool,
     ) -> None:
         """Send messages, unless they cannot reach their receiver."""
@@ -383,7 +299,7 @@ class HostSimulator(Simulator):
             port.frames_dropped += 1
             return
         receiver = self.process(to)
-        endpoints = port, receiver, receiver.incarnation
+        incarnation = receiver.incarnation
         sizes = [message.size for message in messages]
 
         def on_left(part: slice, left_at: float) -> None:
@@ -391,7 +307,18 @@ class HostSimulator(Simulator):
             for message in sent:
                 message.left_s = left_at
             port.bytes_leaving[False] += size
-            bundle = _Bundle(*endpoints, sent, size, 1, False, left_at, False, late_s)
+            bundle = Bundle(
+                port,
+                receiver,
+                incarnation,
+                sent,
+                size,
+                frames=1,
+                is_local=False,
+                left_at=left_at,
+                is_urgent=False,
+                late_s=late_s,
+            )
             self._plan_crossing(left_at + self._delay_s, bundle)
 
         requests = _requests_in(messages) if limits.has_overheads else ()
@@ -415,7 +342,7 @@ class HostSimulator(Simulator):
         to_clients = to.role == "client_actor"
         one_frame_each = to_clients or me.role == "client_actor"  # Each message counts as a frame.
         delay_s = self._delay_to_s(to, is_local=is_local) if limits else 0.0  # Requests take none.
-        endpoints = port, receiver, receiver.incarnation
+        incarnation = receiver.incarnation
         is_full = port.bytes_leaving[to_clients] > self._config.queue_bytes_max
         if is_full and limits and not (is_local or is_urgent):
             port.frames_dropped += len(sizes) if one_frame_each else 1
@@ -430,23 +357,34 @@ class HostSimulator(Simulator):
                 message.left_s = left_at if limits else message.sent_s
             frames = len(sent) if one_frame_each else 1
             size = sum(sizes[part])
-            bundle = _Bundle(*endpoints, sent, size, frames, is_local, left_at, is_urgent, late_s)
+            bundle = Bundle(
+                port,
+                receiver,
+                incarnation,
+                sent,
+                size,
+                frames,
+                is_local,
+                left_at,
+                is_urgent,
+                late_s,
+            )
             self._plan_crossing(left_at + delay_s, bundle)
 
         # The limits may release the messages in several parts, each at its own time.
         if limits is None or is_local:
-            on_left(_ALL, limits.send_locally(self.now) if limits else self.now)
+            on_left(_ALL_MESSAGES, limits.send_locally(self.now) if limits else self.now)
         elif to_clients:
             limits.backlogs.count(to, sum(sizes))
             limits.to_clients.add(self.now, [record.message for record in messages], sizes, on_left)
         elif limits.is_unlimited:  # A short cut: `limits.send` would not delay them either.
-            on_left(_ALL, self.now)
+            on_left(_ALL_MESSAGES, self.now)
         else:
             requests = _requests_in(messages) if limits.has_overheads else ()
             for chunk in limits.send(self.now, to, sizes, requests, is_urgent=is_urgent):
                 on_left(chunk.part, chunk.at)
 
-    def _plan_crossing(self, at: float, bundle: _Bundle) -> None:
+    def _plan_crossing(self, at: float, bundle: Bundle) -> None:
         """Schedule `_cross_link` for a bundle.
 
         Consecutive bundles with the same time, such as those of a broadcast, share one event, which
@@ -458,12 +396,12 @@ class HostSimulator(Simulator):
             self._plan(at, self._itself, self._cross_together, self._crossing)
         self._crossing.append(bundle)
 
-    def _cross_together(self, bundles: Sequence[_Bundle]) -> None:
+    def _cross_together(self, bundles: Sequence[Bundle]) -> None:
         self._crossing_at = None  # No bundle may join an event that has begun.
         for bundle in bundles:
             self._cross_link(bundle)
 
-    def _cross_link(self, bundle: _Bundle) -> None:
+    def _cross_link(self, bundle: Bundle) -> None:
         """Apply the faults and further delays of the link, once the network delay has passed.
 
         The bundle is lost if the link is cut, or if its sender had crashed before it left the host.
@@ -502,7 +440,7 @@ class HostSimulator(Simulator):
             self._arrive(bundle)
 
     def _arrive_in_order(
-        self, bundle: _Bundle, link: Pair, distance_s: float, noise_s: float = 0.0
+        self, bundle: Bundle, link: Pair, distance_s: float, noise_s: float = 0.0
     ) -> None:
         """Let a bundle arrive after these delays, but not before earlier bundles on its link."""
         arrives_at = max(self.now + distance_s + noise_s, self._last_arrival.get(link, 0.0))
@@ -514,7 +452,7 @@ class HostSimulator(Simulator):
 
     # --- Receiving ---
 
-    def _arrive(self, bundle: _Bundle) -> None:
+    def _arrive(self, bundle: Bundle) -> None:
         """Let a bundle pass the network interface and the CPU of its receiver."""
         receiver = bundle.receiver
         if receiver.node is None or receiver.incarnation != bundle.receiver_incarnation:
@@ -529,7 +467,7 @@ class HostSimulator(Simulator):
         # pass even an unlimited host's `from_clients`, which groups those that arrive together.
         if limits is None or bundle.is_local or (limits.is_unlimited and not from_clients):
             port.bytes_arriving[from_clients] += bundle.size
-            self._read_later(bundle, _ALL, self.now)
+            self._read_later(bundle, _ALL_MESSAGES, self.now)
             return
         is_full = port.bytes_arriving[from_clients] > self._config.queue_bytes_max
         if is_full and not bundle.is_urgent:
@@ -553,13 +491,13 @@ class HostSimulator(Simulator):
             else:
                 self._reserve_cpu_for_chunk(limits, bundle, chunk)
 
-    def _reserve_cpu_for_chunk(self, limits: ActorLimits, bundle: _Bundle, chunk: Chunk) -> None:
+    def _reserve_cpu_for_chunk(self, limits: ActorLimits, bundle: Bundle, chunk: Chunk) -> None:
         self._read_later(bundle, chunk.part, limits.process(chunk))
 
-    def _read_later(self, bundle: _Bundle, part: slice, at: float, is_last: bool = True) -> None:
+    def _read_later(self, bundle: Bundle, part: slice, at: float, is_last: bool = True) -> None:
         self._plan(max(self.now, at), bundle.receiver, self._read, bundle, part, is_last)
 
-    def _read(self, bundle: _Bundle, part: slice, is_last: bool) -> None:
+    def _read(self, bundle: Bundle, part: slice, is_last: bool) -> None:
         """Pass `bundle.messages[part]` to their receiver. With `is_last`, then drain the node.
 
         Requests of several bundles may pass a host together. Only the last of these has `is_last`.
@@ -572,9 +510,9 @@ class HostSimulator(Simulator):
         port = self._ports[receiver.address]
         from_clients = sender.role == "client_actor"
         now = receiver.clock_s(self.now)
-        shown_s = self._recorded_time_s(receiver.address)
+        recorded_s = self._recorded_time_s(receiver.address)
         for record in bundle.messages[part]:
-            record.arrived_s = shown_s
+            record.arrived_s = recorded_s
             message = record.message
             port.bytes_arriving[from_clients] -= record.size
             port.metrics.received(kind_of(message), record.size, bundle.is_local)

@@ -9,12 +9,7 @@ from typing import Any, Self
 
 import numpy as np
 
-from actors.cluster.node_actors import (
-    ClientActor,
-    CoordinatorActor,
-    NodeActor,
-    ReplicaActor,
-)
+from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor, ReplicaActor
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId

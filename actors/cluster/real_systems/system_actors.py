@@ -19,11 +19,12 @@ import numpy as np
 import ray.util
 
 from actors.cluster.errors import ClusterError
-from actors.cluster.node_actors import ClientResults, Link, LoadActor, RunActor
+from actors.cluster.node_actors import ClientResults, Link
 from actors.cluster.real_systems import host_node
 from actors.cluster.real_systems.clients import SystemClients
 from actors.cluster.real_systems.process import HostProcess
 from actors.cluster.real_systems.supervisor import NO_ANSWER, Supervisor
+from actors.cluster.run_actors import LoadActor, RunActor
 from actors.protocols.clients.answer_log import NO_ANSWERS, Rows
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import operation_latencies

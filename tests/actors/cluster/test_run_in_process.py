@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from actors.cluster import actor_group, node_actors, placement, ray_nodes
+from actors.cluster import actor_group, node_actors, placement, ray_nodes, run_actors
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
@@ -77,7 +77,7 @@ def _without_ray(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("actors.cluster.actor_lifecycle.PlacementGroups", Placement)
     monkeypatch.setattr(ActorLifecycle, "prepare_faults", do_nothing)
     monkeypatch.setattr(ActorLifecycle, "_signal", do_nothing)
-    monkeypatch.setattr(node_actors, "configure_logs", lambda *_: None)
+    monkeypatch.setattr(run_actors, "configure_logs", lambda *_: None)
     monkeypatch.setattr(node_actors.ray.util, "get_node_ip_address", lambda: LOOPBACK)
     monkeypatch.setattr(actor_group, "kill_actors", lambda _: None)
     monkeypatch.setattr(ray_nodes, "is_ray_gone", lambda: False)
@@ -141,9 +141,9 @@ def test_the_wait_for_the_last_replies_begins_when_the_faults_have_ended(
 ) -> None:
     """A restart on a busy machine ends like these cuts: after the clients have given up once."""
     gave_up = asyncio.Event()
-    run_load, end_faults = node_actors.LoadActor.run, FaultInjector._end
+    run_load, end_faults = run_actors.LoadActor.run, FaultInjector._end
 
-    async def run_without_waiting(self: node_actors.LoadActor, load_s: float) -> bool:
+    async def run_without_waiting(self: run_actors.LoadActor, load_s: float) -> bool:
         assert not await run_load(self, load_s)
         gave_up.set()
         return False
@@ -152,8 +152,8 @@ def test_the_wait_for_the_last_replies_begins_when_the_faults_have_ended(
         await gave_up.wait()
         await end_faults(self)
 
-    monkeypatch.setattr(node_actors, "drain_timeout_s", lambda _: 0.0)
-    monkeypatch.setattr(node_actors.LoadActor, "run", run_without_waiting)
+    monkeypatch.setattr(run_actors, "drain_timeout_s", lambda _: 0.0)
+    monkeypatch.setattr(run_actors.LoadActor, "run", run_without_waiting)
     monkeypatch.setattr(FaultInjector, "_end", end_late)
     metrics, _ = run(WorkloadConfig(clients=5, client_timeout_ms=100.0), WITHOUT_QUORUM)
     assert metrics.safety_violation == "ok"
@@ -166,7 +166,7 @@ def test_a_run_fails_if_requests_stay_unanswered_after_the_faults(
     async def heal_nothing(_: FaultInjector) -> None:
         pass
 
-    monkeypatch.setattr(node_actors, "drain_timeout_s", lambda _: 0.0)
+    monkeypatch.setattr(run_actors, "drain_timeout_s", lambda _: 0.0)
     monkeypatch.setattr("actors.cluster.cluster.drain_timeout_s", lambda _: 0.1)
     monkeypatch.setattr(FaultInjector, "_end", heal_nothing)
     with pytest.raises(ClusterError, match="client_actor-0 still has outstanding requests"):
