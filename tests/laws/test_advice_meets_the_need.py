@@ -70,9 +70,8 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
 
 def meets_need(question: Question, design: Design, margin: float = 1) -> bool:
     load_rps = margin * question.load_rps
-    return all(
-        load_rps < state.computed_rps
-        and margin * p99_ms(question, design, state, load_rps) <= question.p99_ms
+    return all(load_rps < state.computed_rps for state in design.under_load) and all(
+        margin * p99_ms(question, design, state, load_rps) <= question.p99_ms
         for state in design.under_load
     )
 
