@@ -23,6 +23,8 @@ from dashboards.findings.last_suite import accepted_p99_ms
 from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.peaks import (
     how_to_reach_peaks,
+    may_be_peak,
+    missed_clause,
     missed_peaks,
     peaks_fact,
     saturated,
@@ -303,11 +305,10 @@ def _sentence_and_reason(main: Comparison, study: Study, opening: str) -> tuple[
 def _missed_peaks_clause(main: Comparison, opening: str) -> str:
     """Return the beginning of a sentence that names the protocols that are below their peaks."""
     slower, faster = names_of(main)
-    if main.gain.bound == "unknown":
+    if main.gain.bound == "unknown" and not any(map(may_be_peak, main.points_at_limit)):
         neither = "neither" if opening else "Neither"
         return f"{opening}{neither} {slower} nor {faster} reached its peak"
-    below_peak = faster if main.gain.is_over_a_peak else slower
-    return f"{opening}{below_peak} did not reach its peak"
+    return opening + missed_clause(main.points_at_limit)
 
 
 def _ratio_clause(main: Comparison, measure: str) -> str:

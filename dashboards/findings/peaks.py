@@ -53,12 +53,16 @@ def _limit_below_peak(point: Point) -> str:
     return f"{limit} {_HELD_BACK}" if is_held_back(point) else limit
 
 
+def may_be_peak(point: Point) -> bool:
+    """Return whether a point that is not known to be a peak could still be one."""
+    return is_held_back(point) or cause_of(point) is Cause.UNDETERMINED
+
+
 def missed_clause(points: Sequence[Point]) -> str:
     """Return a clause such as "Raft did not reach its peak" on those points that are no peaks."""
     missed = [point for point in points if not reached_peak(point)]
     names = list(dict.fromkeys(map(name_of, missed)))
-    is_open = any(is_held_back(each) or cause_of(each) is Cause.UNDETERMINED for each in missed)
-    verb = "may not have reached" if is_open else "did not reach"
+    verb = "may not have reached" if any(map(may_be_peak, missed)) else "did not reach"
     return f"{listed(names)} {verb} {'its peak' if len(names) == 1 else 'their peaks'}"
 
 

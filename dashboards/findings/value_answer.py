@@ -469,10 +469,9 @@ def _facts(
             value = _verdict([points[0], points[-1]] if are_extremes else points, quantity.measure)
             if are_extremes and len(points) > 2:
                 pair = f", between {name_of(points[0])} and {name_of(points[-1])}"
-            text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
         else:
             value = upper_first(in_words(points[0], quantity.measure))
-            text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
+        text = f"The {quantity.name} is {values_of(points, quantity.measure)}."
         yield Fact(title + pair, value, text, combination.settings)
 
 

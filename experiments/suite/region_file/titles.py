@@ -42,11 +42,12 @@ def unit_in(titles: Sequence[str], default: str = "ms") -> str:
 
 def _is_place(match: re.Match[str]) -> bool:
     """Return whether what looks like a unit is a place, as in "Halifax (NS)" or "RTT in US"."""
-    letters, title = match["unit"], match.string
+    letters = match["unit"]
     if letters == "US":
         return "_" not in match[0]
     is_abbreviation = letters.isupper() and len(letters) <= 2
-    return is_abbreviation and not re.search(_QUANTITY, title, re.IGNORECASE)
+    ends_quantity = re.search(rf"({_QUANTITY})[ _](in |[(\[])?{letters}[)\]]?$", match.string, re.I)
+    return is_abbreviation and not ends_quantity
 
 
 _AWS_REGION = re.compile(r"(?<![\w-])[a-z]{2}(?:-[a-z]+)+-\d(?![\w-])")

@@ -176,6 +176,9 @@ def test_a_unit_in_a_title_may_have_capitals(tmp_path: Path, title: str, time: s
     assert read(tmp_path, f"from,to,{title}\nnorth,south,{time}\n") == "north south 220"
 
 
-def test_the_abbreviation_of_a_place_is_no_unit(tmp_path: Path) -> None:
-    text = "Latency in US regions\n,Ohio (US),Halifax (NS)\nOhio (US),0,30\nHalifax (NS),30,0\n"
+@pytest.mark.parametrize(
+    "title", ["Latency in US regions", "Round trips from Halifax (NS)", "Latency in S. America"]
+)
+def test_the_abbreviation_of_a_place_is_no_unit(tmp_path: Path, title: str) -> None:
+    text = f"{title}\n,Ohio (US),Halifax (NS)\nOhio (US),0,30\nHalifax (NS),30,0\n"
     assert read(tmp_path, text) == "ohio-us halifax-ns 30"
