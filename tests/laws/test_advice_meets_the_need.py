@@ -26,6 +26,8 @@ from tests.laws.drawn import Draw
 pytestmark = pytest.mark.slow
 
 REQUESTS = 8000
+KEYS = 100
+"""Each run loads its store first. With the usual 10,000 keys, that takes most of the time."""
 CLEARLY = 1.25
 """A design meets a need clearly if it also serves this multiple of the load that much faster."""
 
@@ -43,13 +45,14 @@ def drawn_question(draw: Draw) -> Question:
         "crashes": draw.choice((None, 0, 1)),
         "workload": draw.choice((None, None, "ycsb-b")),
     }
-    leader = Advice.computed(Question.of(hosts | {"load_rps": 1}, {})).designs[0]
+    settings = {"kv_keys": KEYS} if hosts["workload"] else {}
+    leader = Advice.computed(Question.of(hosts | {"load_rps": 1}, settings)).designs[0]
     least_ms = max(state.least_ms for state in leader.under_load)
     needs = {
         "load_rps": round(draw.between(0.4, 1.4) * leader.peak_rps),
         "p99_ms": least_ms * draw.between(0.7, 1.3) if hosts["regions"] else draw.between(10, 100),
     }
-    return Question.of(hosts | needs, {})
+    return Question.of(hosts | needs, settings)
 
 
 def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float) -> float:
@@ -59,7 +62,7 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
         seed=70,
         arrival_rate_rps=load_rps,
         clients=2000,
-        kv_keys=100,
+        kv_keys=KEYS,
         warmup_s=3.0,
         duration_s=round_up_to_bins(REQUESTS / load_rps),
     )
