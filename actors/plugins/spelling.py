@@ -22,10 +22,26 @@ _TYPOGRAPHY = str.maketrans(
     }
 )
 
+_SMALL_DIGITS = "\u00b2\u00b3\u00b9\u2070\u2074-\u2079\u2080-\u2089"
+"""Superscripts and subscripts, as the content of a character class."""
+
 
 def plain(text: str) -> str:
-    """Return text as a keyboard types it: with plain quotes, dashes and spaces."""
-    return unicodedata.normalize("NFKC", text).translate(_TYPOGRAPHY)
+    """Return text as a keyboard types it: with plain quotes, dashes and spaces.
+
+    Superscripts and subscripts stay, because as plain digits they would spell another number.
+    """
+    normal = re.sub(
+        f"[^{_SMALL_DIGITS}]+", lambda part: unicodedata.normalize("NFKC", part[0]), text
+    )
+    return normal.translate(_TYPOGRAPHY)
+
+
+def counted(count: int, noun: str, plural: str = "") -> str:
+    """Return a number with a noun, such as "1 run" or "1,200 runs"."""
+    if count != 1:
+        noun = plural or f"{noun}s"
+    return f"{count:,} {noun}"
 
 
 # --- Numbers ------------------------------------------------------------------------------------
@@ -86,6 +102,8 @@ def parse_number(text: str, unit: str = "") -> int | float:
 
     Raise ValueError.
     """
+    if re.search(f"[{_SMALL_DIGITS}]", text):
+        raise ValueError("must be a number in plain digits, such as 1000 or 1e3")
     match = _QUANTITY.fullmatch(plain(text).strip())
     if not match:
         raise ValueError("must be a number")
@@ -106,18 +124,24 @@ def _size_of(written: str, unit: str) -> Decimal:
 
     Case matters only where it changes the meaning. People who type no capitals mean bytes by "kb".
     """
-    known = {"".join(name.split()).casefold(): size for name, size in UNITS[unit].items()}
-    joined = re.sub(r"^([kmMG]?)(req/s|rps|/s)$", r"\1requests/s", "".join(written.split()))
-    name = re.sub("(bit|b/s|bps)$", "bit/s", joined).casefold()  # In a rate, a small b means bits.
-    name = name.replace("\N{GREEK SMALL LETTER MU}", "u")
-    size = known.get("bytes" if name in ("b", "byte") else name)
+    symbol = re.sub(r"^([kmMG]?)(req/s|rps|/s)$", r"\1requests/s", "".join(written.split()))
+    sizes = {"".join(name.split()).casefold(): size for name, size in UNITS[unit].items()}
+    size = sizes.get(_lookup_key(symbol))
     if size is None:
         raise ValueError(f"{written} must be a unit such as {' or '.join(UNITS[unit])}")
-    if re.fullmatch("[KM]i?b", joined):
-        raise ValueError(f"{written} may mean bits or bytes; write {joined[:-1]}B for bytes")
-    if joined in ("m", "mrequests/s"):
+    if re.fullmatch("[KM]i?b", symbol):
+        raise ValueError(f"{written} may mean bits or bytes; write {symbol[:-1]}B for bytes")
+    if symbol in ("m", "mrequests/s"):
         raise ValueError("m may mean thousandths or millions; write M for millions")
     return size
+
+
+def _lookup_key(symbol: str) -> str:
+    """Return the symbol of a unit as `UNITS` spells it, but in lower case."""
+    key = re.sub("(bit|b/s|bps)$", "bit/s", symbol).casefold()  # In a rate, a small b means bits.
+    if key in ("b", "byte"):
+        return "bytes"
+    return key.replace("\N{GREEK SMALL LETTER MU}", "u")
 
 
 def format_number(number: float) -> str:
@@ -126,13 +150,6 @@ def format_number(number: float) -> str:
 
 
 # --- Names --------------------------------------------------------------------------------------
-
-
-def counted(count: int, noun: str, plural: str = "") -> str:
-    """Return a number with a noun, such as "1 run" or "1,200 runs"."""
-    if count != 1:
-        noun = plural or f"{noun}s"
-    return f"{count:,} {noun}"
 
 
 def find_name(text: str, names: Iterable[str]) -> str:
