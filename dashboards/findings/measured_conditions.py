@@ -67,8 +67,12 @@ def where_clients_were(points: Sequence[RunOrPoint]) -> str:
     }
     if len(phrases) == 1:
         return phrases.pop()
-    is_beside_host_0 = all(regions and actors == 1 for regions, actors in deployments)
-    return _BESIDE_HOST_0 if is_beside_host_0 else ""
+    return _BESIDE_HOST_0 if all(map(_has_clients_beside_host_0, points)) else ""
+
+
+def _has_clients_beside_host_0(point: RunOrPoint) -> bool:
+    """Return whether a point has regions and a single client actor, which is in the first one."""
+    return bool(point["regions"]) and point["client_actors"] == 1
 
 
 def regions_of_clients(places: Placement) -> str:
@@ -93,17 +97,17 @@ def _regions_sentence(points: Sequence[Point]) -> str:
     clients = where_clients_were(in_regions)
     if not clients:
         return f"{opening} were in several regions, and the places of the clients varied."
-    has_one_place = all(point["client_actors"] == 1 for point in in_regions)
-    beside = f", {_BESIDE_HOST_0}" if has_one_place and clients != _BESIDE_HOST_0 else ""
+    are_beside_host_0 = all(map(_has_clients_beside_host_0, in_regions))
+    beside = f", {_BESIDE_HOST_0}" if are_beside_host_0 and clients != _BESIDE_HOST_0 else ""
     return f"{opening} were in several regions, and the clients were {clients}{beside}."
 
 
 def _is_modelled_on_ray(point: RunOrPoint) -> bool:
     """Return whether real processes ran a point, but a model gave its hosts their limits."""
-    # A configuration needs a seed, which a point lacks because each of its runs has another one.
     if point["backend"] == "simulation":
         return False
     protocol = Variant.named(point["protocol"]).protocol
+    # A configuration needs a seed, which a point lacks because each of its runs has another one.
     return config_of({"seed": 0, **point, "protocol": protocol}).is_limited
 
 
@@ -113,13 +117,22 @@ def _machines_sentence(points: Sequence[Point]) -> str:
     if not modelled:
         return ""
     subject = "They" if len(modelled) == len(points) else "The modelled hosts"
-    nodes = modelled[0].get("nodes", 1)
-    where = f"{nodes:.0f} Ray nodes" if nodes > 1 else "one machine"
-    dilation = max(point["dilation"] for point in modelled)
-    if dilation == 1:
+    where = _machines([point.get("nodes", 1) for point in modelled])
+    dilations = {point["dilation"] for point in modelled}
+    if dilations == {1}:
         return f"{subject} ran as Ray actors on {where}."
-    speed = f"{100 / dilation:.3g}% of real speed"
+    percentages = [float(f"{100 / dilation:.3g}") for dilation in dilations]
+    speed = f"{span(percentages)}% of real speed"
     return f"{subject} ran as Ray actors on {where}, at {speed}. Results are in modelled time."
+
+
+def _machines(node_counts: Sequence[float]) -> str:
+    """Return a phrase such as "one machine" or "3 or 5 Ray nodes"."""
+    of_clusters = [round(nodes) for nodes in node_counts if nodes > 1]
+    places = ["one machine"] if len(of_clusters) < len(node_counts) else []
+    if of_clusters:
+        places.append(count(of_clusters, "Ray node"))
+    return either(places)
 
 
 def _timeouts_sentence(points: Sequence[Point]) -> str:
@@ -198,7 +211,8 @@ def _disks_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
 def _disk_values(rates: Sequence[float], syncs_ms: Sequence[float]) -> str:
     parts = []
     if limited := [rate for rate in rates if rate]:
-        parts.append(f"of {values(limited)} MB/s")
+        amount = f"of {values(limited)} MB/s"
+        parts.append(amount if all(rates) else f"{amount} or no limit")
     if any(syncs_ms):
         parts.append(f"with syncs of {values(syncs_ms)} ms")
     return " ".join(parts)
@@ -206,7 +220,12 @@ def _disk_values(rates: Sequence[float], syncs_ms: Sequence[float]) -> str:
 
 def _resources_of(point: RunOrPoint) -> dict[str, float]:
     """Return how much each host of a point has of each resource; inf if there is no limit."""
-    cores, uplink, downlink = own_capacities(point).values()
+    available = own_capacities(point)
+    cores = available["cpu_cores"]
     if math.isfinite(cores) and has_real_hosts(point):
         cores = point["host_cores"]  # All cores of a real host, including those that Ray uses.
-    return {"cores": cores, "uplink": uplink, "downlink": downlink}
+    return {
+        "cores": cores,
+        "uplink": available["network_mbit_s_out"],
+        "downlink": available["network_mbit_s_in"],
+    }
