@@ -21,7 +21,12 @@ from actors.checker.history import History
 from actors.checker.memory import memory, memory_during_fault
 from actors.checker.nemesis import FaultGenerator
 from actors.checker.progress import availability, leadership, liveness
-from actors.checker.proofs import add_context, complete_violation, snapshots, stall
+from actors.checker.proofs import (
+    add_context,
+    complete_violation,
+    facts_of_snapshots,
+    facts_of_stall,
+)
 from actors.checker.quiet import quiet
 from actors.checker.recorder import RecordedClients, Recorder
 from actors.checker.redundancy import await_catch_up
@@ -288,7 +293,7 @@ class CaseRun:
         try:
             histories = self._recorder.histories()
             proof = proof_of(failure)
-            context = [fact for history in histories for fact in snapshots(history, proof)]
+            context = [fact for history in histories for fact in facts_of_snapshots(history, proof)]
             return [Violation(failure, [*context, *proof]), *self._judge(histories)]
         except Exception as another:
             return [failure, describe_failure(another, self._config.protocol)]
@@ -317,7 +322,9 @@ class CaseRun:
         if "liveness" not in map(checker_of, problems):
             return problems
         histories = self._recorder.histories()
-        proof = [fact for history in histories for fact in add_context(history, stall(history))]
+        proof = [
+            fact for history in histories for fact in add_context(history, facts_of_stall(history))
+        ]
         return [
             Violation(problem, proof) if checker_of(problem) == "liveness" else problem
             for problem in problems

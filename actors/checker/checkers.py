@@ -51,7 +51,10 @@ def _diverging_logs(history: History) -> Iterator[str]:
         yield Violation(
             f"position {position}: {longest} executes {name(longest.commands[position])}, "
             f"{log} executes {name(log.commands[position])}",
-            [*proofs.execution(longest, position), *proofs.execution(log, position)],
+            [
+                *proofs.facts_of_execution(longest, position),
+                *proofs.facts_of_execution(log, position),
+            ],
         )
 
 
@@ -66,7 +69,7 @@ def _lagging_logs(history: History) -> Iterator[str]:
         yield Violation(
             f"{shortest} ends with {len(shortest.commands)} executed requests, "
             f"but {longest} with {len(longest.commands)}",
-            [*proofs.last_execution(shortest), *proofs.last_execution(longest)],
+            [*proofs.facts_of_last_execution(shortest), *proofs.facts_of_last_execution(longest)],
         )
 
 
@@ -91,7 +94,7 @@ def specification(history: History) -> Iterator[str]:
         return
     for taken, step in enumerate(history.steps, 1):
         if what := rules.broken_by(step.host, step.record, step.at_s):
-            proof = proofs.wrong_step(history.steps[:taken], what, history.replicas)
+            proof = proofs.facts_of_wrong_step(history.steps[:taken], what, history.replicas)
             yield Violation(f"at {step.at_s:.6f} s, replica {step.host} {what}", proof)
             return
 
@@ -105,7 +108,10 @@ def integrity(history: History) -> Iterator[str]:
     for log in history.distinct_logs:
         for request, times in Counter(log.requests).items():
             if times > 1:
-                proof = [*proofs.call(history, request), *proofs.executions(log, request)]
+                proof = [
+                    *proofs.facts_of_call(history, request),
+                    *proofs.facts_of_executions(log, request),
+                ]
                 yield Violation(f"{log} executes {request} {times} times", proof)
 
 
@@ -145,7 +151,10 @@ def _invalid_executions(history: History) -> Iterator[str]:
                 how = " before it is sent"
             else:
                 continue
-            proof = [*proofs.call(history, request), *proofs.executions(log, request)]
+            proof = [
+                *proofs.facts_of_call(history, request),
+                *proofs.facts_of_executions(log, request),
+            ]
             yield Violation(f"{log} executes {request}{how}", proof)
 
 
@@ -187,8 +196,8 @@ def _replied_too_early(history: History, acknowledged: list[Response]) -> Iterat
             executed[request] = min(moment, executed.get(request, moment))
     for replied in acknowledged:
         if replied.moment < executed.get(replied.request, 0):
-            proof = proofs.call(history, replied.request)
-            proof += proofs.executions(history.longest_log, replied.request)
+            proof = proofs.facts_of_call(history, replied.request)
+            proof += proofs.facts_of_executions(history.longest_log, replied.request)
             what = f"{replied.request} is acknowledged before any replica executes it"
             yield Violation(what, proof)
 
@@ -204,7 +213,10 @@ def _lost_requests(history: History, acknowledged: list[Response]) -> Iterator[s
                 yield Violation(
                     f"{replied.request}, acknowledged at {replied.at_s:.6f} s, "
                     f"is not among the {len(log.commands)} that {log} has executed",
-                    [*proofs.call(history, replied.request), *proofs.last_execution(log)],
+                    [
+                        *proofs.facts_of_call(history, replied.request),
+                        *proofs.facts_of_last_execution(log),
+                    ],
                 )
 
 

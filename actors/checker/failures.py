@@ -6,7 +6,7 @@ from itertools import product
 from typing import NamedTuple, Self
 
 from actors.checker.history import History
-from actors.checker.proofs import stall
+from actors.checker.proofs import facts_of_stall
 from actors.checker.recorder import Recorder
 from actors.checker.violations import Fact, Violation
 from actors.protocols.groups.nodes import replicas_by_group
@@ -85,7 +85,7 @@ def _unanswered_requests(history: History) -> Iterator[str]:
 def _waiting_replicas(system: System, histories: Sequence[History]) -> Iterator[str]:
     """Describe each replica of the stalled groups, or of all groups if none is stalled."""
     groups = range(len(histories))
-    stalled_groups = [group for group in groups if stall(histories[group])]
+    stalled_groups = [group for group in groups if facts_of_stall(histories[group])]
     for group, host in product(stalled_groups or groups, system.replicas):
         if replica := replicas_by_group(system.replicas[host]).get(group):
             status, executed = status_of(replica), replica.executor.batches

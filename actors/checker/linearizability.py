@@ -29,10 +29,10 @@ def real_time(history: History) -> Iterator[str]:
                     f"{request} was acknowledged before {latest.request} was sent, "
                     f"but {log} executes it later",
                     [
-                        proofs.client_event(call.replied),
-                        proofs.client_event(latest),
-                        *proofs.executions(log, latest.request),
-                        *proofs.executions(log, request),
+                        proofs.facts_of_client_event(call.replied),
+                        proofs.facts_of_client_event(latest),
+                        *proofs.facts_of_executions(log, latest.request),
+                        *proofs.facts_of_executions(log, request),
                     ],
                 )
             if latest is None or call.sent.moment > latest.moment:
@@ -51,11 +51,15 @@ def replies(history: History) -> Iterator[str]:
         if not isinstance(event, Response) or event.request not in expected:
             continue
         if event.reply != expected[event.request]:
-            executed = proofs.executions(history.longest_log, event.request)
+            executed = proofs.facts_of_executions(history.longest_log, event.request)
             yield Violation(
                 f"{event.request} is answered {format_bytes(event.reply)} at {event.at_s:.6f} s, "
                 f"but executing the log gives {format_bytes(expected[event.request])}",
-                [*proofs.call(history, event.request), *executed, proofs.client_event(event)],
+                [
+                    *proofs.facts_of_call(history, event.request),
+                    *executed,
+                    proofs.facts_of_client_event(event),
+                ],
             )
 
 
@@ -92,11 +96,11 @@ def reads(history: History) -> Iterator[str]:
         matching = (state for state in allowed if answers[state][command] == replied.reply)
         state_read = next(matching, None)  # The oldest one restricts later reads least.
         if state_read is None:
-            seen = proofs.execution(history.longest_log, oldest - 1) if oldest else []
+            seen = proofs.facts_of_execution(history.longest_log, oldest - 1) if oldest else []
             yield Violation(
                 f"{sent.request} reads {format_bytes(replied.reply)} at {replied.at_s:.6f} s, "
                 f"which is not the state after {oldest} to {newest} requests",
-                [*seen, *proofs.call(history, sent.request)],
+                [*seen, *proofs.facts_of_call(history, sent.request)],
             )
             return
         lower_bounds.append((replied.moment, state_read))
@@ -126,7 +130,7 @@ def state(history: History) -> Iterator[str]:
         if log.state not in (None, expected) and log.commands == longest.commands:
             actual = format_bytes(log.state)
             what = f"{log} has {actual}, but its log gives {format_bytes(expected)}"
-            yield Violation(what, proofs.last_execution(log))
+            yield Violation(what, proofs.facts_of_last_execution(log))
 
 
 def _corrupt_snapshots(history: History) -> Iterator[str]:

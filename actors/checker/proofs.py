@@ -1,8 +1,8 @@
 """Picks the few events of a history that prove a violation, and puts them into words.
 
 A proof is a list of `Fact`s, each a time and a sentence, which a user reads below a violation. The
-checkers assemble proofs from the functions in the first half of this file. `add_context` then adds
-the snapshots that the replicas in a proof have taken or restored.
+checkers assemble proofs with the functions `facts_of_...`. `add_context` then adds the snapshots
+that the replicas in a proof have taken or restored.
 
 The history of a group numbers its replicas from 0, so these numbers are translated to hosts in the
 end.
@@ -29,25 +29,25 @@ from actors.protocols.log.durable_state import (
     TermRecord,
 )
 from actors.protocols.messages import Message
-from actors.protocols.types import ReplicaId
+from actors.protocols.types import Instance, ReplicaId
 
 VOTES_MAX = 8
 """How many earlier votes in an instance a proof shows."""
 
 
-def client_event(event: Invocation | Response) -> Fact:
+def facts_of_client_event(event: Invocation | Response) -> Fact:
     """Return the fact that a client sends a request, or receives a reply."""
     verb = "sends" if isinstance(event, Invocation) else "receives the reply to"
     client, sequence = event.request
     return Fact(event.at_s, f"client {client} {verb} its request {sequence}")
 
 
-def call(history: History, request: Request) -> list[Fact]:
+def facts_of_call(history: History, request: Request) -> list[Fact]:
     """Return when a request was first sent and answered."""
-    return [client_event(event) for event in history.calls.get(request, ()) if event]
+    return [facts_of_client_event(event) for event in history.calls.get(request, ()) if event]
 
 
-def execution(log: ExecutionLog, position: int) -> list[Fact]:
+def facts_of_execution(log: ExecutionLog, position: int) -> list[Fact]:
     """Return when a replica executed a position of its log, if that was recorded."""
     text = f"{log} executes {log.requests[position]} at position {position}"
     if position >= len(log.times_s):
@@ -55,34 +55,34 @@ def execution(log: ExecutionLog, position: int) -> list[Fact]:
     return [Fact(log.times_s[position], text, log.host)]
 
 
-def executions(log: ExecutionLog, request: Request) -> list[Fact]:
+def facts_of_executions(log: ExecutionLog, request: Request) -> list[Fact]:
     """Return the first two executions of a request by a replica."""
     positions = [position for position, other in enumerate(log.requests) if other == request]
-    return [fact for position in positions[:2] for fact in execution(log, position)]
+    return [fact for position in positions[:2] for fact in facts_of_execution(log, position)]
 
 
-def last_execution(log: ExecutionLog) -> list[Fact]:
+def facts_of_last_execution(log: ExecutionLog) -> list[Fact]:
     """Return after which request a replica executes nothing more."""
-    last = execution(log, len(log.commands) - 1) if log.commands else []
+    last = facts_of_execution(log, len(log.commands) - 1) if log.commands else []
     return [fact._replace(text=f"{fact.text}, and nothing after it") for fact in last]
 
 
-def stall(history: History) -> list[Fact]:
+def facts_of_stall(history: History) -> list[Fact]:
     """Return where each replica stops, and the oldest request that is never answered.
 
     Return nothing if all requests are answered, and all replicas have executed equally many.
     """
     latest = {log.host: log for log in history.logs if not log.is_replaced}
-    facts = [fact for log in latest.values() for fact in last_execution(log)]
+    facts = [fact for log in latest.values() for fact in facts_of_last_execution(log)]
     unanswered = [sent for sent, replied in history.calls.values() if replied is None]
     if unanswered:
-        oldest = client_event(unanswered[0])
+        oldest = facts_of_client_event(unanswered[0])
         return [*facts, oldest._replace(text=f"{oldest.text}, which is never answered")]
     lengths = {len(log.commands) for log in latest.values()}
     return [] if len(lengths) == 1 else facts
 
 
-def snapshots(history: History, proof: Sequence[Fact]) -> list[Fact]:
+def facts_of_snapshots(history: History, proof: Sequence[Fact]) -> list[Fact]:
     """Return the last two snapshots or checkpoints of each replica in a proof, before its end."""
     end_s = max((fact.at_s for fact in proof), default=0.0)
     earlier = [fact for fact in _translate_facts(history, history.snapshots) if fact.at_s <= end_s]
@@ -93,16 +93,14 @@ def snapshots(history: History, proof: Sequence[Fact]) -> list[Fact]:
     return latest
 
 
-def wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) -> list[Fact]:
+def facts_of_wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) -> list[Fact]:
     """Return the last of `steps`, which a specification forbids for `reason`, with its context.
 
     The context is the votes and the skip in the same instance, and the latest promise of the same
     replica. If the wrong step is a vote, the latest promises of all replicas are included.
     """
     *earlier, wrong = steps
-    in_reason = re.search(r"instance (\d+)", reason)
-    # The instance is -1 if the step concerns none, as a promise does.
-    instance = int(in_reason[1]) if in_reason else getattr(wrong.record, "instance", -1)
+    instance = _instance_of(wrong, reason)
     votes: list[LogStep] = []
     promises: dict[ReplicaId, LogStep] = {}
     for step in earlier:
@@ -110,15 +108,24 @@ def wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) -> list[Fac
             case AcceptRecord(voted) if voted == instance:
                 votes.append(step)
             case SkipRecord(first, end) | AcceptNoOpsRecord(_, first, end):
-                if instance in range(first, end, replicas):
+                if instance is not None and instance in range(first, end, replicas):
                     votes.append(step)
-            case PromiseRangeRecord(_, end) if (end - instance) % replicas and instance >= 0:
-                pass  # In Mencius, this promise covers the instances of another owner.
-            case PromiseRecord() | PromiseRangeRecord() | StartRecord():
+            case PromiseRangeRecord(_, end):  # It covers only the instances of one owner.
+                has_same_owner = instance is None or end % replicas == instance % replicas
+                if has_same_owner:
+                    promises[step.host] = step
+            case PromiseRecord() | StartRecord():
                 promises[step.host] = step
     is_vote = isinstance(wrong.record, AcceptRecord | AcceptNoOpsRecord)
     relevant = [step for step in promises.values() if is_vote or step.host == wrong.host]
     return list(_describe_steps([*relevant, *votes[-VOTES_MAX:], wrong]))
+
+
+def _instance_of(step: LogStep, reason: str) -> Instance | None:
+    """Return the instance that `reason` names, or else that of the step. A promise has none."""
+    if named := re.search(r"instance (\d+)", reason):
+        return int(named[1])
+    return getattr(step.record, "instance", None)
 
 
 def complete_violation(history: History, violation: str) -> str:
@@ -132,9 +139,9 @@ def complete_violation(history: History, violation: str) -> str:
 
 
 def add_context(history: History, proof: Sequence[Fact]) -> list[Fact]:
-    """Return a proof with its `snapshots`, and with hosts in place of the members of a group."""
+    """Return a proof with its snapshots, and with hosts in place of the members of a group."""
     proof = _translate_facts(history, proof)
-    return [*snapshots(history, proof), *proof]
+    return [*facts_of_snapshots(history, proof), *proof]
 
 
 def _translate_facts(history: History, proof: Sequence[Fact]) -> Sequence[Fact]:
@@ -164,11 +171,11 @@ def _describe_steps(steps: Sequence[LogStep]) -> Iterator[Fact]:
             case AcceptRecord(instance, view, value):
                 text = f"accepts {_name_value(value)} in instance {instance}, view {view}"
             case SkipRecord(first, end):
-                text = f"skips its instances from {first} to {end}"
+                text = f"skips its instances from {first} on, below {end}"
             case PromiseRangeRecord(ballot, end):
                 text = f"promises ballot {ballot} for an owner's instances below {end}"
             case AcceptNoOpsRecord(ballot, first, end):
-                text = f"accepts no-ops in instances {first} to {end}, ballot {ballot}"
+                text = f"accepts no-ops in instances from {first} on, below {end}, ballot {ballot}"
             case LearnRecord(instance, value):
                 text = f"learns {_name_value(value)} in instance {instance}"
             case CommitRecord(undecided):

@@ -7,12 +7,19 @@ from itertools import islice
 import pytest
 
 from actors.checker import case_run
+from actors.checker.monitor import LogStep
 from actors.checker.mutant import Mutant, cases
 from actors.checker.mutants import groups, mencius, raft, restarts
+from actors.checker.proofs import facts_of_wrong_step
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import Fact, checker_of, proof_of
 from actors.protocols.groups.replica import GroupedReplica
-from actors.protocols.log.durable_state import AcceptNoOpsRecord, AnyRecord, DurableState
+from actors.protocols.log.durable_state import (
+    AcceptNoOpsRecord,
+    AnyRecord,
+    DurableState,
+    SkipRecord,
+)
 from actors.protocols.messages import Message
 from actors.protocols.types import NodeId
 from actors.simulation.trace import Event
@@ -51,6 +58,12 @@ def test_a_suggestion_in_a_skipped_instance_is_proven_by_the_skip() -> None:
     (crashed_s,) = times_of("crash", skip, trace)
     assert skip.host == suggestion.host
     assert skip.at_s <= crashed_s < suggestion.at_s
+
+
+@pytest.mark.parametrize("record", [SkipRecord(3, 9), AcceptNoOpsRecord(1, 3, 9)])
+def test_the_end_of_a_range_of_instances_is_not_said_to_belong_to_it(record: AnyRecord) -> None:
+    (fact,) = facts_of_wrong_step([LogStep(at_s=0.0, host=0, record=record)], "", replicas=3)
+    assert "below 9" in fact.text
 
 
 def test_no_replica_of_mencius_is_said_to_restart_without_its_votes() -> None:
