@@ -31,7 +31,7 @@ def group_of_the_client(self: GroupRouter, clients: U32s) -> U32s:
 @mutant(Router._is_in_group, "groups", "groups-restarts")
 def retried_in_every_group(self: Router) -> NDArray[np.bool_]:
     """A group that loses its leader is sent the outstanding requests of the other groups, too."""
-    return np.ones(self._clients, np.bool_)
+    return np.ones(self._client_count, np.bool_)
 
 
 @mutant(SharedJournal.replace, "groups-restarts")

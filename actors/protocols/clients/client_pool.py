@@ -143,7 +143,7 @@ class ClientPool(Load):
         self._sequence_of = self._sequences.data
         self._is_outstanding = self._outstanding.data
         self._arrived_at = np.zeros(config.clients)
-        self._splits_reads = config.reads_from != "log"
+        self._reads_bypass_log = config.reads_from != "log"
         self._reads_completed: U32s = np.zeros(config.clients, U32)
         self._retry_interval_s = config.client_timeout_ms / 1e3 / CHECKS_PER_TIMEOUT
         self._arrived: list[bytes] = []  # Frames of replies that wait for the next drain.
@@ -212,7 +212,7 @@ class ClientPool(Load):
             return
         clients, index = replies.clients, index_of(replies.clients)
         self._outstanding[index] = False
-        if self._splits_reads:
+        if self._reads_bypass_log:
             self._reads_completed[index] += self._is_read[index]
         self._router.record_completed(clients, self._now)
         self._completed += len(clients)
@@ -284,7 +284,7 @@ class ClientPool(Load):
             self._outstanding[index] = True
             self._arrived_at[index] = arrived_at
             self._sent_at[index] = self._now
-            if self._splits_reads:
+            if self._reads_bypass_log:
                 commands = self._workload.commands(clients, self._sequences[index])
                 self._is_read[index] = cast(ReadableWorkload, self._workload).reads(commands)
             self._router.send_new(clients, self._now)

@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.request_batch import U32s
 from actors.protocols.types import ReplicaId
 
 LOST = -1
@@ -33,8 +34,8 @@ class LeaderChoice:
         """The host that all clients use."""
         self.of_client: NDArray[np.int16] = np.zeros(config.clients, np.int16)
         """The host to which each client has last sent its request, or `LOST`."""
-        self.has_all = True
-        """Whether the leader has the requests of all clients."""
+        self.is_switching = False
+        """Whether the leader lacks the outstanding requests of some clients."""
         self.switched_at = 0.0
         """When the clients last switched hosts."""
         self._timeout_s = config.client_timeout_ms / 1e3
@@ -45,9 +46,18 @@ class LeaderChoice:
     def switch_to(self, host: ReplicaId, now: float) -> None:
         """Use this host from now on."""
         self.leader = host
-        self.has_all = False
+        self.is_switching = True
         self.switched_at = now
         self._ignored_redirect = None
+
+    def record_sent(self, clients: U32s | slice) -> None:
+        """Record that these clients send their requests to the leader."""
+        self.of_client[clients] = self.leader
+
+    def finish_switch(self) -> None:
+        """Record that the leader has all outstanding requests."""
+        self.of_client[:] = self.leader
+        self.is_switching = False
 
     def on_redirect(
         self, sender: ReplicaId, leader: ReplicaId, now: float, retry_at: float
@@ -88,8 +98,8 @@ class LeaderChoice:
 
     def _record_loss(self, host: ReplicaId) -> None:
         """Record that a host has dropped the requests that it had."""
-        if host == self.leader or not self.has_all:
-            self.has_all = False
+        if host == self.leader or self.is_switching:
+            self.is_switching = True
             self.of_client[self.of_client == host] = LOST
 
     def _block_leader(self, now: float) -> None:
@@ -99,15 +109,17 @@ class LeaderChoice:
         """Return whether one client should repeat its request, to get a newer redirect."""
         return self._ignored_redirect is not None and now - self.switched_at < self._timeout_s
 
-    def returned_host(self, now: float, replied_at: NDArray[np.float64]) -> ReplicaId | None:
+    def possibly_restarted_host(
+        self, now: float, replied_at: NDArray[np.float64]
+    ) -> ReplicaId | None:
         """Return a blocked host that redirects name although it would be suspected by now."""
         host = self._ignored_redirect
         if host is None or self._blocked_until.get(host, now) <= now:
             return None
         return host if now - replied_at[host] >= self._suspect_s else None
 
-    def has_failed(self, now: float, *, is_silent: bool) -> bool:
-        """Return whether to use the next host. Block this one if it is silent."""
+    def give_up_leader(self, now: float, *, is_silent: bool) -> bool:
+        """Return whether to use the next host. Block the leader if it is silent."""
         if self._ignored_redirect is not None:
             return True
         if is_silent:

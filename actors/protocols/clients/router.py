@@ -142,41 +142,42 @@ class Router:
         self._group = group
         self._send_message = send
         self._client_facing_role = client_facing_role
+        self._host_count = len(hosts)
+        self._client_count = config.clients
+        self._timeouts = RetryTimeouts(config)
+        self._now = 0.0
+
         self._follows_leader = clients_go_to == "leader"
         self._follows_keys = clients_go_to == "key"
-        self._hosts = len(hosts)
-        self._clients = config.clients
-        self._timeouts = RetryTimeouts(config)
+        self._reads_bypass_log = config.reads_from != "log"
+        self._reads_bypass_leader = self._follows_leader and config.reads_from == "any_replica"
+
         self._requests_per_frame = config.requests_per_frame
-        self._aligns_frames = config.is_limited and requests.client_actor > 0
+        is_first_actor = requests.client_actor == 0
+        self._aligns_frames = config.is_limited and not is_first_actor
         """Whether `_send_to` shortens the first frame to a host. Only until the first reply."""
-        self._splits_reads = config.reads_from != "log"
-        """Whether reads bypass the log, and so travel in messages of their own."""
-        self._reads_elsewhere = self._follows_leader and config.reads_from == "any_replica"
-        """Whether reads go to the clients' own hosts, although other requests go to the leader."""
+
         self._own_hosts = HostChoice(requests.client_actor, config, hosts)
         self._leader_choice = LeaderChoice(config)
-        host_choice = self._leader_choice if self._follows_leader else self._own_hosts
-        self._target_host = host_choice.of_client
-        """By client: the host for requests that are ordered.
-
-        This is the array of `_leader_choice` or of `_own_hosts` itself, not a copy.
-        """
-        self._read_host = self._own_hosts.of_client if self._reads_elsewhere else self._target_host
-        """By client: the host for reads that bypass the log."""
+        for_ordering = self._leader_choice if self._follows_leader else self._own_hosts
+        for_reads = self._own_hosts if self._reads_bypass_leader else for_ordering
+        self._ordering_host = for_ordering.of_client
+        """By client: the host for requests that are ordered. Only its choice changes it."""
+        self._read_host = for_reads.of_client
+        """By client: the host for reads that bypass the log. Only its choice changes it."""
         self._repliers: set[int] = set()
-        """Hosts that have replied since `record_completed`, not counting `_reads_elsewhere`."""
-        self._now = 0.0
+        """Hosts that have replied since `record_completed`, except to reads that any may answer."""
 
     def send_new(self, clients: U32s, now: float) -> None:
         """Send the new requests of these clients."""
         index = index_of(clients)
         self._timeouts.start(index, now)
-        if not self._leader_choice.has_all:  # After a switch, some clients still have the old host.
-            self._target_host[index] = self._leader_choice.leader
+        if self._leader_choice.is_switching:  # Some clients still have the old host.
+            self._leader_choice.record_sent(index)
         if self._follows_keys:
             workload, sequences = self._requests.workload, self._requests.sequences[clients]
-            self._own_hosts.prefer(clients, partition(workload, clients, sequences, self._hosts))
+            key_hosts = partition(workload, clients, sequences, self._host_count)
+            self._own_hosts.prefer(clients, key_hosts)
         self._send(clients)
 
     # --- Replies and redirects ---
@@ -189,14 +190,14 @@ class Router:
         The next retry timer expires at `retry_at`.
         """
         if type(message) is Replies:
-            RequestBatch.validate(message.replies, self._clients)
+            RequestBatch.validate(message.replies, self._client_count)
             self._own_hosts.record_reply(sender.number, now)
-            if not (self._reads_elsewhere and self._answers_read(message)):
+            if not (self._reads_bypass_leader and self._answers_read(message)):
                 self._repliers.add(sender.number)
             return message.replies
         if type(message) is not Redirect:
             raise RemoteProtocolError(f"{sender} sends {type(message).__name__} to clients")
-        if not 0 <= message.leader < self._hosts:
+        if not 0 <= message.leader < self._host_count:
             raise RemoteProtocolError(f"redirect to unknown replica {message.leader}")
         self._now = now
         if self._follows_leader:
@@ -204,7 +205,7 @@ class Router:
                 sender.number, message.leader, now, retry_at
             )
             if is_trusted:
-                self._switch_to(message.leader)
+                self._begin_switch(message.leader)
         return None
 
     def _answers_read(self, message: Replies) -> bool:
@@ -213,23 +214,16 @@ class Router:
         return bool(self._requests.is_read[clients[:1]].any())
 
     def record_completed(self, clients: U32s, now: float) -> None:
-        """Record that these clients have their replies, and finish a switch to another leader.
-
-        A switch begins with the requests of a few clients (`_switch_to`). A reply confirms the new
-        leader, and then all other outstanding requests are sent to it.
-        """
+        """Record that these clients have received their replies."""
         self._now = now
         choice = self._leader_choice
         # Redirects to a host that seems dead are ignored. If such a host has now replied, ask the
         # presumed leader again, to get a redirect that can be followed.
         needs_new_redirect = choice.on_replies(self._repliers)
-        is_switching = not choice.has_all  # The presumed leader lacks some outstanding requests.
         if needs_new_redirect:
-            self._switch_to(choice.leader)
-        elif is_switching and choice.leader in self._repliers:
-            self._resend(self._clients_unknown_to_leader())
-            choice.of_client[:] = choice.leader
-            choice.has_all = True
+            self._begin_switch(choice.leader)
+        elif choice.is_switching and choice.leader in self._repliers:
+            self._finish_switch()
         self._repliers.clear()
         self._aligns_frames = False
         # The first client is the sample from which the timeouts learn how long replies take.
@@ -241,19 +235,19 @@ class Router:
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Use other hosts at once if the connection to `peer` has broken."""
         self._now = now
-        if self._hosts == 1:
+        if self._host_count == 1:
             return
         moved_clients = self._own_hosts.leave_disconnected(peer.number)
         if self._follows_leader and self._leader_choice.on_disconnect(peer.number, now):
-            self._switch_to(self._own_hosts.alternatives(peer.number)[0])
-        self._resend(moved_clients[self._waits_for_own_host[moved_clients]])
+            self._begin_switch(self._own_hosts.alternatives(peer.number)[0])
+        self._retransmit(moved_clients[self._waits_for_own_host[moved_clients]])
 
     def on_retry_timer(self, now: float) -> None:
         """Retransmit the requests that have timed out."""
         self._now = now
-        uses_own_hosts = self._reads_elsewhere or not self._follows_leader
+        uses_own_hosts = self._reads_bypass_leader or not self._follows_leader
         if uses_own_hosts:
-            self._ask_failed_hosts()
+            self._repeat_at_failed_hosts()
         silent_since = now - self._timeouts.timeout_s
         if self._follows_leader:
             self._retry_at_leader(silent_since)
@@ -267,10 +261,10 @@ class Router:
         """
         late_clients = self._timeouts.find_late(self._waits_for_leader, self._now)
         replied_at = self._own_hosts.replied_at[self._leader_choice.leader]  # Kept for all hosts.
-        is_silent = self._hosts > 1 and bool(replied_at <= silent_since)
-        self._find_leader(is_late=is_silent and len(late_clients) > 0)
+        is_silent = self._host_count > 1 and bool(replied_at <= silent_since)
+        self._find_leader(is_leader_unresponsive=is_silent and len(late_clients) > 0)
         if not is_silent:
-            self._resend_late(late_clients)
+            self._retransmit_late(late_clients)
 
     def _retry_at_own_hosts(self, silent_since: float) -> None:
         """Retransmit late requests to the clients' own hosts, or to others if these have failed."""
@@ -278,17 +272,17 @@ class Router:
         if len(late_clients):
             have_retried = self._timeouts.have_retried(late_clients)
             self._own_hosts.leave(late_clients, silent_since, have_retried)
-            self._resend_late(late_clients)
+            self._retransmit_late(late_clients)
 
-    def _resend_late(self, clients: U32s) -> None:
+    def _retransmit_late(self, clients: U32s) -> None:
         self._timeouts.back_off(clients)
-        self._resend(clients)
+        self._retransmit(clients)
 
-    def _ask_failed_hosts(self) -> None:
+    def _repeat_at_failed_hosts(self) -> None:
         """Repeat a request at the own hosts that have failed. A reply shows that one is back."""
         if hosts := self._own_hosts.ask_failed():
             clients = self._clients_in_group()
-            if self._reads_elsewhere:  # Only the leader replies to writes.
+            if self._reads_bypass_leader:  # Only the leader replies to writes.
                 clients = clients[self._requests.is_read[clients]]
             self._repeat_latest(clients, hosts)
 
@@ -310,32 +304,33 @@ class Router:
         if len(clients):
             latest = clients.item(np.argmax(self._timeouts.sent_at[clients]))
             for host in hosts:
-                self._repeat(latest, host)
+                self._repeat_at(host, latest)
 
-    def _repeat(self, client: int, host: int) -> None:
-        """Send the last request of one client to `host` again."""
+    def _repeat_at(self, host: int, client: int) -> None:
+        """Send a copy of a client's last request to `host`. Its own timeout keeps running."""
         is_read = self._requests.is_read[client]
         receiver = NodeId("replica" if is_read else self._client_facing_role, host)
         kind = Reads if is_read else Requests
         self._send_to(receiver, kind, np.array([client], U32), are_copies=True)
 
-    def _find_leader(self, *, is_late: bool) -> None:
+    def _find_leader(self, *, is_leader_unresponsive: bool) -> None:
         """Probe with one client's request, or switch to the next host, as `leader_choice` decides.
 
-        A probe asks for a newer redirect, after one that named a host which seems dead. `is_late`
-        says whether the presumed leader is silent and requests have timed out.
+        A probe asks for a newer redirect, after a redirect that named a host which seems dead.
         """
         choice = self._leader_choice
-        has_had_time = self._now - choice.switched_at >= self._timeouts.timeout_s
         probing_client = _clients_where(self._waits_for_leader)[:1]  # Empty if no client waits.
-        # A host that seems dead, but that redirects keep naming, may have restarted and lead again.
-        returned_host = choice.returned_host(self._now, self._own_hosts.replied_at)
-        if returned_host is not None and len(probing_client):
-            self._repeat(probing_client.item(), returned_host)
+        restarted_host = choice.possibly_restarted_host(self._now, self._own_hosts.replied_at)
+        if restarted_host is not None and len(probing_client):
+            self._repeat_at(restarted_host, probing_client.item())
         if choice.is_probing(self._now):
-            self._resend(probing_client)
-        elif choice.has_failed(self._now, is_silent=is_late and has_had_time):
-            self._switch_to((choice.leader + 1) % self._hosts)
+            self._retransmit(probing_client)
+            return
+        is_leader_new = self._now - choice.switched_at < self._timeouts.timeout_s
+        if choice.give_up_leader(self._now, is_silent=is_leader_unresponsive and not is_leader_new):
+            self._begin_switch((choice.leader + 1) % self._host_count)
+
+    # --- What clients wait for ---
 
     def _is_in_group(self) -> NDArray[np.bool_]:
         """Return whether the last request of each client belongs to this router's group."""
@@ -350,7 +345,7 @@ class Router:
     def _waits_for_own_host(self) -> NDArray[np.bool_]:
         """Whether each client waits for a host of its own, and not for the leader."""
         if self._follows_leader:
-            return self._waits_for_group & self._requests.is_read & self._reads_elsewhere
+            return self._waits_for_group & self._requests.is_read & self._reads_bypass_leader
         return self._waits_for_group
 
     @property
@@ -358,35 +353,43 @@ class Router:
         """Whether each client waits for the leader."""
         return self._waits_for_group & ~self._waits_for_own_host
 
-    def _switch_to(self, host: int) -> None:
+    # --- Switches and retransmissions ---
+
+    def _begin_switch(self, host: int) -> None:
         """Presume that `host` leads. A few clients ask it first, and the others when it replies."""
         self._leader_choice.switch_to(host, self._now)
         self._timeouts.reset()
-        self._resend(self._clients_unknown_to_leader()[:RETRIES_MIN])
+        self._retransmit(self._clients_unknown_to_leader()[:RETRIES_MIN])
+
+    def _finish_switch(self) -> None:
+        """Send all other outstanding requests to the presumed leader, which has now replied."""
+        self._retransmit(self._clients_unknown_to_leader())
+        self._leader_choice.finish_switch()
 
     def _clients_unknown_to_leader(self) -> U32s:
         """Return the clients that wait for the leader, but whose requests it does not have."""
-        is_sent_elsewhere = self._target_host != self._leader_choice.leader
+        is_sent_elsewhere = self._ordering_host != self._leader_choice.leader
         return _clients_where(self._waits_for_leader & is_sent_elsewhere)
 
-    def _resend(self, clients: U32s) -> None:
+    def _retransmit(self, clients: U32s) -> None:
+        """Send the requests of these clients to their hosts again, and restart their timeouts."""
         self.retried += len(clients)
         self._requests.record_retry(clients, self._now)
         self._timeouts.sent_at[clients] = self._now
         if self._follows_leader:
-            self._target_host[clients] = self._leader_choice.leader
+            self._leader_choice.record_sent(clients)
         self._send(clients, are_copies=True)
 
     # --- Frames: requests that travel in one message ---
 
     def _send(self, clients: U32s, *, are_copies: bool = False) -> None:
         """Send the last request of each client to its host. Copies are retransmissions."""
-        if self._splits_reads:
+        if self._reads_bypass_log:
             is_read = self._requests.is_read[clients]
             for host, clients_of_host in _split_by_host(clients[is_read], self._read_host):
                 self._send_to(NodeId("replica", host), Reads, clients_of_host)
             clients = clients[~is_read]
-        for host, clients_of_host in _split_by_host(clients, self._target_host):
+        for host, clients_of_host in _split_by_host(clients, self._ordering_host):
             receiver = NodeId(self._client_facing_role, host)
             self._send_to(receiver, Requests, clients_of_host, are_copies=are_copies)
 
@@ -407,7 +410,7 @@ class Router:
             # A host with modelled limits handles up to a frame of requests at a time. Results must
             # not depend on the number of client actors, so cut the frames where a single actor with
             # all clients would: first fill up the last frame of the clients with lower ids.
-            hosts = self._read_host if kind is Reads else self._target_host
+            hosts = self._read_host if kind is Reads else self._ordering_host
             earlier_clients = int(np.count_nonzero(hosts[: clients.item(0)] == receiver.number))
             room_in_frame = -earlier_clients % self._requests_per_frame
             batches = requests.split(min(len(clients), room_in_frame))
