@@ -19,7 +19,7 @@ from experiments.advice.answer import ADVICE_FILE, Advice, of_designs_alone, wit
 from experiments.advice.plan import Case
 from experiments.advice.question import Question
 from experiments.advice.results import with_result
-from experiments.planning.margins import GAIN
+from experiments.planning.margins import SPEEDUP_MIN
 from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.rows import Run
 from experiments.results.storage.atomic_files import replace_file
@@ -95,7 +95,7 @@ class _Rounds(SweepObserver):
     def finished(self, run: RunSpec, row: Run) -> None:
         # A trial of a search is shown meanwhile if it looks like the peak. One that exceeds the
         # computed capacity has counted a burst of replies.
-        looks_final = is_peak(row) and not row["throughput_rps"] > GAIN * row["capacity_rps"]
+        looks_final = is_peak(row) and not row["throughput_rps"] > SPEEDUP_MIN * row["capacity_rps"]
         if is_valid(row) and (run.config.arrival_rate_rps or looks_final):
             self._add(row)
             self._publish()

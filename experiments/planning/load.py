@@ -24,12 +24,12 @@ class Load(NamedTuple):
 
     rate_rps: float
     latency_s: float
-    utilisation: float
+    utilization: float
     """The throughput as a share of the capacity."""
 
 
 def expected_load(config: RunConfig) -> Load:
-    """Return the least that the clients, their rate, the window and the capacity allow."""
+    """Return the highest load that the clients, their rate, the window and the capacity allow."""
     path = request_path(config)
     to_clients_s, to_quorum_s = leader_round_trips_s(config)
     in_hosts_s = path.in_hosts.plus(margins.UNDER_LOAD).seconds(to_quorum_s, sync_s(config))
@@ -41,7 +41,8 @@ def expected_load(config: RunConfig) -> Load:
     if requests_per_batch > 0 and open_s:  # Otherwise no request waits for a window.
         limits_rps.append(requests_per_batch * open_batches_max / open_s)
     rate_rps = min(limits_rps)
-    if rate_rps != config.arrival_rate_rps:  # All clients wait, so Little's law applies.
+    are_all_clients_waiting = rate_rps != config.arrival_rate_rps
+    if are_all_clients_waiting:  # Then Little's law applies.
         latency_s = config.clients / rate_rps
     return Load(rate_rps, latency_s, rate_rps / capacity_rps)
 

@@ -6,8 +6,8 @@ that a plan adds to these is here. The trials of a search correct a margin that 
 
 from experiments.planning.path import Waits
 
-GAIN = 1.02
-"""Factor by which a change must raise the throughput, or the computed capacity, to count."""
+SPEEDUP_MIN = 1.02
+"""A change counts only if it raises the throughput, or the capacity, by this factor."""
 
 # --- Queues on the path of a request ---
 
@@ -18,16 +18,16 @@ AT_PEAK = Waits(round_trips=1, syncs=2)
 """What saturated hosts add to a batch's time in the window: it queues for links and disks."""
 
 RELAY_COPIES = Waits(round_trips=1)
-"""What a relay adds to that time under a load, while it sends its copies one after the other."""
+"""What a relay adds to a batch's time in the window, while it sends one copy after the other."""
 
 OPEN_LOOP_LATENCY_FACTOR = 4
 """Below the peak, queues raise the latency by at most this factor."""
 
 SERVICE_TIME_FACTOR = 2
-"""A lone request takes this multiple of its time in a full batch, whose costs it cannot share."""
+"""A request that shares no batch costs this many times as much as a request in a full batch."""
 
 MESSAGES_PER_REPLICA = 4
-"""For each replica, a lone request waits for the CPU time of so many messages."""
+"""A request that shares no batch waits for the CPU time of this many messages for each replica."""
 
 SPARE_SHARE_MIN = 0.25
 """At least this share of a resource counts as spare. Near the peak, fuller batches free some."""
@@ -38,10 +38,10 @@ BATCH_INTERVAL_S = 0.02
 """On slow hosts, batches are made so small that a host fills one in about this time."""
 
 OPEN_BATCHES_MAX = 64
-"""On fast or distant hosts, batches are so large that a host needs no more open ones than this."""
+"""On fast or distant hosts, batches are made so large that this many fill a host's window."""
 
 OPEN_BATCHES_ASSUMED = 4
-"""The window wherever none is computed. So many batches share most costs of their messages."""
+"""The window wherever none is computed. It is wide enough for batches to share most messages."""
 
 WINDOW_FACTOR = 1.2
 """The window has room for this multiple of the batches that Little's law asks for."""
@@ -53,7 +53,7 @@ DELAY_LATENCY_SHARE = 1 / 8
 """At the peak, batches that need a delay to fill wait for at least this share of the latency."""
 
 DELAY_MS_MIN = 0.1
-"""Below the peak, a shorter delay of batches is left out."""
+"""Below the peak, a batch delay is only set if it would be at least this long."""
 
 MESSAGES_SHARE = 0.7
 """The messages of small batches may take this share of the CPU time that the load leaves."""
@@ -61,13 +61,13 @@ MESSAGES_SHARE = 0.7
 # --- Clients ---
 
 WAITING_BATCHES_PER_HOST = 2
-"""At the peak, so many full batches wait for a place in the window of each host."""
+"""At the peak, this many full batches wait for a place in the window of each host."""
 
 QUEUED_BATCHES_PER_CPU = 8
-"""If the CPU is the limit: how many batches each host that makes batches should have in reserve."""
+"""If the CPU is the limit, each host that makes batches has requests for this many in its queue."""
 
 UNORDERED_BATCHES_FACTOR = 2.5
-"""With dissemination, requests in batches are this multiple of those that the windows account for.
+"""With dissemination, there are clients for this multiple of the batches in and before windows.
 
 A batch that has left the window of its host still waits until the leader has ordered it.
 """
@@ -76,14 +76,16 @@ TRAVELLING_FACTOR = 1.5
 """There are clients for this multiple of the requests that travel outside the windows."""
 
 SPARE_CLIENTS_S = 0.2
+"""An open-loop run has clients for at least the requests that arrive in this time."""
+
 SPARE_CLIENTS_LATENCIES = 10
-"""An open loop has clients for all requests that arrive in this time, and in so many latencies."""
+"""An open-loop run has clients for at least the requests that arrive in this many latencies."""
 
 CLIENTS_PER_ACTOR_MIN = 10
-"""Even at a low rate, several requests may arrive at one client actor together."""
+"""A client actor has this many clients even at a low rate, since requests may arrive together."""
 
 TICKS_PER_LATENCY = 200
-"""Requests that arrive within this fraction of the latency may be sent together."""
+"""A latency has this many ticks. Requests that arrive in the same tick are sent together."""
 
 # --- Timeouts and buffers ---
 
@@ -100,13 +102,15 @@ BUFFER_FACTOR = 2
 """A buffer holds this multiple of what is in flight, so that it never limits a run."""
 
 JOURNAL_FACTOR = 64
-"""The same for the journal. A checkpoint writes all that is in flight again, so it must be rare."""
+"""The journal holds this multiple of what is in flight, which each checkpoint writes again."""
 
 # --- The length of a run with closed-loop clients ---
 
 WARMUP_LATENCIES = 4
+"""The warm-up lasts at least this many latencies."""
+
 MEASURED_LATENCIES = 12
-"""The warm-up and the measurement last at least so many latencies."""
+"""The measurement lasts at least this many latencies."""
 
 MEASURED_BURSTS = 50
 """Replies come in bursts of whole batches, so a measurement must contain this many bursts."""
@@ -115,67 +119,83 @@ MEASURED_REQUESTS = 2000
 """The least number of requests in a measurement: twice what its 99th percentile needs."""
 
 FIXED_RUN_LATENCIES = 6
-"""If the user has fixed the length of a run, it has so few clients that it lasts so many."""
+"""A run whose length the user has fixed gets few enough clients to last this many latencies."""
 
 SHORT_WARMUP_LATENCIES = 2
+"""The warm-up of a shortened trial lasts this many latencies."""
+
 SHORT_MEASURED_LATENCIES = 5
+"""The measurement of a shortened trial lasts at least this many latencies."""
+
 SHORT_MEASURED_SHARE = 0.3
-"""A trial that has to be cheap lasts so many latencies, and this share of its full measurement."""
+"""The measurement of a shortened trial lasts at least this share of the full measurement."""
 
 REAL_TRIAL_SHARE = 0.4
-"""A trial on real hosts takes this share of the full times. It only has to show the way."""
+"""A trial on real hosts lasts this share of a full run, because it only guides the search."""
 
 REAL_WARMUP_S_MIN = 1.0
+"""The shortest warm-up on Ray, where processes are slow at first."""
+
 REAL_COOLDOWN_S = 0.1
-"""Real processes take time to warm up, and their clocks differ. Simulated ones need neither."""
+"""The cool-down on Ray, where the clocks of processes differ."""
 
 TRIALS_MEAN = 1.4
 """How many trials a search is expected to take. Most first guesses reach the peak."""
 
 SIMULATION_S_MAX = 300.0
-"""No load is planned whose simulation is expected to take longer."""
+"""No run is planned whose simulation is expected to take more CPU time than this."""
 
 # --- The length of a run with open-loop clients ---
 
 SETTLING_ROUND_TRIPS_MIN = 3
-"""At a low load, a request gets at least so many of the longest round trips for its reply.
+"""At a low load, a request gets at least this many of the longest round trips for its reply.
 
 Protocols with a shorter path get as many, so that they are compared with equal timeouts.
 """
 
-LOAD_REQUESTS = 3000
-LOAD_REQUESTS_MIN = 1000
-LOAD_S = 5.0
-"""A load runs for `LOAD_REQUESTS`. If that takes longer than this, for fewer."""
+OPEN_LOOP_REQUESTS = 3000
+"""A run measures this many requests, if they arrive within `OPEN_LOOP_DURATION_S`."""
 
-LOAD_LATENCIES = 3
-"""Both the warm-up and the measurement of a load last at least so many latencies."""
+OPEN_LOOP_REQUESTS_MIN = 1000
+"""A run measures at least this many requests, however long they take to arrive."""
 
-LOAD_WARMUP_SHARE = 0.2
+OPEN_LOOP_DURATION_S = 5.0
+"""A measurement that has `OPEN_LOOP_REQUESTS_MIN` requests may end after this time."""
+
+OPEN_LOOP_LATENCIES = 3
+"""The warm-up and the measurement each last at least this many latencies."""
+
+OPEN_LOOP_WARMUP_SHARE = 0.2
 """The warm-up lasts at least this share of the measurement, so that queues can build up."""
 
 HOSTS_DOWN_WARMUP_FACTOR = 2
-"""While hosts are down, the clients of groups first have to find the new leaders."""
+"""While hosts are down, the warm-up is this many times as long, for clients to find new leaders."""
 
-KEYS_MAX = 200
-"""The size of a key-value store under open-loop clients, which would load a large one slowly."""
+OPEN_LOOP_KEYS_MAX = 200
+"""A key-value store has at most this many keys, because open-loop clients load it slowly."""
 
-LOADING_S_MAX = 0.05
-"""At a low rate, the store is smaller still, so that the clients load it in about this time."""
+OPEN_LOOP_LOADING_S = 0.05
+"""A key-value store has no more keys than the clients load in this time."""
 
 # --- First trials without a computed capacity ---
 
 SYSTEM_CLIENTS = 32
+"""The number of clients in the first trial of a real system, such as etcd."""
+
 SYSTEM_RPS = 1000.0
-"""The clients of a real system, such as etcd, and the throughput that is assumed for it."""
+"""The throughput that is assumed for a real system."""
 
 UNKNOWN_RPS = 100_000.0
 """The throughput that is assumed for a protocol that declares no cost."""
 
 REAL_IN_FLIGHT_BYTES = 250_000
+"""The first trial on real hosts has clients for this many bytes of requests in flight."""
+
 REAL_CLIENTS_MAX = 4000
-"""The size and the number of the requests in flight on real hosts, at most."""
+"""The first trial on real hosts has at most this many clients."""
 
 REAL_LATENCY_S = 0.4
+"""The timeouts of the first trial on real hosts suit this latency. Most hosts are much faster."""
+
 REAL_DURATION_S = 2.0
-"""The latency for which that trial has timeouts, and its length. Most hosts are much faster."""
+"""The measurement of the first trial on real hosts lasts this long."""

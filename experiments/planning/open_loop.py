@@ -26,20 +26,21 @@ from experiments.suite.run_config import RunConfig, Value
 
 
 def pipelining(config: RunConfig, at_peak: RunConfig, rate_rps: float) -> dict[str, Value]:
-    """Return the delay of batches, and the window for ids, that suit a rate; 0 means any.
+    """Return the delay of batches, and the window for ids, that suit a rate.
 
-    `at_peak` is `config` with the window that is planned for its peak.
+    `at_peak` is `config` with the window that is planned for its peak. If `rate_rps` is 0, only the
+    round trips and the syncs count.
     """
-    names = batch_settings(config)
+    batching = batch_settings(config)
     round_trip_s = longest_round_trip_s(config)
     settings: dict[str, Value] = {}
     delays_s = [round_trip_s / margins.OPEN_BATCHES_MAX, _delay_for_window_s(at_peak, rate_rps)]
-    if rate_rps and names.hosts > 1:
+    if rate_rps and batching.hosts > 1:
         delays_s.append(_delay_for_cpu_s(config, rate_rps))
     delay_ms = 1e3 * max(delays_s)
     if delay_ms >= margins.DELAY_MS_MIN:
-        settings[names.delay] = float(f"{delay_ms:.1g}")
-    if names.disseminates:
+        settings[batching.delay] = float(f"{delay_ms:.1g}")
+    if batching.disseminates:
         in_log = request_path(config).in_log.plus(margins.UNDER_LOAD)
         open_ms = 1e3 * in_log.seconds(round_trip_s, sync_s(config))
         # The leader may order ids once in each millisecond. More often would waste its CPU.
@@ -48,18 +49,18 @@ def pipelining(config: RunConfig, at_peak: RunConfig, rate_rps: float) -> dict[s
 
 
 def _delay_for_window_s(config: RunConfig, rate_rps: float) -> float:
-    """Return the delay with which a window lasts until its first batch is done; 0 if any does.
+    """Return the batch delay that keeps the window from filling up; 0 if none is needed.
 
     The distance between regions is left out. It makes the window for the peak large.
     """
-    names = batch_settings(config)
-    window: int = getattr(config, names.window)
+    batching = batch_settings(config)
+    window: int = getattr(config, batching.window)
     path = request_path(config)
     in_window = path.in_window.plus(margins.UNDER_LOAD)
     if path.relaying.round_trips:
         in_window = in_window.plus(margins.RELAY_COPIES)
     open_s = in_window.seconds(local_round_trip_s(config), sync_s(config))
-    arriving_requests = rate_rps / names.hosts * open_s
+    arriving_requests = rate_rps / batching.hosts * open_s
     return open_s / window if arriving_requests > window else 0.0
 
 
@@ -86,7 +87,7 @@ def _spare_share(utilization: float) -> float:
 
 
 def arrivals(config: RunConfig, rate_rps: float, clients: float) -> dict[str, Value]:
-    """Return the settings with which about so many clients send requests at a rate."""
+    """Return the settings with which about `clients` open-loop clients offer a rate."""
     clients = max(round_up(clients), margins.CLIENTS_PER_ACTOR_MIN * config.client_actors)
     settings: dict[str, Value] = {
         "clients": min(clients, CLIENTS_MAX // config.group_count),
@@ -95,18 +96,18 @@ def arrivals(config: RunConfig, rate_rps: float, clients: float) -> dict[str, Va
         "run_length": "fixed",
     }
     if config.service == "kv":
-        quickly_loaded_keys = math.ceil(rate_rps * margins.LOADING_S_MAX)
-        settings["kv_keys"] = min(config.kv_keys, margins.KEYS_MAX, quickly_loaded_keys)
+        quickly_loaded_keys = math.ceil(rate_rps * margins.OPEN_LOOP_LOADING_S)
+        settings["kv_keys"] = min(config.kv_keys, margins.OPEN_LOOP_KEYS_MAX, quickly_loaded_keys)
     return settings
 
 
 def spare_clients(rate_rps: float, latency_s: float) -> float:
-    """Return so many clients that no request waits for a free one, unless long queues form."""
+    """Return enough clients that no request waits for a free one, unless long queues form."""
     return rate_rps * max(margins.SPARE_CLIENTS_S, margins.SPARE_CLIENTS_LATENCIES * latency_s)
 
 
 def timers(least_latency_ms: float) -> dict[str, Value]:
-    """Return how often clients send, and when hosts retransmit, if requests take at least this."""
+    """Return the tick of the clients and the retransmission timeout that suit a latency."""
     defaults = RunConfig()
     tick_ms = float(f"{least_latency_ms / margins.TICKS_PER_LATENCY:.1g}")
     # Between regions, an early timeout would make a leader abandon its relays.
@@ -130,13 +131,13 @@ def settling_s(config: RunConfig) -> float:
 def times_under_load_s(config: RunConfig, latency_s: float) -> tuple[float, float]:
     """Return the warm-up and the duration with which a run measures its 99th percentile."""
     rate_rps = config.arrival_rate_rps
-    preferred_s = min(margins.LOAD_REQUESTS / rate_rps, margins.LOAD_S)
-    latencies_s = margins.LOAD_LATENCIES * latency_s
-    duration_s = max(preferred_s, margins.LOAD_REQUESTS_MIN / rate_rps, latencies_s)
+    preferred_s = min(margins.OPEN_LOOP_REQUESTS / rate_rps, margins.OPEN_LOOP_DURATION_S)
+    latencies_s = margins.OPEN_LOOP_LATENCIES * latency_s
+    duration_s = max(preferred_s, margins.OPEN_LOOP_REQUESTS_MIN / rate_rps, latencies_s)
     warmup_s = latencies_s
     if config.hosts_down:
         warmup_s *= margins.HOSTS_DOWN_WARMUP_FACTOR
-    warmup_s = max(warmup_s, margins.LOAD_WARMUP_SHARE * duration_s)
+    warmup_s = max(warmup_s, margins.OPEN_LOOP_WARMUP_SHARE * duration_s)
     return warmup_s + loading_s(config), duration_s
 
 

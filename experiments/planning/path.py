@@ -16,7 +16,7 @@ from actors.systems.registry import find_protocol
 from experiments.results.model.capacity import read_share
 
 _READ_ONLY_SHARE = 0.99
-"""With more reads than this, writes do not reach the 99th percentile."""
+"""If a larger share of the requests are reads, writes do not reach the 99th percentile."""
 
 
 class Waits(NamedTuple):
@@ -133,8 +133,8 @@ def _mean_round_trip_s(config: WorkloadConfig, distance_ms: float) -> float:
 
 
 @cache
-def _leader_distances_ms(text: str, replicas: int) -> tuple[float, float]:
-    region_table = regions.parse(text)
+def _leader_distances_ms(regions_text: str, replicas: int) -> tuple[float, float]:
+    region_table = regions.parse(regions_text)
     to_hosts = sorted(region_table.delay_ms(LEADER, host) for host in range(replicas))
     to_clients = (
         region_table.delay_ms(LEADER, region) for region in range(len(region_table.names))
@@ -151,11 +151,11 @@ def sync_s(config: WorkloadConfig) -> float:
         return 0.0
     if config.models_disk:
         return config.disk_sync_ms / 1e3
-    return DISK_SYNC_MAX_S / 2  # The simulator draws it evenly from 0 to that.
+    return DISK_SYNC_MAX_S / 2  # The simulator draws each time uniformly.
 
 
 def saturated_sync_s(config: WorkloadConfig) -> float:
-    """Return the time of a sync that writes as much as one may."""
+    """Return the time of a sync that writes `sync_bytes_max`."""
     if config.crash_model != "full":
         return 0.0
     return sync_s(config) + config.write_s(config.sync_bytes_max)

@@ -1,8 +1,8 @@
 """Plans a run at the peak throughput of a protocol.
 
 This plan is the first trial of a search. It rests on the capacity of the hosts, and on Little's
-law: the number of requests in flight is the throughput times their latency. So many must fit into
-the window.
+law: the number of requests in flight is the throughput times their latency. The window must hold
+these requests.
 
 `first_guess` chooses the protocol's options first, then the size of batches, then the window, and
 last the number of clients. All changes go through `Sizing.change`, which leaves alone the settings
@@ -81,7 +81,9 @@ def _choose_options(sizing: Sizing, config: RunConfig) -> RunConfig:
     """Choose the protocol's options, and the receivers of votes, for the highest capacity."""
     config = next(sizing.best_options(config), config)
     with_votes_to_leader = sizing.change(config, {"accept_to": "leader"})
-    if sizing.capacity_rps(with_votes_to_leader) > margins.GAIN * sizing.capacity_rps(config):
+    if sizing.capacity_rps(with_votes_to_leader) > margins.SPEEDUP_MIN * sizing.capacity_rps(
+        config
+    ):
         return with_votes_to_leader
     return config
 
@@ -95,7 +97,7 @@ def _choose_batch_size(sizing: Sizing, config: RunConfig) -> RunConfig:
     bytes_per_s = rate_per_host_rps * request_bytes_in_batch(config)
     in_flight_bytes = bytes_per_s * _batch_open_s(config)
     needed_bytes = in_flight_bytes / margins.OPEN_BATCHES_MAX
-    if not _may_take_turns(sizing, config):
+    if not _is_bound_by_execution(sizing, config):
         preferred_bytes = min(_DEFAULT_BATCH_BYTES, bytes_per_s * margins.BATCH_INTERVAL_S)
         needed_bytes = max(needed_bytes, preferred_bytes)
     batch_bytes = next((size for size in _BATCH_SIZES if size >= needed_bytes), LARGE_BATCH_BYTES)
@@ -108,7 +110,9 @@ def _choose_window(sizing: Sizing, config: RunConfig) -> RunConfig:
     rate_rps = sizing.capacity_rps(config)
     in_flight_requests = margins.WINDOW_FACTOR * rate_rps * _batch_open_s(config)
     open_batches = in_flight_requests / sizing.requests_per_batch(config)
-    busy_hosts = 1 if _may_take_turns(sizing, config) else _count_busy_hosts(config, rate_rps)
+    busy_hosts = (
+        1 if _is_bound_by_execution(sizing, config) else _count_busy_hosts(config, rate_rps)
+    )
     open_batches += margins.BATCHES_PER_BUSY_HOST * busy_hosts
     # Each host that makes batches has a window of its own.
     window = math.ceil(open_batches / sizing.batch_settings.hosts) + 1
@@ -188,12 +192,12 @@ def _efficient_batch_bytes(sizing: Sizing, config: RunConfig) -> int:
     best_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES)
     for size in _BATCH_SIZES:
         # Assume one open batch, so that each batch bears the cost of its own acknowledgements.
-        if margins.GAIN * sizing.capacity_rps(config, size, open_batches=1) >= best_rps:
+        if margins.SPEEDUP_MIN * sizing.capacity_rps(config, size, open_batches=1) >= best_rps:
             return size
     return LARGE_BATCH_BYTES
 
 
-def _may_take_turns(sizing: Sizing, config: RunConfig) -> bool:
+def _is_bound_by_execution(sizing: Sizing, config: RunConfig) -> bool:
     """Return whether a single leader and its followers spend most of their CPU time on execution.
 
     A follower then votes only after it has executed the last commits, while the leader waits, and

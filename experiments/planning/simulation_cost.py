@@ -88,7 +88,7 @@ def _work_per_second(config: RunConfig, load: Load) -> Work:
     return Work(
         heartbeats=heartbeats + samples,
         client_frames=frames,
-        queued_frames=frames * load.utilisation,
+        queued_frames=frames * load.utilization,
         drawn_frames=frames if has_state else 0.0,
         executed_batches=batches * hosts,
         messages=batches * _messages_per_batch(config),
@@ -140,12 +140,12 @@ def _frames_per_tick(config: RunConfig) -> float:
 
 def _batches_per_second(config: RunConfig, load: Load, frames: float) -> float:
     """Return how many batches are executed in a second."""
-    names = batch_settings(config)
-    batching_hosts = names.hosts
+    batching = batch_settings(config)
+    batching_hosts = batching.hosts
     requests_per_batch, open_batches_max = open_batches(config)
     # The waiting requests are spread over the open batches, and those that are being filled.
     batches = min(frames, (open_batches_max + batching_hosts) / load.latency_s)
-    delay_ms = getattr(config, names.delay)
+    delay_ms = getattr(config, batching.delay)
     if delay_ms:  # Each host closes one batch for each delay, unless its batches fill sooner.
         batches = min(batches, batching_hosts * 1e3 / delay_ms)
     return max(batches, load.rate_rps / requests_per_batch)

@@ -5,8 +5,6 @@ changes only the *free* settings: those that the user has not fixed.
 
 The estimates use the capacity and Little's law: clients that each wait for one reply see a latency
 of clients / throughput.
-
-A protocol that disseminates batches before it orders them has a second window for that.
 """
 
 import math
@@ -155,7 +153,9 @@ class Sizing:
         }
         highest_rps = max(capacities.values())
         best = [
-            variant for variant in variants if margins.GAIN * capacities[variant] >= highest_rps
+            variant
+            for variant in variants
+            if margins.SPEEDUP_MIN * capacities[variant] >= highest_rps
         ]
         if highest_rps == math.inf:  # The capacities are unknown, so each variant must be run.
             yield from best

@@ -5,7 +5,7 @@ import pytest
 from experiments.advice.cases import peak_case
 from experiments.advice.computing import computed_designs
 from experiments.advice.question import Question
-from experiments.planning.margins import GAIN
+from experiments.planning.margins import SPEEDUP_MIN
 from experiments.results.estimates.peaks import AT
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import Suite, parse
@@ -37,7 +37,7 @@ def test_a_peak_is_within_the_capacity(draw: Draw) -> None:
     times = draw.choice(({}, {"warmup_s": 0.5, "duration_s": draw.choice((1.1, 1.7, 2.3))}))
     base = system(draw) | times | {"backend": "simulation"}
     suite = parse({"name": "laws", "peak": True, "loads_below_peak": 0, "base": base})
-    assert share_of_capacity(suite) <= GAIN
+    assert share_of_capacity(suite) <= SPEEDUP_MIN
 
 
 @pytest.mark.long
@@ -48,14 +48,14 @@ def test_a_peak_of_advice_is_within_the_capacity(draw: Draw) -> None:
         "request_bytes": int(draw.between(4000, 30_000)),
     }
     design = draw.choice(("one leader", "relays", "shared dissemination", "rotating owners"))
-    assert share_of_capacity(suite_of_peaks(hosts), design) <= GAIN
+    assert share_of_capacity(suite_of_peaks(hosts), design) <= SPEEDUP_MIN
 
 
 @pytest.mark.long
 def test_a_short_run_counts_no_further_burst_of_replies() -> None:
     """The leader sends 6 copies of 6,008 bytes at 200 Mbit/s: 693 requests/s, and not 785."""
     suite = suite_of_peaks({"replicas": 7, "link_mbit_s": 200, "request_bytes": 6000})
-    assert 0.95 <= share_of_capacity(suite, "one leader") <= GAIN
+    assert 0.95 <= share_of_capacity(suite, "one leader") <= SPEEDUP_MIN
 
 
 @pytest.mark.long
@@ -65,4 +65,4 @@ def test_bursts_that_are_no_whole_rounds_do_not_count_either() -> None:
     load = {"protocol": "mencius", "request_bytes": 2000, "warmup_s": 0.3, "duration_s": 0.9}
     base = hosts | load | {"backend": "simulation"}
     suite = parse({"name": "laws", "peak": True, "loads_below_peak": 0, "base": base})
-    assert 0.95 <= share_of_capacity(suite) <= GAIN
+    assert 0.95 <= share_of_capacity(suite) <= SPEEDUP_MIN

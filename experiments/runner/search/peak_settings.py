@@ -24,7 +24,7 @@ from msgspec.structs import replace
 
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
-from experiments.planning.margins import GAIN
+from experiments.planning.margins import SPEEDUP_MIN
 from experiments.planning.peak import first_guess
 from experiments.planning.sizing import Sizing, is_affordable, round_up
 from experiments.results.bottlenecks.limits import LINKS, Cause, cause_of, is_peak
@@ -55,7 +55,7 @@ STALLS_MAX = 3
 
 TRIALS_MAX = 12
 
-REAL_GAIN = 1.1
+REAL_SPEEDUP_MIN = 1.1
 """By this factor a step must gain on real hosts, where equal trials differ by several percent."""
 
 _UTILIZATION_AIM = 1.25
@@ -94,7 +94,7 @@ class PeakSettings:
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
         self._sizing = Sizing(asked, free)
         self._batch_settings = self._sizing.batch_settings
-        self._gain = REAL_GAIN if self._sizing.has_real_hosts else GAIN
+        self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else SPEEDUP_MIN
 
     @cached_property
     def _first_trial(self) -> RunConfig:
@@ -112,7 +112,7 @@ class PeakSettings:
         without_burst = _correct_for_burst(last_config, last_row)
         if without_burst is not None and _trial_key(without_burst) not in tried:
             return without_burst
-        promising_index = _most_promising_index(trials, self._gain)
+        promising_index = _most_promising_index(trials, self._speedup_min)
         config, row = trials[promising_index]
         if self._is_final(config, row, stalls=len(trials) - promising_index - 1):
             return None
@@ -315,7 +315,7 @@ def _most_promising_index(trials: Sequence[Trial], gain: float) -> int:
 def _best_trial(trials: Sequence[Trial]) -> Trial:
     """Return the first trial with about the highest throughput, preferring one that saturates."""
     most_rps = max(_sustainable_rps(*trial) for trial in trials)
-    fastest = [trial for trial in trials if GAIN * _sustainable_rps(*trial) >= most_rps]
+    fastest = [trial for trial in trials if SPEEDUP_MIN * _sustainable_rps(*trial) >= most_rps]
     saturating = [(config, row) for config, row in fastest if is_peak(row)]
     return saturating[0] if saturating else fastest[0]
 
@@ -339,7 +339,7 @@ def _correct_for_burst(config: RunConfig, row: Run) -> RunConfig | None:
     """
     if "clients" not in config.tuned.split() or config.arrival_rate_rps:
         return None
-    if not row["throughput_rps"] > GAIN * row["capacity_rps"]:  # The capacity may be nan.
+    if not row["throughput_rps"] > SPEEDUP_MIN * row["capacity_rps"]:  # The capacity may be nan.
         return None
     _, measured_s = measured_window(row)
     possible_replies = row["capacity_rps"] * measured_s
