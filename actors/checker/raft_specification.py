@@ -5,9 +5,12 @@ class, the specification of Paxos. This subclass also tracks the log of each rep
 entry. It checks election safety, log matching, leader completeness, and that no committed entry is
 dropped. Its methods update the state, and yield a description of each rule that a step breaks.
 
-The names are those of Paxos. A set of replicas is an int with one bit for each. From the base class
-come `_promised`, the current term of each replica, and `_voters`, the replicas that stored an entry
-in its own term.
+The names are those of Paxos: a term is a view, and an index an instance. A *vote* is an entry that
+a replica stores while it is in the entry's view. Raft's votes are *election votes* here. A set of
+replicas is an int with one bit for each.
+
+The base class keeps the current view of each replica (`_promised`), the votes by entry (`_voters`)
+and by replica (`_last_votes`), and the decisions with their views (`decided`, `_decided_in`).
 """
 
 from collections import defaultdict
@@ -18,10 +21,10 @@ from actors.protocols.log.durable_state import AnyRecord, LearnRecord, TermRecor
 from actors.protocols.messages import Message, RequestVote, VoteGranted, VoteWithEntries
 from actors.protocols.quorums import Quorums, bits
 from actors.protocols.raft.entries import term_of
-from actors.protocols.types import Instance, ReplicaId, Term, View
+from actors.protocols.types import Instance, ReplicaId, View
 
 EntryId = tuple[Instance, View]
-"""The index and the term of an entry. They identify it, since a term has only one leader."""
+"""The instance and the view of an entry. They identify it, since a view has only one leader."""
 
 
 class RaftSpecification(ReplicatedLogSpecification):
@@ -32,37 +35,30 @@ class RaftSpecification(ReplicatedLogSpecification):
         self._logs: defaultdict[ReplicaId, dict[Instance, View]] = defaultdict(dict)
         """The view of each entry that a replica has appended, except those in a snapshot."""
         self._values: dict[EntryId, bytes] = {}
-        self._previous: dict[EntryId, View | None] = {}
+        self._previous_view: dict[EntryId, View | None] = {}
         """The view of the entry before each one, if that is known."""
         self._first_of_view: dict[View, Instance] = {0: 0}
         """The first instance that the leader of each view has created."""
-        self._voted_for: defaultdict[Term, dict[ReplicaId, ReplicaId]] = defaultdict(dict)
-        """The candidate for which each replica has stored its vote."""
-        self._elected: dict[Term, ReplicaId] = {0: 0}
-        """The leader of each term. Replica 0 leads term 0 without an election."""
+        self._election_votes: defaultdict[View, dict[ReplicaId, ReplicaId]] = defaultdict(dict)
+        """For each view, the candidate that each replica has chosen."""
+        self._leaders: dict[View, ReplicaId] = {0: 0}
+        """The leader of each view. Replica 0 leads view 0 without an election."""
+
+    # --- Overrides of the base class ---
 
     def _apply_record(self, replica: ReplicaId, record: AnyRecord) -> Iterator[str]:
         yield from super()._apply_record(replica, record)
         match record:
-            case TermRecord(term, candidate) if candidate is not None:
-                yield from self._vote(replica, term, candidate)
+            case TermRecord(view, candidate) if candidate is not None:
+                yield from self._record_election_vote(replica, view, candidate)
             case LearnRecord(instance, entry):
                 yield from self._append(replica, instance, term_of(entry), is_decided=True)
 
-    def _vote(self, replica: ReplicaId, term: Term, candidate: ReplicaId) -> Iterator[str]:
-        """Record a vote. A replica has one in each term, so at most one candidate is elected."""
-        votes = self._voted_for[term]
-        if votes.setdefault(replica, candidate) != candidate:
-            yield f"votes for two candidates in term {term}"
-        voters = bits(voter for voter, choice in votes.items() if choice == candidate)
-        if self._quorums.can_promise(voters):
-            self._elected.setdefault(term, candidate)
-
     def _leader_of(self, view: View) -> ReplicaId | None:
-        return self._elected.get(view)
+        return self._leaders.get(view)
 
     def _apply_message(self, replica: ReplicaId, message: Message, at_s: float) -> Iterator[str]:
-        """Check a message. `RequestVote` counts as a vote, because a candidate votes for itself."""
+        """Check a message. With `RequestVote`, a candidate casts its election vote for itself."""
         if isinstance(message, RequestVote | VoteGranted | VoteWithEntries):
             yield from self._record_support(replica, message.term, at_s)
         yield from super()._apply_message(replica, message, at_s)
@@ -70,20 +66,22 @@ class RaftSpecification(ReplicatedLogSpecification):
     def _end_of_votes(self, replica: ReplicaId) -> Instance:
         """Return the instance after a replica's last decided vote. It may have dropped others."""
         votes = self._last_votes[replica]
-        decided = (index for index, term in votes.items() if self._has_quorum((index, term)))
+        decided = (
+            instance for instance, view in votes.items() if self._has_quorum((instance, view))
+        )
         return max(decided, default=-1) + 1
 
     def _accept(
         self, replica: ReplicaId, instance: Instance, view: View, value: bytes
     ) -> Iterator[str]:
         """Record that a replica stores an entry of `view`."""
-        joined = self._promised[replica]
+        current_view = self._promised[replica]
         entry = instance, view
         yield from self._propose(replica, instance, view, value)
         if self._values[entry] != value:
             yield f"appends an entry in instance {instance} that differs from that of view {view}"
         yield from self._append(replica, instance, view)
-        if joined == view:  # Under a later leader, this is no vote.
+        if current_view == view:  # In a later view, storing the entry is no vote.
             self._last_votes[replica][instance] = view
             self._voters[entry] |= 1 << replica
             if self._has_quorum(entry):
@@ -99,10 +97,20 @@ class RaftSpecification(ReplicatedLogSpecification):
                 yield f"appends an entry of view {view} that its leader has not created"
             yield from self._check_completeness(replica, instance, view)
             self._values[entry] = value
-            self._previous[entry] = self._logs[replica].get(instance - 1)
+            self._previous_view[entry] = self._logs[replica].get(instance - 1)
 
-    def _has_quorum(self, entry: EntryId) -> bool:
-        return self._quorums.can_decide(self._voters[entry])
+    # --- Elections ---
+
+    def _record_election_vote(
+        self, replica: ReplicaId, view: View, candidate: ReplicaId
+    ) -> Iterator[str]:
+        """Record a replica's only election vote in a view, which may elect its candidate."""
+        choices = self._election_votes[view]
+        if choices.setdefault(replica, candidate) != candidate:
+            yield f"votes for two candidates in term {view}"
+        electors = bits(elector for elector, choice in choices.items() if choice == candidate)
+        if self._quorums.can_promise(electors):
+            self._leaders.setdefault(view, candidate)
 
     def _check_completeness(
         self, leader: ReplicaId, instance: Instance, view: View
@@ -116,14 +124,26 @@ class RaftSpecification(ReplicatedLogSpecification):
         self._first_of_view[view] = instance
         if self._quorums.can_decide(self._able_to_vote(view - 1)):
             yield f"leads view {view}, although a quorum can still commit in a lower one"
-        for (other, lower), voters in self._voters.items():
-            if lower < view and self._quorums.can_decide(voters | self._able_to_vote(lower)):
-                known = self._logs[leader].get(other, lower)  # Unknown ones are in a snapshot.
-                if other >= instance or (known != lower and other not in self.decided):
-                    yield (
-                        f"leads view {view} without the entry of instance {other} that view "
-                        f"{lower} has committed or can still commit"
-                    )
+        for (old_instance, old_view), voters in self._voters.items():
+            if old_view >= view:
+                continue
+            may_be_committed = self._quorums.can_decide(voters | self._able_to_vote(old_view))
+            if may_be_committed and not self._has_entry(leader, (old_instance, old_view), instance):
+                yield (
+                    f"leads view {view} without the entry of instance {old_instance} that view "
+                    f"{old_view} has committed or can still commit"
+                )
+
+    def _has_entry(self, replica: ReplicaId, entry: EntryId, log_end: Instance) -> bool:
+        """Return whether a replica has an entry, or the entry's instance is decided already."""
+        instance, view = entry
+        if instance >= log_end:
+            return False
+        log = self._logs[replica]
+        is_in_snapshot = instance not in log
+        return is_in_snapshot or log[instance] == view or instance in self.decided
+
+    # --- Logs and decisions ---
 
     def _append(
         self, replica: ReplicaId, instance: Instance, view: View, *, is_decided: bool = False
@@ -135,13 +155,13 @@ class RaftSpecification(ReplicatedLogSpecification):
         """
         log = self._logs[replica]
         if log.get(instance, view) != view:
-            for other in [index for index in log if index >= instance]:
-                if self._is_final(replica, other):
+            for dropped in [stored for stored in log if stored >= instance]:
+                if self._is_final(replica, dropped):
                     if is_decided:
                         continue
-                    yield f"drops the entry of instance {other}, which is committed"
-                del log[other]
-        previous, expected = log.get(instance - 1), self._previous.get((instance, view))
+                    yield f"drops the entry of instance {dropped}, which is committed"
+                del log[dropped]
+        previous, expected = log.get(instance - 1), self._previous_view.get((instance, view))
         # A snapshot may have replaced a decided entry.
         is_open = instance - 1 not in self.decided
         if is_open and None not in (previous, expected) and previous != expected:
@@ -165,16 +185,24 @@ class RaftSpecification(ReplicatedLogSpecification):
         decided = self.decided.get(instance)
         return decided is not None and term_of(decided) == view
 
+    def _has_quorum(self, entry: EntryId) -> bool:
+        return self._quorums.can_decide(self._voters[entry])
+
     def _decide(self, entry: EntryId) -> None:
         """Decide an entry and all before it. A later leader may have decided them already."""
-        instance, view = entry
-        decided_in = view
-        while (instance, view) in self._values and (
-            instance not in self.decided or decided_in < self._decided_in[instance]
-        ):
+        _, deciding_view = entry
+        for instance, view in self._entry_and_predecessors(entry):
+            if instance in self.decided and self._decided_in[instance] <= deciding_view:
+                break
             self.decided.setdefault(instance, self._values[instance, view])
-            self._decided_in[instance] = decided_in
-            previous = self._previous[instance, view]
-            if previous is None:
+            self._decided_in[instance] = deciding_view
+
+    def _entry_and_predecessors(self, entry: EntryId) -> Iterator[EntryId]:
+        """Yield an entry, and then the known entries before it in its leader's log."""
+        while entry in self._values:
+            yield entry
+            previous_view = self._previous_view[entry]
+            if previous_view is None:
                 return
-            instance, view = instance - 1, previous
+            instance, _ = entry
+            entry = instance - 1, previous_view

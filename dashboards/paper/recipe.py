@@ -56,15 +56,17 @@ class Recipe:
         if len(self.folders) > 1 and entry and not entry.takes_points:
             reason = "reads the tables of a single folder; leave out --with"
             raise InputError(f"figure {self.name!r}: {reason}")
-        return figures.figure(self.folders[0], self.name, self.runs, None, **self.options)
+        return figures.figure(self.folders[0], self.name, self.runs, view=None, **self.options)
 
     def caption(self, figure: go.Figure) -> str:
         """Return the caption of the figure that `draw` has returned."""
         plot = CATALOGUE[current_name(self.name, CATALOGUE)].plot
-        if not facts_of(figure) and plot.caption == f"{plot.title}.":
-            return plot.caption  # It may show only some of the runs, and does not record which.
+        records_its_runs = bool(facts_of(figure))
+        has_own_caption = plot.caption != f"{plot.title}."
+        if not (records_its_runs or has_own_caption):
+            return plot.caption  # The figure may show only some runs, so no setup can be stated.
         runs = self.runs[View(where=self.options.get("where", {})).is_shown(self.runs)]
-        has_own_axes = plot is custom or not {"x", "percentile"}.isdisjoint(self.options)
+        has_own_axes = plot is custom or "x" in self.options or "percentile" in self.options
         return captions.of_figure(plot, figure, runs, has_own_axes=has_own_axes)
 
     def command(self, *further: str) -> str:

@@ -1,7 +1,8 @@
 """Finds what a sweep has varied: its dimensions.
 
-Many columns of a table can vary although the user has varied few things. A case or a profile sets
-several settings, and each protocol may have its own. A *dimension* is one such thing, and needs one
+Many columns of a table can vary although the user has varied few things. An *umbrella* is a column
+that sets several others: the case, the folder, or a preset such as the profile. Each protocol may
+have its own values under it. A *dimension* is one thing that the user has varied, and needs one
 place in a figure.
 """
 
@@ -19,15 +20,17 @@ from experiments.suite.run_config import IMPLIED, NAMES
 
 PROTOCOL = "protocol"
 
-_CONTENDERS_MAX = 8
+_CASES_AS_LINES_MAX = 8
 """Up to this many cases that each have one protocol are lines of the same panel."""
 
-_SPELLED_OUT_MAX = 2
-"""A label can list this many further settings in place of the name that stands for them."""
+_SETTINGS_IN_LABEL_MAX = 2
+"""A label can list this many further settings in place of their umbrella."""
+
+_UMBRELLAS = (*NAMES, "folder")
 
 _SET_BY_PRESET = {
-    name: {key for settings in presets.values() for key in settings}
-    for name, presets in IMPLIED.items()
+    preset: {key for settings in choices.values() for key in settings}
+    for preset, choices in IMPLIED.items()
 }
 
 
@@ -72,65 +75,77 @@ class Variation:
 def find_dimensions(
     table: pd.DataFrame, x: str, chosen: Sequence[str], in_legend: Sequence[str] = ()
 ) -> dict[str, Dimension]:
-    """Return the dimensions of runs or points by their settings. They tell all points apart.
+    """Return the dimensions that tell all points of a table apart, each under its `key`.
 
     The protocol, `x` and the `chosen` settings are always among them. The companions of the
     protocol belong into the legend, and include those of `in_legend` that vary.
     """
     variation = Variation(table)
-    found = {key: Dimension(key) for key in (PROTOCOL, x, *chosen) if key}
-    named = set(named_by_variants(table)) - {"case"}
-    keys = [key for key in variation.keys if key not in found and key not in named]
-    found[PROTOCOL].companions += [key for key in keys if key in in_legend]
-    keys = [key for key in keys if key not in in_legend]
-    names = [key for key in (*NAMES, "folder") if key in keys]
-    # A setting can only follow from one with at least as many values.
-    others = sorted((key for key in keys if key not in names), key=lambda k: -variation.count(k))
-    spelled_out = [name for name in names if _is_spelled_out(name, table, variation, found)]
-    for key in (*names, *others):
-        placed = [each for dimension in found.values() for each in dimension.keys]
-        if key in spelled_out or any(_stands_for(name, key, variation) for name in placed):
+    dimensions = {key: Dimension(key) for key in (PROTOCOL, x, *chosen) if key}
+    in_variant_names = set(named_by_variants(table)) - {"case"}
+    unplaced = [key for key in variation.keys if key not in {*dimensions, *in_variant_names}]
+    dimensions[PROTOCOL].companions += [key for key in unplaced if key in in_legend]
+    outside_legend = [key for key in unplaced if key not in in_legend]
+    for key in _keys_to_place(outside_legend, table, variation, requested=set(dimensions)):
+        placed = [each for dimension in dimensions.values() for each in dimension.keys]
+        if any(_stands_for(umbrella, key, variation) for umbrella in placed):
             continue
-        owners = (each for each in found.values() if _accompanies(key, each.key, x, variation))
+        owners = (each for each in dimensions.values() if _accompanies(key, each.key, x, variation))
         if owner := next(owners, None):
             owner.companions.append(key)
         else:
-            found[key] = Dimension(key)
-    return found
+            dimensions[key] = Dimension(key)
+    return dimensions
 
 
-def _stands_for(name: str, key: str, variation: Variation) -> bool:
-    """Return whether `name` is a case, a preset or a folder, and determines the setting `key`."""
+def _keys_to_place(
+    keys: Collection[str], table: pd.DataFrame, variation: Variation, requested: Collection[str]
+) -> list[str]:
+    """Return those of `keys` that may need a place, each before all that can follow from it."""
+    umbrellas = [
+        key
+        for key in _UMBRELLAS
+        if key in keys and not _is_replaced_by_its_settings(key, table, variation, requested)
+    ]
+    settings = [key for key in keys if key not in _UMBRELLAS]
+    # A setting can only follow from one with at least as many values.
+    return [*umbrellas, *sorted(settings, key=variation.count, reverse=True)]
+
+
+def _stands_for(umbrella: str, key: str, variation: Variation) -> bool:
+    """Return whether `umbrella` is one, and determines the setting `key` for each protocol."""
     if key == "backend":  # A reader must see what was simulated, whatever a case is called.
         return False
-    if name in _SET_BY_PRESET:
-        return key in _SET_BY_PRESET[name] and variation.follows(key, name)
-    is_name = name in ("case", "folder") and name in variation.keys
-    return is_name and variation.follows(key, name, PROTOCOL)
+    if umbrella in _SET_BY_PRESET:
+        return key in _SET_BY_PRESET[umbrella] and variation.follows(key, umbrella)
+    may_set_anything = umbrella in ("case", "folder") and umbrella in variation.keys
+    return may_set_anything and variation.follows(key, umbrella, PROTOCOL)
 
 
-def _is_spelled_out(
-    name: str, table: pd.DataFrame, variation: Variation, placed: Collection[str]
+def _is_replaced_by_its_settings(
+    umbrella: str, table: pd.DataFrame, variation: Variation, requested: Collection[str]
 ) -> bool:
-    """Return whether the few settings for which a name stands should take its place.
+    """Return whether a figure should show the few settings under an umbrella in its place.
 
-    They do if one of them has a place already, or if the name only repeats that of the protocol.
+    It should if one of them is `requested`, or if the umbrella only repeats the protocol's name.
     """
-    settings = [key for key in variation.keys if key != name and _stands_for(name, key, variation)]
-    further = [key for key in settings if key not in placed]
-    if len(further) > _SPELLED_OUT_MAX or not variation.follows(name, *settings):
+    settings = [
+        key for key in variation.keys if key != umbrella and _stands_for(umbrella, key, variation)
+    ]
+    further = [key for key in settings if key not in requested]
+    if len(further) > _SETTINGS_IN_LABEL_MAX or not variation.follows(umbrella, *settings):
         return False
-    if any(key in placed and key != PROTOCOL for key in settings):
+    if any(key in requested and key != PROTOCOL for key in settings):
         return True
-    pairs = set(zip(table[name], table[PROTOCOL], strict=True))
+    pairs = set(zip(table[umbrella], table[PROTOCOL], strict=True))
     return all(repeats_protocol(value, protocol) for value, protocol in pairs)
 
 
-def repeats_protocol(name: str, protocol: str) -> bool:
+def repeats_protocol(case_name: str, protocol: str) -> bool:
     """Return whether the name of a case says nothing that the name of its protocol does not."""
     spellings = protocol, theme.protocol_name(protocol), theme.short_name(protocol)
     words = {letters(word) for each in spellings for word in (each, *each.split())}
-    return letters(name) in words or {*map(letters, name.split())} <= words
+    return letters(case_name) in words or {*map(letters, case_name.split())} <= words
 
 
 def letters(name: str) -> str:
@@ -142,9 +157,10 @@ def _accompanies(key: str, owner: str, x: str, variation: Variation) -> bool:
     """Return whether a setting can share the place of another."""
     if owner == PROTOCOL and key == "case" and PROTOCOL in variation.keys:
         # Such cases are what the user compares, so panels must not separate them.
-        is_contender = variation.follows(PROTOCOL, key) and variation.count(key) <= _CONTENDERS_MAX
-        return is_contender or variation.follows(key, PROTOCOL)
-    if owner == x != PROTOCOL:
+        are_few = variation.count(key) <= _CASES_AS_LINES_MAX
+        each_has_one_protocol = variation.follows(PROTOCOL, key)
+        return (are_few and each_has_one_protocol) or variation.follows(key, PROTOCOL)
+    if owner == x and x != PROTOCOL:
         # Along the load, nothing else may change. Other axes can name a companion at each tick.
         return x not in LOADS and variation.follows(key, x) and variation.follows(x, key)
     return variation.follows(key, owner)

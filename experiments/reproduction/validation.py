@@ -29,7 +29,7 @@ from experiments.reproduction.study_fit import fitted_settings
 from experiments.results.model.model_errors import (
     FITTED,
     HELD_OUT,
-    NOT_FITTED,
+    NOTHING_FITTED,
     POST_HOC,
     VALIDATION_FILE,
     CpuTime,
@@ -107,13 +107,13 @@ def _case_name(study: Source, measurement: str) -> str:
 def _role_in_fit(study: Source, *, is_fitted: bool) -> str:
     """Return the role of a measurement of a study.
 
-    The model is `FITTED` to this measurement, or to nothing in its study (`NOT_FITTED`), or to
+    The model is `FITTED` to this measurement, or to nothing in its study (`NOTHING_FITTED`), or to
     others. In that last case it is `HELD_OUT`, or `POST_HOC` if those were chosen after a miss.
     """
     if is_fitted:
         return FITTED
     if not study.has_fit:
-        return NOT_FITTED
+        return NOTHING_FITTED
     if study.post_hoc:
         return POST_HOC
     return HELD_OUT

@@ -179,13 +179,13 @@ class Learner:
         self.catch_up.on_response(sender, message, self.leader, now)
 
     def _on_log_truncated(self, sender: ReplicaId, message: LogTruncated, now: float) -> None:
-        if self._is_late(message):
+        if self._is_obsolete_offer(message):
             return
         if not self._snapshots.is_offer_needless(sender, self.executed, now):
             self._snapshots.fetch(sender, now)
 
-    def _is_late(self, offer: LogTruncated) -> bool:
-        """Return whether this replica has got what was dropped since it has asked for it."""
+    def _is_obsolete_offer(self, offer: LogTruncated) -> bool:
+        """Return whether this replica already has the instance or batch that the sender dropped."""
         if offer.instance < self.executed:
             return True
         if offer.batch is None or self._payloads is None:

@@ -47,11 +47,11 @@ _CARDS_MAX = 6
 """Number of cards with facts, including that about published claims."""
 
 _RULES_COVERED_BY_ADVICE = (
-    # Its runs are short on purpose, and the answer has margins for that.
+    # The runs of the advice are short on purpose, and its answer has margins for that.
     *("no-warmup", "too-short", "few-batches", "few-repeats"),
-    # Its runs with a silent host end during the failover.
+    # The runs with a silent host end during the failover.
     *("late-retry", "uneven-leaders", "unanswered-requests"),
-    # Its tables mark overloads and lower bounds.
+    # The tables of the answer mark overloads and lower bounds.
     *("offered-rate-missed", "growing-queue", "full-window", "peak-not-reached"),
 )
 """The warnings that are not shown beside an answer of `paxoscope advise`."""
@@ -97,7 +97,7 @@ def _page(
     """Yield the parts of the page for the folder `name`, which is one of `names`."""
     findings = results.findings(name)
     settings: Mapping[str, Any] = {}
-    if findings.comparison and not (findings.varied or findings.plot):
+    if findings.comparison and _is_one_throughput_plot(findings):
         settings = findings.comparison.settings
     to_runs = _runs_link(name, settings)
 
@@ -110,7 +110,8 @@ def _page(
 
     warnings = _warnings(results, name)
     advice = stored_advice(results.path(name))
-    if advice is None or findings.plot:  # The advice of earlier releases has a figure of its own.
+    has_own_figure = findings.plot is not None  # So has the advice of earlier releases.
+    if advice is None or has_own_figure:
         yield conditions_line(findings.conditions)
         yield from _graphs_and_cards(results, name, parameters)
     else:
@@ -132,19 +133,24 @@ def _graphs_and_cards(
     latency = findings_latency.draw(results, name, parameters.get("percentile", [""])[-1], chosen)
     yield from findings_figures.selectors(filter(None, [main_drawn, latency]))
 
-    graphs = [findings_latency.layout(latency, chosen)] if latency else []
-    is_wide = bool(findings.plot or findings.varied)  # Such figures may have several panels.
-    if main_drawn:
-        main_graph = main_drawn.as_graph("findings" if findings.plot else "throughput")
-        graphs.insert(0 if is_wide else len(graphs), main_graph)
-    grid_items = [] if is_wide else graphs
-    if is_wide:
-        yield from graphs
+    main_name = "throughput" if findings.plot is None else "findings"
+    main_graphs = [main_drawn.as_graph(main_name)] if main_drawn else []
+    latency_graphs = [findings_latency.layout(latency, chosen)] if latency else []
+    grid_items: list[Any] = []
+    if _is_one_throughput_plot(findings):
+        grid_items += [*latency_graphs, *main_graphs]
+    else:  # These figures may have several panels, so they need the full width.
+        yield from [*main_graphs, *latency_graphs]
     if usage := usage_figure(findings):
         grid_items.append(findings_figures.draw(results, name, usage, {}).as_graph("hosts"))
     if cards := _cards(results, name):
         grid_items.append(html.Div(cards, className="facts"))
     yield html.Div(grid_items, className="findings")
+
+
+def _is_one_throughput_plot(findings: Findings) -> bool:
+    """Return whether the headline is about the throughput under one combination of settings."""
+    return findings.plot is None and not findings.varied
 
 
 def _headline(findings: Findings, href: str) -> Any:
@@ -213,7 +219,7 @@ def _runs_link(name: str, settings: Mapping[str, Any]) -> str:
     """Return the address of the page Runs for a folder, filtered by some settings."""
     # No run has the placeholder for what a search has chosen.
     given = {key: value for key, value in settings.items() if value not in (CHOSEN, AUTO)}
-    given.pop("tuned", None)
+    given.pop("tuned", None)  # It only lists the settings that a search has chosen.
     state = RunsState(folders=(name,), filters=filter_by(given))
     return f"/runs{state.to_query()}"
 

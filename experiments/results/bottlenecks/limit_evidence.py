@@ -4,8 +4,8 @@ These numbers are stored with the run. `limit_detection` decides from them what 
 
 - `busiest_resource`, `busiest_share`: the most utilized link, CPU or disk, and its utilization.
 - `batch_loss_share`: the share of the capacity that was lost because batches were small.
-- `backlog_share`: the share of the time in which a full batch waited for a free slot.
-- `machine_share`: the utilization of the real cores that ran the experiment.
+- `backlog_share`: the share of the time in which a full batch waited for a place in the window.
+- `machine_share`: the utilization of the physical cores that ran the experiment.
 - `client_link_share`: the utilization of the busiest link of a node with only clients.
 
 The input is the table `counters`, with periodic samples of each actor of the run.
@@ -57,13 +57,16 @@ EFFICIENT_SHARE = 0.97
 """Batches waste nothing if they allow this share of the capacity with very large batches."""
 
 FULL_LINK_SHARE = 0.92
-"""A real link with this utilization is the busiest resource, however busy the CPUs are."""
+"""An unmodelled link with this utilization is the busiest resource, however busy the CPUs are."""
 
 SLOW_READER_SHARE = 0.85
 """An actor with this utilization of its CPU reads late, and so Linux acknowledges late."""
 
 CORE_WAIT_SHARE_MIN = 0.15
 """A busy machine holds back an actor that waits for a core for this share of the time."""
+
+_CLIENTS = -1
+"""In place of a host in `counters`, for a client actor."""
 
 Utilizations = dict[Cause, ArrayLike]
 """For each resource, its utilization at each host."""
@@ -85,28 +88,18 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     host_of_actor = counters.groupby("actor")["host"].first()
     hosts = usage_by_host(counters, *span).set_index("host")
     # A run in slow motion takes `dilation` times its duration in real time.
-    real_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
-    nodes = usage_by_node(config, counters)
+    physical_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
+    nodes = _nodes(config, counters)
 
-    utilizations = _utilizations(run, hosts)
+    if config.is_limited:
+        utilizations, client_link_share = _utilizations(run, hosts), math.nan
+    else:
+        utilizations, client_link_share = _measure_unmodelled(
+            run, hosts, nodes, physical_cores, host_of_actor
+        )
     by_host = by_actor.groupby(host_of_actor).sum().reindex(hosts.index)
     utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
-    client_link_share = math.nan
-    if not config.is_limited:
-        actor_cores = real_cores.groupby(host_of_actor).max().reindex(hosts.index)
-        # A link also carries the traffic of the clients on the node of its host.
-        hosts.update(nodes[(nodes.index >= 0) & (nodes["own_node"] > 0)])
-        utilizations |= _real_utilizations(run, hosts, nodes, actor_cores)
-        cpu_shares = np.r_[utilizations[Cause.CPU], real_cores, nodes["quota_share"]]
-        if (cpu_shares >= SLOW_READER_SHARE).any():
-            nodes = nodes.assign(congested_share=nodes["queued_share"])
-        congested_links, client_link_share = _links_by_congestion(hosts, nodes)
-        for link, shares in congested_links.items():
-            utilizations[link] = np.fmax(utilizations[link], shares)
-        # A real CPU stays busy behind a full link, with more and smaller reads and batches.
-        if any(np.any(np.greater_equal(utilizations[link], FULL_LINK_SHARE)) for link in LINKS):
-            del utilizations[Cause.CPU]
-    own_share = _machine_share(config, run, real_cores, host_of_actor)
+    own_share = _machine_share(config, run, physical_cores, host_of_actor)
     return {
         **_busiest_resource_columns(utilizations, hosts["leads"]),
         **_batch_columns(config, run, by_actor, in_window(counters, *span)),
@@ -115,58 +108,102 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     }
 
 
-def _real_utilizations(
-    run: Run, hosts: pd.DataFrame, nodes: pd.DataFrame, actor_cores: "pd.Series[float]"
-) -> Utilizations:
-    """Return the utilization of the links and the cores of real hosts, which may differ in size.
+def _nodes(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return `usage_by_node`, with boolean columns that say whose node each row describes."""
+    nodes = usage_by_node(config, counters)
+    has_host = nodes.index != _CLIENTS
+    return nodes.assign(
+        has_host=has_host,
+        is_of_one_host=has_host & (nodes["own_node"] > 0),
+        has_quota_of_one_host=has_host & (nodes["own_quota"] > 0),
+    )
 
-    `actor_cores` has the cores that the busiest actor of each host used.
-    """
-    limits = nodes[nodes.index >= 0].reindex(hosts.index)
-    of_each_host = limits[[*REAL_LIMITS, "ray_cores"]].to_dict("records")
-    available = [capacities(as_run({**run, **of_host})) for of_host in of_each_host]
-    shares = hosts[list(USAGE)] / pd.DataFrame(available, hosts.index)
-    cpu_shares = [shares["cpu_cores"], limits["quota_share"].where(limits["own_quota"] > 0)]
-    if not is_real(run):  # Our actors have one thread each, which saturates at one core.
-        cpu_shares.append(actor_cores)
+
+def _measure_unmodelled(
+    run: Run,
+    hosts: pd.DataFrame,
+    nodes: pd.DataFrame,
+    physical_cores: "pd.Series[float]",
+    host_of_actor: "pd.Series[int]",
+) -> tuple[Utilizations, float]:
+    """Return the utilization of unmodelled hosts' links and cores, and `client_link_share`."""
+    # A link also carries the traffic of the clients on the node of its host.
+    usage = hosts.copy()
+    usage.update(nodes[nodes["is_of_one_host"]])
+    busiest_actor_cores = physical_cores.groupby(host_of_actor).max().reindex(hosts.index)
+    utilizations = _shares_of_stated_limits(
+        run, usage, nodes[nodes["has_host"]], busiest_actor_cores
+    )
+
+    cpu_shares = np.r_[utilizations[Cause.CPU], physical_cores, nodes["quota_share"]]
+    has_slow_reader = (cpu_shares >= SLOW_READER_SHARE).any()
+    wait_shares = nodes["queued_share" if has_slow_reader else "congested_share"]
+    congestion, client_link_share = _links_by_congestion(
+        usage, nodes.assign(wait_share=wait_shares)
+    )
+    for link, shares in congestion.items():
+        utilizations[link] = np.fmax(utilizations[link], shares)
+
+    # A CPU stays busy behind a full link, with more and smaller reads and batches.
+    if any(np.any(np.greater_equal(utilizations[link], FULL_LINK_SHARE)) for link in LINKS):
+        del utilizations[Cause.CPU]
+    return utilizations, client_link_share
+
+
+def _shares_of_stated_limits(
+    run: Run, usage: pd.DataFrame, host_nodes: pd.DataFrame, busiest_actor_cores: "pd.Series[float]"
+) -> Utilizations:
+    """Return each host's usage as a share of the cores and the link rate that its node states."""
+    limits = host_nodes[[*REAL_LIMITS, "ray_cores"]].reindex(usage.index).to_dict("records")
+    available = [capacities(as_run({**run, **of_host})) for of_host in limits]
+    shares = usage[list(USAGE)] / pd.DataFrame(available, usage.index)
+    quota_shares = host_nodes.loc[host_nodes["has_quota_of_one_host"], "quota_share"]
+    cpu_shares = [shares["cpu_cores"], quota_shares.reindex(usage.index)]
+    if not is_real(run):  # Unlike a real system, an actor has one thread, and so at most one core.
+        cpu_shares.append(busiest_actor_cores)
     shares["cpu_cores"] = np.fmax.reduce(cpu_shares)
     return {RESOURCE_OF_USAGE[column].name: shares[column] for column in USAGE}
 
 
-def _links_by_congestion(hosts: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Utilizations, float]:
-    """Return the utilization of the hosts' links by their send queues, and that of the clients'.
+def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Utilizations, float]:
+    """Return the utilization of the hosts' links by their send queues, and `client_link_share`.
 
     A link is in use for about the share of the time in which data waits for it, whatever rate it
     states. A queue does not show where on the way the slow link is. So the links of the hosts are
     assumed to be equally fast, and the one with the most traffic to be the one that is full.
     An uplink is full only if its own host waits, and a downlink only if another node does.
     """
-    of_clients = nodes[nodes.index < 0]
-    traffic = hosts[["network_mbit_s_out", "network_mbit_s_in"]]
-    relative = traffic / traffic.max().max()
-    client_link_share = of_clients["link_share"].max()
-    own_wait = nodes.loc[nodes.index >= 0, "congested_share"].reindex(hosts.index)
-    if client_link_share >= own_wait.max():  # Then replies wait for the link of the clients.
-        own_wait *= math.nan
-    others_wait = np.array([own_wait.drop(host).max() for host in hosts.index])
-    clients_wait_share = of_clients["congested_share"].max()
-    # Requests cannot wait for the downlink of a host while an uplink carries much more.
-    if BALANCE_TOLERANCE * relative["network_mbit_s_in"].max() >= 1:
-        if not client_link_share >= clients_wait_share:
-            others_wait = np.fmax(others_wait, clients_wait_share)
-    else:
-        client_link_share = np.fmax(client_link_share, clients_wait_share)
+    host_nodes, client_nodes = nodes[nodes["has_host"]], nodes[~nodes["has_host"]]
+    traffic = usage[["network_mbit_s_out", "network_mbit_s_in"]]
+    share_of_most_traffic = traffic / traffic.max().max()
+    client_link_share = client_nodes["link_share"].max()
+
+    host_waits = host_nodes["wait_share"].reindex(usage.index)
+    replies_wait_for_client_link = client_link_share >= host_waits.max()
+    if replies_wait_for_client_link:  # Then these waits say nothing about the links of the hosts.
+        host_waits = pd.Series(math.nan, usage.index)
+    sender_waits = np.array([host_waits.drop(host).max() for host in usage.index])
+
+    client_wait = client_nodes["wait_share"].max()
+    requests_wait_for_client_link = client_link_share >= client_wait
+    # No downlink is full while an uplink carries much more.
+    downlink_may_be_full = share_of_most_traffic["network_mbit_s_in"].max() >= 1 / BALANCE_TOLERANCE
+    if not downlink_may_be_full:
+        client_link_share = np.fmax(client_link_share, client_wait)
+    elif not requests_wait_for_client_link:
+        sender_waits = np.fmax(sender_waits, client_wait)
+
     links: Utilizations = {
-        Cause.UPLINK: own_wait * relative["network_mbit_s_out"],
-        Cause.DOWNLINK: others_wait * relative["network_mbit_s_in"],
+        Cause.UPLINK: host_waits * share_of_most_traffic["network_mbit_s_out"],
+        Cause.DOWNLINK: sender_waits * share_of_most_traffic["network_mbit_s_in"],
     }
     return links, float(client_link_share)
 
 
 def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> float:
     """Return the highest utilization of a quota or a machine that is no resource of one host."""
-    is_of_host = (nodes.index >= 0) & (nodes["own_quota"] > 0) & (not config.is_limited)
-    share = nodes.loc[~is_of_host, "quota_share"].max()
+    is_resource_of_host = nodes["has_quota_of_one_host"] & (not config.is_limited)
+    share = nodes.loc[~is_resource_of_host, "quota_share"].max()
     if run["nodes"] > 1:
         # Other programs may keep a machine busy, and yet give way to the actors. Whether they do
         # cannot be seen for the processes of a real system.
@@ -192,16 +229,16 @@ def _disk_utilization(per_second: pd.DataFrame) -> "pd.Series[float]":
 
 
 def _machine_share(
-    config: RunConfig, run: Run, real_cores: "pd.Series[float]", host_of_actor: "pd.Series[int]"
+    config: RunConfig, run: Run, physical_cores: "pd.Series[float]", host_of_actor: "pd.Series[int]"
 ) -> float:
-    """Return the utilization of the real cores that ran the experiment; nan if it is not known."""
+    """Return the utilization of the physical cores that ran the experiment; nan if unknown."""
     share = math.nan
     if run["nodes"] == 1:
-        share = real_cores.sum() / run["cores"] + run["background_cpu_share"]
+        share = physical_cores.sum() / run["cores"] + run["background_cpu_share"]
     if config.is_limited and config.backend != "simulation":
-        # The actor of a modelled host must not saturate its one real core.
-        is_on_host = host_of_actor >= 0  # Clients are host -1.
-        share = np.fmax(share, real_cores[is_on_host].max())
+        # The actor of a modelled host must not saturate its one physical core.
+        is_on_host = host_of_actor != _CLIENTS
+        share = np.fmax(share, physical_cores[is_on_host].max())
     return float(share)
 
 

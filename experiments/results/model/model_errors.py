@@ -33,13 +33,11 @@ FITTED = "fitted"
 HELD_OUT = "held out"
 """The role of a point if the model was fitted to other points of its source."""
 
-NOT_FITTED = "nothing fitted"
+NOTHING_FITTED = "nothing fitted"
 """The role of a point if the model was fitted to no point of its source."""
 
 PREDICTED = "predicted"
 """The role of a point that was not measured."""
-
-ROLES = FITTED, HELD_OUT, NOT_FITTED, PREDICTED
 
 POST_HOC = "post hoc"
 """The role of a point that was held out only after a miss had been seen."""
@@ -339,9 +337,11 @@ class Validation(msgspec.Struct, frozen=True):
     def fault_errors(self) -> dict[FaultMeasure, Errors]:
         """Return the errors of each measure of faults, if any fault has been compared."""
         costs = [cost for study in self.studies for cost in study.faults]
+        if not costs:
+            return {}
         return {
             measure: Errors.of([cost for cost in costs if cost.measure is measure])
-            for measure in (FaultMeasure if costs else ())
+            for measure in FaultMeasure
         }
 
     @property

@@ -1,8 +1,8 @@
 """The result of one run, and how its measurements become tables.
 
 `to_tables` turns what the actors of a run have measured into a `RunResult`. Its tables count time
-in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram. The first three
-functions judge a run by its stored row.
+in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram. `is_valid`,
+`is_undecided` and `failure_reason` judge a run by its stored row.
 """
 
 import math
@@ -83,7 +83,7 @@ class RunResult(NamedTuple):
     window_s: float = math.nan
     """How long the measurement window was; nan for `duration_s`."""
     limited_by: str = ""
-    """The limit of the run, if experiments have decided it. Otherwise the tables show it."""
+    """The limit of the run, if further runs have tested the suspects. Otherwise it is empty."""
     undecided: str = ""
     """Why the check of linearizability could not decide."""
     frequent_error: str = ""

@@ -41,7 +41,7 @@ if TYPE_CHECKING:  # Ray is slow to import, and not needed until a run on it is 
     from ray.util.metrics import Gauge
 
 MAX_SAMPLES = 300
-"""Number of samples of a run that are kept: those of the last two minutes or more."""
+"""How many of the latest samples of a run are kept, unless `HOST_SAMPLES_MAX` allows fewer."""
 
 HOST_SAMPLES_MAX = 20_000
 """Maximum of samples times hosts. Without it, many hosts would make the file too large."""
