@@ -230,9 +230,10 @@ def _load_phrase(runs: pd.DataFrame) -> str:
 
 
 def _clients_phrase(runs: pd.DataFrame) -> str:
+    in_regions = runs.query("regions != ''")
     place = where_clients_were(runs_in(runs))
-    if not place and runs["regions"].ne("").all() and runs["client_actors"].eq(1).all():
-        place = "in the region of host 0"
+    if not place and len(in_regions) and in_regions["client_actors"].eq(1).all():
+        place = "beside host 0"
     return f"clients {place}" if place else ""
 
 
@@ -257,10 +258,13 @@ def _round_trips_phrase(runs: pd.DataFrame) -> str:
     between_regions_ms: list[float] = []
     for regions, replicas, client_actors in deployments:
         between_regions_ms += placement(regions, replicas, client_actors).round_trips_ms
-    one_way_ms = runs.query("regions == '' and network_delay_ms > 0")["network_delay_ms"]
+    delayed = runs.query("network_delay_ms > 0")
+    without_regions_ms = 2 * delayed.query("regions == ''")["network_delay_ms"]
+    added_ms = 2 * delayed.query("regions != ''")["network_delay_ms"]
     phrases = []
-    if len(one_way_ms):
-        phrases.append(f"{values(2 * one_way_ms)} ms")
+    if len(without_regions_ms):
+        phrases.append(f"{values(without_regions_ms)} ms")
     if between_regions_ms:
-        phrases.append(f"{span(between_regions_ms)} ms between regions")
+        added = f" plus {values(added_ms)} ms" if len(added_ms) else ""
+        phrases.append(f"{span(between_regions_ms)} ms between regions{added}")
     return f"round trips of {either(phrases)}" if phrases else ""

@@ -259,7 +259,7 @@ _ABOUT_THE_LOAD = {
             & ((runs["kv_writes"] != "mixed") | (runs["kv_get_fraction"] == 1))
         ),
         words="{missed_read_share:.0%} of the reads found no value. Their replies are short, which "
-        "inflates the throughput",
+        "may inflate the throughput",
         remedy="If some clients are slower than others, the fast ones read keys that are not "
         "written yet, so use clients that are equally fast.",
         settings=(AdvisedSetting("kv_writes", "put", "Load the store first with {option}."),),
@@ -271,8 +271,8 @@ _ABOUT_THE_LOAD = {
         finds=lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
         words="The store was still filling when the measurement began, so about "
         "{filling_share:.0%} of the requests found no value. Their replies are short, which "
-        "inflates the throughput. Filling the store takes about {filling_rounded:,.0f} requests, "
-        "or at least {filling_s:,.1f} s",
+        "may inflate the throughput. Filling the store takes about {filling_rounded:,.0f} "
+        "requests, or at least {filling_s:,.1f} s",
         remedy="Use fewer keys with --set kv_keys=NUMBER, or warm up longer with --set "
         "warmup_s=SECONDS.",
         remedy_sets={"kv_keys": None, "warmup_s": None},

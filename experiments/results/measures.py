@@ -66,7 +66,8 @@ _ALL_MEASURES = (
     Measure("throughput_rps", "throughput", "requests/s", "answered in the measurement window",
             "Requests/s", "req/s"),
     Measure("latency_ms_mean", "mean latency", "ms",
-            "from the first attempt, or an open-loop arrival, to the reply; exact"),
+            "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
+            "percentiles without the requests that still wait when the window ends"),
     _latency_measure("50", "median latency", is_shown=True),
     _latency_measure("95", "95th percentile latency"),
     _latency_measure("99", "99th percentile latency", is_shown=True),

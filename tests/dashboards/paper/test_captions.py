@@ -124,6 +124,14 @@ def test_the_setup_places_clients_whose_region_has_several_names() -> None:
     assert "host 0" in caption(delays, both.reset_index(drop=True))
 
 
+def test_the_setup_adds_the_delay_of_the_network_to_that_between_regions() -> None:
+    runs = runs_of(clients=(3,), repeats=1).assign(client_actors=1, network_delay_ms=5.0)
+    both = pd.concat([runs.assign(regions=each) for each in ("", "a b 90, a c 120, b c 30")])
+    text = caption(delays, both.reset_index(drop=True))
+    assert re.search("10 ms or 30 to 120 ms [a-z ]* 10 ms", text)
+    assert "host 0" in text
+
+
 def test_a_lower_bound_keeps_its_mark_on_narrow_bars_and_is_explained() -> None:
     runs = runs_of(clients=(1, 2, 3, 4, 5, 6), repeats=1)
     runs = runs.assign(faults="1 kill host leader", unavailability_s=0.005, unanswered=0)
