@@ -142,7 +142,9 @@ def test_every_error_that_a_program_may_catch_is_exported() -> None:
     kinds = errors.OneLine.__subclasses__()
     for kind in kinds:
         kinds += kind.__subclasses__()
-    assert [kind for kind in kinds if kind not in exported] == []
+    # Ray derives a class of its own from each error that an actor has raised in an earlier test.
+    own_kinds = [kind for kind in kinds if not kind.__module__.startswith("ray.")]
+    assert [kind for kind in own_kinds if kind not in exported] == []
 
 
 @pytest.mark.parametrize(

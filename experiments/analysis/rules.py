@@ -519,7 +519,7 @@ _ABOUT_LIMITS = {
         words="It is not known what limited the throughput with {clients:,} clients, because "
         "{doubt.first}. The throughput may be below the peak",
         remedy="Use --peak to see whether more clients raise it. If the suite sets their number, "
-        "also add --set clients=auto. If the run was too short, raise duration_s.",
+        "also add --set clients=auto. If the run was too short, measure longer.",
         remedy_sets=_SEARCH_THE_CLIENTS,
         concerns=("throughput",),
         severity="note",

@@ -243,7 +243,8 @@ def test_the_conditions_do_not_repeat_the_case_of_the_hosts() -> None:
 def test_the_conditions_say_where_and_how_fast_modelled_hosts_really_ran() -> None:
     runs = runs_of(clients=(10, 1000)).assign(egress_mbit_s=100.0, nodes=1)
     runs["dilation"] = runs["protocol"].map({"jpaxos": 2.0, "spaxos": 4.0})  # It was repeated.
-    assert all(fact in findings_of(runs).conditions for fact in ("modelled", "one machine", "25%"))
+    conditions = findings_of(runs).conditions
+    assert all(fact in conditions for fact in ("modelled", "one machine", "25 to 50%"))
     assert "machine" not in findings_of(runs.assign(backend="simulation")).conditions
 
 
