@@ -17,7 +17,14 @@ from dashboards.findings.sweep import Settings, Sweep
 from dashboards.plots.curves import Curve
 from experiments.results.bottlenecks.host_resources import own_capacities
 from experiments.results.estimates.estimate import Contrast, contrast
-from experiments.results.estimates.gains import Gain, Peak, compare_peaks, shows_limit
+from experiments.results.estimates.gains import (
+    Gain,
+    Peak,
+    compare_peaks,
+    exceeds_capacity,
+    reached_peak,
+    shows_limit,
+)
 from experiments.results.estimates.peaks import AT, has_peaks
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, RunOrPoint, cell, points_in
@@ -171,14 +178,18 @@ def part_of(curve: Curve, along: str, last: float, first: float = -math.inf) -> 
 
 
 def compared_point(curve: Curve, along: str) -> Point:
-    """Return the point with the highest throughput, or the last one if `along` is not a load."""
+    """Return the point with the highest throughput, or the last one if `along` is not a load.
+
+    Points above the computed capacity do not count if another one has reached the peak.
+    """
     last = curve.records[-1]
     if along not in LOADS:
         return last
     # The role `AT` marks the peak that a search has found. Lower loads exceed it only by noise.
     if along == "clients" and last["peak_role"] == AT:
         return last
-    return max(curve.records, key=throughput_of)
+    possible = [point for point in curve.records if not exceeds_capacity(point)]
+    return max(possible if any(map(reached_peak, possible)) else curve.records, key=throughput_of)
 
 
 def limiting_point(curve: Curve, along: str) -> Point:

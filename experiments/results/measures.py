@@ -67,7 +67,8 @@ _ALL_MEASURES = (
             "Requests/s", "req/s"),
     Measure("latency_ms_mean", "mean latency", "ms",
             "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
-            "percentiles without the requests that still wait when the window ends"),
+            "percentiles without the requests that still wait when the window ends. It is marked "
+            "as a lower bound if Little's law shows that it omits a fifth of a closed loop's time"),
     _latency_measure("50", "median latency", is_shown=True),
     _latency_measure("95", "95th percentile latency"),
     _latency_measure("99", "99th percentile latency", is_shown=True),

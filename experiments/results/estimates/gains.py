@@ -21,6 +21,9 @@ from experiments.results.rows import RunOrPoint
 CAPACITY_SHARE_MIN = 0.85
 """The share of the computed capacity that counts as the peak, if no search has looked for more."""
 
+CAPACITY_SHARE_MAX = 1.05
+"""A short run can exceed this share of the computed capacity, by one burst of replies too many."""
+
 
 class Peak(NamedTuple):
     """The highest throughput that was found for a design, with its limit and its guarantees."""
@@ -111,6 +114,11 @@ def is_held_back(row: RunOrPoint) -> bool:
     if row.get("tuned") or not is_peak(row) or not math.isfinite(capacity_rps):
         return False
     return row[THROUGHPUT] < CAPACITY_SHARE_MIN * capacity_rps
+
+
+def exceeds_capacity(row: RunOrPoint) -> bool:
+    """Return whether a throughput is clearly more than the hosts can sustain."""
+    return bool(row[THROUGHPUT] > CAPACITY_SHARE_MAX * row.get("capacity_rps", math.inf))
 
 
 def reached_peak(row: RunOrPoint) -> bool:

@@ -19,7 +19,7 @@ import pandas as pd
 
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
-from experiments.results.measures import WAIT
+from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.rows import RunOrPoint
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
@@ -29,6 +29,9 @@ PERCENTILES = {
     "latency_ms_p99": 99.0,
     "latency_ms_p999": 99.9,
 }
+
+ANSWERED_WAIT_SHARE_MIN = 0.8
+"""The mean latency counts if answered requests hold this share of the time that clients waited."""
 
 
 def window_bins(warmup_s: float, duration_s: float) -> range:
@@ -97,7 +100,19 @@ def is_lower_bound(row: RunOrPoint, measure: str) -> bool:
     """Return whether a measure of a run or of a point is only a lower bound."""
     if measure == WAIT:
         return bool(row.get("unanswered", 0) > 0 or row.get("unrecovered", 0) > 0)
+    if measure == MEAN_LATENCY:
+        return _answered_wait_share(row) < ANSWERED_WAIT_SHARE_MIN
     return bool(PERCENTILES.get(measure, math.nan) >= row.get("lower_bound_percentile", math.nan))
+
+
+def _answered_wait_share(row: RunOrPoint) -> float:
+    """Return the share of the time of closed-loop clients that the mean latency covers; else nan.
+
+    By Little's law it is 1 in a steady run. It is less if long waits end only after the window.
+    """
+    if row.get("arrival_rate_rps") != 0:
+        return math.nan
+    return float(1e-3 * row[MEAN_LATENCY] * row[THROUGHPUT] / row["clients"])
 
 
 def histogram(latency: pd.DataFrame) -> Counts:

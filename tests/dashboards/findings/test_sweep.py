@@ -46,6 +46,20 @@ def test_the_range_of_gains_comes_with_its_ends_and_its_trends() -> None:
     assert [fact.settings["replicas"] for fact in found.facts[:2]] == [7, 3]
 
 
+@pytest.mark.parametrize(("lower_load_limit", "gain"), [("CPU", "4.0"), ("clients", "3.0")])
+def test_a_throughput_above_the_capacity_gives_way_to_another_peak(
+    lower_load_limit: str, gain: str
+) -> None:
+    def results(protocol: str, clients: int) -> dict[str, Any]:
+        if protocol == "spaxos":
+            return {"throughput_rps": 600.0, "capacity_rps": 620.0}
+        if clients == 100:
+            return {"throughput_rps": 200.0, "capacity_rps": 155.0}
+        return {"throughput_rps": 150.0, "capacity_rps": 155.0, "limited_by": lower_load_limit}
+
+    assert numbers(findings_of(sweep_of(results, clients=[10, 100])).sentence) == [gain]
+
+
 def test_a_missed_peak_makes_its_gain_a_bound_and_is_named() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7], request_bytes=[100, 200])
     found = findings_of(below_peak(runs, "protocol == 'spaxos' and replicas == 7"))

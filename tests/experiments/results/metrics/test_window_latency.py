@@ -45,6 +45,17 @@ def test_a_stall_at_the_end_gives_a_lower_bound(clients: int, cooldown_s: float)
     assert not is_lower_bound(found, P50)
 
 
+@pytest.mark.parametrize(("warmup_s", "is_bound"), [(0.5, True), (4.0, False)])
+def test_a_mean_that_omits_the_long_waits_is_a_lower_bound(warmup_s: float, is_bound: bool) -> None:
+    """One request is ordered in each round trip of 40 ms, so 50 clients wait 2 s in the end."""
+    settings = {"protocol": "multipaxos", "window": 1, "clients": 50, "arrival_rate_rps": 0.0}
+    times = {"network_delay_ms": 20.0, "warmup_s": warmup_s, "duration_s": 1.5}
+    config = RunConfig(**OPEN_LOOP | settings | times)
+    run = settings | run_metrics(config, simulate(config).tables)
+    assert is_lower_bound(run, "latency_ms_mean") == is_bound
+    assert (run["latency_ms_mean"] == pytest.approx(2000, rel=0.05)) != is_bound
+
+
 def test_a_lower_bound_is_marked_and_gets_no_more_repeats() -> None:
     found = measure(faults="3 pause host leader")
     assert theme.measured(found, P99).startswith("\N{GREATER-THAN OR EQUAL TO}")
