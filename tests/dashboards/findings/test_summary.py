@@ -193,10 +193,10 @@ def test_only_valid_repeats_count() -> None:
 def test_latencies_are_compared_at_similar_throughput() -> None:
     runs = faster(runs_of(clients=(10, 1000)), "spaxos", 1.02)
     slow = runs["protocol"] == "jpaxos"
-    runs["latency_ms_mean"] = slow.map({True: 4.0, False: 2.0}) * (1 + (runs["clients"] > 10))
+    runs["latency_ms_mean"] = slow.map({True: 400.0, False: 200.0}) * (1 + (runs["clients"] > 10))
     fact = fact_of(runs, "10.0", "requests/s")
     assert facts(fact.value) == ["S-Paxos", "50%"]
-    assert facts(fact.text) == ["8.00", "JPaxos", "4.00", "S-Paxos"]
+    assert facts(fact.text) == ["800", "JPaxos", "400", "S-Paxos"]
 
 
 def test_each_compared_latency_was_measured() -> None:
@@ -207,14 +207,14 @@ def test_each_compared_latency_was_measured() -> None:
 
 @pytest.mark.parametrize(
     ("latency_ms", "value"),
-    [(4.0, ["JPaxos", "75%"]), (1.05, []), (0.5, ["S-Paxos", "50%"])],
+    [(400.0, ["JPaxos", "75%"]), (105.0, []), (50.0, ["S-Paxos", "50%"])],
 )
 def test_the_price_of_the_faster_protocol_is_its_latency_with_few_clients(
     latency_ms: float, value: list[str]
 ) -> None:
     """A single client does not count, because it is beside the leader."""
     runs = faster(runs_of(clients=(1, 3, 500, 1000)), "spaxos", 2)
-    latencies = runs["protocol"].map({"jpaxos": 1.0, "spaxos": latency_ms})
+    latencies = runs["protocol"].map({"jpaxos": 100.0, "spaxos": latency_ms})
     fact = fact_of(runs.assign(latency_ms_mean=latencies), "3", "clients")
     assert (facts(fact.value), fact.settings) == (value, {"clients": 3})
 
