@@ -395,6 +395,8 @@ def check(
     if mutants:
         options.refuse(given - {"mutants", "address"}, "cannot be combined with --mutants")
         return command.test_mutants(address)
+    for remark in command.remarks_on_scenario(protocol or [], faults):
+        options.note(remark)
     if seed is None:
         options.refuse(given & {"trace", "without", "requests"}, "needs --seed")
         seed_range = command.parse_seeds(seeds)

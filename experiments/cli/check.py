@@ -10,16 +10,18 @@ The command has three modes:
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from rich.table import Table
 from rich.text import Text
 
 from actors.checker.mutant import DetectedMutant, find_failing_seed
 from actors.checker.mutants import MUTANTS
+from actors.checker.nemesis import CATALOGUE
 from actors.checker.scenarios import Case, Outcome, run_case
 from actors.checker.violations import Severity, checker_of, proof_of, severity
 from actors.plugins.spelling import counted
+from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.simulation.trace import Event
 from experiments.checking import case_options, workers
 from experiments.checking.case_options import SEED_MAX, describe, playground_link
@@ -27,6 +29,7 @@ from experiments.checking.evidence import as_lines, with_causes
 from experiments.checking.minimizing import minimize
 from experiments.checking.seeds import CheckResult, check_seeds, describe_coverage
 from experiments.errors import EXIT_FAILED, ArgumentError
+from experiments.results.word_lists import listed
 from experiments.terminal import Terminal
 
 ALIKE_MAX = 5
@@ -54,6 +57,31 @@ def parse_seeds(text: str) -> range:
         expected = f"must be A..B with 0 <= A <= B <= {SEED_MAX}, such as 1..1000"
         raise ArgumentError("seeds", text, expected)
     return seeds
+
+
+def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str]:
+    """Yield a sentence for each way in which protocols cannot do what a scenario is meant to test.
+
+    Empty `protocols` stand for all shipped ones. Raise InputError for an unknown name.
+    """
+    case_options.check_names(protocols, (), scenario)
+    if scenario not in CATALOGUE:
+        return
+    declared = CATALOGUE[scenario]
+    found = {name: PROTOCOLS.find(name) for name in protocols or replicated_protocols()}
+    if unsuited := [name for name, protocol in found.items() if not declared.suits(protocol)]:
+        yield (
+            f"--faults {scenario} is made for other protocols than {listed(unsuited)}. "
+            "Its faults are injected, but what they aim at is not tested there"
+        )
+    crash_model = declared.settings.get("crash_model")
+    if isinstance(crash_model, str):  # Of a tuple, each case draws one.
+        lacking = [name for name, each in found.items() if crash_model not in each.crash_models]
+        if lacking:
+            yield (
+                f"--faults {scenario} needs the crash model {crash_model}. "
+                f"For {listed(lacking)}, the strongest declared one replaces it"
+            )
 
 
 # --- Many seeds ---------------------------------------------------------------------------------

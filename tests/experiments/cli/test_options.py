@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner, Result
 
-from experiments.cli import advise, bench, run, tune
+from experiments.cli import advise, bench, check, run, tune
 from experiments.cli.app import app
 from experiments.errors import RunFailed
 from experiments.jobs import submit
@@ -25,6 +25,8 @@ def _without_runs(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "free.toml").write_text("[base]\nreplicas = 5")
     for module, name in ((run, "run_suite"), (tune, "tune"), (bench, "RayBackend")):
         monkeypatch.setattr(module, name, stop)
+    monkeypatch.setattr(check, "check_seeds", stop)
+    monkeypatch.setattr(check, "replay", stop)
     monkeypatch.setattr(submit, "submit", stop)
     monkeypatch.setattr(advise, "advise", stop)
     monkeypatch.setattr(reproduce, "reproduce", stop)
@@ -57,6 +59,9 @@ def _notes(result: Result) -> list[str]:
         ("tune tuning --p99-ms 5 --set p99_ms_max=9", "p99_ms_max"),
         ("bench --replicas 3 --replicas 5", "--replicas"),
         ("bench --seconds 1 --set duration_s=2", "--seconds"),
+        ("check --faults groups --protocol raft --protocol mencius", "than mencius."),
+        ("check --faults skips --protocol jpaxos --seed 1", "than jpaxos."),
+        ("check --faults epoch --protocol jpaxos --protocol raft", "For raft,"),
         ("list settings --all", "--all"),
         ("figure a throughput --with b --runs 1:x", "b "),
         ("testbed run --hosts 1 --hosts 2 no-such-program", "--hosts"),
@@ -72,6 +77,8 @@ def test_an_option_without_effect_is_named_in_a_note(line: str, named: str) -> N
     [
         "run demo --set clients=[64,128] --set replicas=5 --parallel 2",
         "run free.toml --peak --precision 5 --set repeats_max=5 --set loads_below_peak=2",
+        "check --faults groups --protocol raft",
+        "check --faults all",
         "reproduce --figure messages --figure throughput-clients --address local",
         "bench --clients 1 --clients 2 --set replicas=5",
         "testbed run no-such-program --hosts 1 --hosts 2",
