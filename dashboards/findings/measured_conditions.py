@@ -22,7 +22,7 @@ from experiments.results.rows import Point, RunOrPoint, points_in
 from experiments.results.word_lists import listed
 from experiments.suite.run_config import config_of
 
-_BESIDE_HOST_0 = "beside host 0"
+BESIDE_HOST_0 = "beside host 0"
 
 _UNITS = {
     "link": "{} Mbit/s",
@@ -67,10 +67,10 @@ def where_clients_were(points: Sequence[RunOrPoint]) -> str:
     }
     if len(phrases) == 1:
         return phrases.pop()
-    return _BESIDE_HOST_0 if all(map(_has_clients_beside_host_0, points)) else ""
+    return BESIDE_HOST_0 if all(map(has_clients_beside_host_0, points)) else ""
 
 
-def _has_clients_beside_host_0(point: RunOrPoint) -> bool:
+def has_clients_beside_host_0(point: RunOrPoint) -> bool:
     """Return whether a point has regions and a single client actor, which is in the first one."""
     return bool(point["regions"]) and point["client_actors"] == 1
 
@@ -97,8 +97,8 @@ def _regions_sentence(points: Sequence[Point]) -> str:
     clients = where_clients_were(in_regions)
     if not clients:
         return f"{opening} were in several regions, and the places of the clients varied."
-    are_beside_host_0 = all(map(_has_clients_beside_host_0, in_regions))
-    beside = f", {_BESIDE_HOST_0}" if are_beside_host_0 and clients != _BESIDE_HOST_0 else ""
+    are_beside_host_0 = all(map(has_clients_beside_host_0, in_regions))
+    beside = f", {BESIDE_HOST_0}" if are_beside_host_0 and clients != BESIDE_HOST_0 else ""
     return f"{opening} were in several regions, and the clients were {clients}{beside}."
 
 

@@ -14,7 +14,12 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.measured_conditions import hosts_of, where_clients_were
+from dashboards.findings.measured_conditions import (
+    BESIDE_HOST_0,
+    has_clients_beside_host_0,
+    hosts_of,
+    where_clients_were,
+)
 from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.wording import protocol_names, sentence
@@ -230,10 +235,11 @@ def _load_phrase(runs: pd.DataFrame) -> str:
 
 
 def _clients_phrase(runs: pd.DataFrame) -> str:
-    in_regions = runs.query("regions != ''")
-    place = where_clients_were(runs_in(runs))
-    if not place and len(in_regions) and in_regions["client_actors"].eq(1).all():
-        place = "beside host 0"
+    rows = runs_in(runs)
+    in_regions = [row for row in rows if row["regions"]]
+    place = where_clients_were(rows)
+    if not place and in_regions and all(map(has_clients_beside_host_0, in_regions)):
+        place = BESIDE_HOST_0
     return f"clients {place}" if place else ""
 
 
