@@ -14,6 +14,7 @@ from experiments.suite.region_file.titles import (
     names_in,
     region_name,
     unit_in,
+    unit_of_table,
 )
 from experiments.suite.text_tables import Row
 
@@ -29,10 +30,12 @@ def find_matrix(rows: Sequence[Row]) -> Table | None:
     # The language R writes no corner, and spaces cannot show an empty one.
     if name_of(header) in _row_names(body) or header.is_right_of(body):
         header = header.with_empty_corner()
-    if header.is_spaced:
-        body = _align(body, header)
     corner, *column_titles = header.cells
-    return _read_matrix(column_titles, body, unit_in([*titles_above, corner]))
+    footnotes = [row.text for row in rows[index + 1 :] if _is_footnote(row, header)]
+    body = [row for row in body if not _is_footnote(row, header)]
+    if header.is_spaced:
+        body = [row.below(header) for row in body]
+    return _read_matrix(column_titles, body, unit_of_table([*titles_above, corner], footnotes))
 
 
 def _find_header(rows: Sequence[Row]) -> int | None:
@@ -59,16 +62,17 @@ def _row_names(rows: Sequence[Row]) -> set[str]:
     return {name_of(row) for row in rows if not row.is_comment} - {""}
 
 
-def _align(body: Sequence[Row], header: Row) -> list[Row]:
-    """Move cells that spaces separate below their titles, and drop the rows of mere text."""
-    regions = names_in(header)
-    return [row.below(header) for row in body if has_times(row) or name_of(row) in regions]
+def _is_footnote(row: Row, header: Row) -> bool:
+    """Return whether a row below the header is mere text."""
+    if row.is_comment:
+        return True
+    if name_of(row) in names_in(header)[1:]:  # The row of a triangular matrix may be empty.
+        return False
+    return not has_times(row) if row.is_spaced else len(row.cells) == 1
 
 
 def _read_matrix(column_titles: Sequence[str], body: Sequence[Row], default_unit: str) -> Table:
     columns = [region_name(title) for title in column_titles]
-    # A row with a single cell is a footnote, unless it is the empty row of a triangular matrix.
-    body = [row for row in body if len(row.cells) > 1 or name_of(row) in columns]
     remarks = _columns_of_remarks(columns, body)
     columns = [name for name in columns if name not in remarks]
 

@@ -10,7 +10,7 @@ from experiments.suite.region_file.titles import (
     name_of,
     names_in,
     region_name,
-    unit_in,
+    unit_of_table,
 )
 from experiments.suite.text_tables import Row
 
@@ -23,10 +23,16 @@ def find_pairs(rows: Sequence[Row]) -> Table | None:
         return None
     regions = {name for row in rows if is_pair(row) for name in names_in(row)[:2]}
     start = next(index for index, row in enumerate(rows) if _is_meant_as_pair(row, regions))
-    unit = unit_in([title.text for title in rows[:start]])
+    titles = rows[:start]
+    headings = [row.text for row in titles]
+    # The third cell of a header is the title of the times.
+    if titles and len(titles[-1].cells) == 3:
+        headings.append(titles[-1].cells[2])
+    footnotes = [row for row in rows[start:] if _is_footnote(row, regions)]
+    unit = unit_of_table(headings, [row.text for row in footnotes])
     table = Table()
     for row in rows[start:]:
-        if not (row.is_comment or _is_footnote(row, regions)):
+        if not _is_footnote(row, regions):
             table.add(_read_pair(row, unit))
     table.names = list(dict.fromkeys(name for pair in table.cells for name in pair))
     return table
@@ -47,12 +53,16 @@ def _is_meant_as_pair(row: Row, regions: Collection[str]) -> bool:
     if row.is_comment:
         return False
     words = re.split(r"[\s,;|]+", row.cells[0]) if len(row.cells) == 1 else row.cells
+    if row.is_spaced and len(words) > 3 and is_time(words[-1]):  # One name has several words.
+        return any(region_name(word) in regions for word in (words[0], words[-2]))
     known_regions = [word for word in words[:2] if region_name(word) in regions]
     ends_with_time = len(words) == 3 and words[-1][:1].isdigit()
     return len(known_regions) == 2 or (len(known_regions) == 1 and ends_with_time)
 
 
 def _is_footnote(row: Row, regions: Collection[str]) -> bool:
+    if row.is_comment:
+        return True
     if _is_meant_as_pair(row, regions):
         return False
     # If spaces separate the cells, each word of a sentence is a cell.
@@ -67,9 +77,10 @@ def _read_pair(row: Row, unit: str) -> Cell:
             f"line {row.line}: {brief(row.text)!r} must have the separators of the other rows"
         )
     if len(row.cells) > 3:
+        hint = ", and each name must be one word, such as new-york" if row.is_spaced else ""
         raise ValueError(
             f"line {row.line}: {brief(row.cells[3])!r} is one cell too many; "
-            "a row must have two regions and their round trip"
+            f"a row must have two regions and their round trip{hint}"
         )
     source, target = names_in(row)[:2]
     time = row.cells[2] if len(row.cells) == 3 else ""

@@ -20,6 +20,7 @@ MARKDOWN = """\
 | south | 41 | | 120 |
 | west | 90 | 120 | |
 """
+IN_SECONDS = "| from | south | west |\n|-|-|-|\n| north | 0.0405 | 0.09 |\n| south | | 0.12 |\n"
 ALIGNED = """\
        north  south  west
 north          40.5    90
@@ -49,6 +50,16 @@ FORMS = {
     "units in cells": re.sub(r"\d+", r"\g<0> ms", MATRIX).replace("120 ms", "0.12s"),
     "a unit in the corner": "RTT (s),south,west\nnorth,0.0405,0.09\nsouth,,0.12",
     "a unit in the title": "Pings in \u00b5s\n\n" + re.sub(r"\d+", r"\g<0>000", MATRIX),
+    "a unit before a colon": f"Round trips in seconds:\n\n{IN_SECONDS}",
+    "a unit in italics": f"_Round trips in seconds_\n\n{IN_SECONDS}",
+    "a unit in a caption below": f"{IN_SECONDS}\nTable 1: round trips in seconds\n",
+    "a unit below pairs": "north south 0.0405\nnorth west 0.09\nsouth west 0.12\nAll are in s.\n",
+    "a unit as the corner": IN_SECONDS.replace("from", "s"),
+    "a unit in the corner and another below": f"{MARKDOWN}\nThe pauses were given in seconds.\n",
+    "plurals in brackets": MATRIX.replace("from", "Region(s)") + "Measured by our host(s)\n",
+    "a unit without a space": IN_SECONDS.replace("from", "RTT(s)"),
+    "a duration in a title": f"Pinged for 60 seconds\n{MATRIX}",
+    "a footnote on one-way delays": f"{MARKDOWN}\nHalve them for one-way delays.\n",
     "units in the header": MATRIX.replace("south,west", "south (ms),west [ms]"),
     "decimal commas": SYMMETRIC.replace(",", ";").replace(".", ","),
     "a column of remarks": MATRIX.replace("west\n", "west,notes\n").replace("90\n", "90,new\n"),
@@ -130,6 +141,12 @@ ERRORS = {
     MATRIX + "Average,65,80,105\n": "line 5: the row average has no column",
     MATRIX.replace("west,90", "wset,90"): "line 4: the row wset has no column, and the column west",
     MATRIX.replace("from", "one-way delay"): "round-trip",
+    f"{MATRIX}Table 1: one-way delays\n": "'Table 1: one-way delays': must have round-trip",
+    f"Seconds between regions\n{IN_SECONDS}": "'Seconds between regions' may name the unit",
+    f"{PAIRS}Unit: microseconds\n": "'Unit: microseconds' may name the unit",
+    "a b 9\nnew york a 90\nnew york b 80\n": "line 2: '90' is one cell too many",
+    "new york b 80\na b 9\n": "line 1: '80' is one cell too many",
+    "b new york 80\na b 9\n": "such as new-york",
     ",a,b,c\na,21,14\nb,21,33\nc,14,33\n": "line 2, from a to a: '21' seems to belong further",
     "rtt fra iad sin\nfra 100 160\niad 100 220\nsin 160 220\n": "line 2, from fra to fra: '100'",
     "north south west\nnorth 40 90\nsouth 120\n": "line 2: '90' is not below one title",
@@ -170,14 +187,20 @@ def test_a_run_is_identified_by_the_round_trips_and_not_by_their_file(tmp_path: 
     [
         *[(title, "0.22") for title in ("RTT_s", "RTT (Seconds)", "RTT (S)", "Time In Secs")],
         *[(title, "220000") for title in ("Latency_us", "RTT_US", "RTT [usec]")],
+        *[(title, "0.22") for title in ("RTT/s", "seconds", '"RTT, s"', "Latency: sec")],
+        *[(title, "220000") for title in ("RTT \u00b5s", "\u00b5s", "us", "ping us")],
     ],
 )
-def test_a_unit_in_a_title_may_have_capitals(tmp_path: Path, title: str, time: str) -> None:
+def test_a_title_may_name_a_unit_in_any_ordinary_way(tmp_path: Path, title: str, time: str) -> None:
     assert read(tmp_path, f"from,to,{title}\nnorth,south,{time}\n") == "north south 220"
 
 
 @pytest.mark.parametrize(
-    "title", ["Latency in US regions", "Round trips from Halifax (NS)", "Latency in S. America"]
+    "title",
+    [
+        *("Latency in US regions", "Round trips from Halifax (NS)", "Latency in S. America"),
+        *("Latency us to eu", "Latency, US", "latency_us_east", "NS"),
+    ],
 )
 def test_the_abbreviation_of_a_place_is_no_unit(tmp_path: Path, title: str) -> None:
     text = f"{title}\n,Ohio (US),Halifax (NS)\nOhio (US),0,30\nHalifax (NS),30,0\n"
