@@ -63,7 +63,7 @@ def read_events(path: Path) -> EventFile:
     text = _read_text(path)
     events = []
     has_nemesis = False
-    for line, fields in _of_one_test(_records(text)):
+    for line, fields in _until_time_restarts(_until_index_restarts(_records(text))):
         if _is_of_nemesis(fields):
             has_nemesis = True
         else:
@@ -90,11 +90,14 @@ def _read_text(path: Path) -> str:
 _Fields = Mapping[Any, Any]
 """The fields of an event by their names, which have no colon."""
 
+_Record = tuple[int, _Fields]
+"""The first line of an event, and its fields."""
+
 _TYPES = ("invoke", "ok", "fail", "info")
 _FUNCTIONS = ("read", "write", "cas")
 
 
-def _of_one_test(records: Iterable[tuple[int, _Fields]]) -> Iterator[tuple[int, _Fields]]:
+def _until_index_restarts(records: Iterable[_Record]) -> Iterator[_Record]:
     """Yield records. Raise LineError where the `:index`, which counts a test's events, restarts."""
     has_counted = True
     first: Any = None
@@ -110,6 +113,24 @@ def _of_one_test(records: Iterable[tuple[int, _Fields]]) -> Iterator[tuple[int, 
         if first is None:
             first = index
         last = index
+        yield line, fields
+
+
+def _until_time_restarts(records: Iterable[_Record]) -> Iterator[_Record]:
+    """Yield records. Raise LineError where the `:time` of a client's invocations restarts.
+
+    A client invokes one operation after the other, while different clients may be logged out of
+    order. A clock may be set back a little, so the time must fall nearer to its start than its end.
+    """
+    spans: dict[int, tuple[float, float]] = {}  # The first and the latest time of each client.
+    for line, fields in records:
+        process, time = fields.get("process"), fields.get("time")
+        is_invocation = _strip_keyword(fields.get("type")) == "invoke"
+        if is_invocation and type(process) is int and isinstance(time, int | float):
+            first, latest = spans.get(process, (time, time))
+            if time - first < latest - time and first < latest:
+                raise _second_test(line)
+            spans[process] = first, time
         yield line, fields
 
 
@@ -185,7 +206,7 @@ _LOG_TEST = re.compile(r"jepsen\.core\b[\s:-]*Running test")
 """What Jepsen logs when a test begins."""
 
 
-def _records(text: str) -> Iterator[tuple[int, _Fields]]:
+def _records(text: str) -> Iterator[_Record]:
     """Detect the form of a text. Return the first line and the fields of each of its events."""
     if _is_json(text):
         return _json_records(text)
@@ -198,7 +219,7 @@ def _is_json(text: str) -> bool:
     return bool(_JSON_START.match(text, 0, _HEAD_CHARACTERS))
 
 
-def _edn_records(text: str) -> Iterator[tuple[int, _Fields]]:
+def _edn_records(text: str) -> Iterator[_Record]:
     for line, item in edn.read_items(text):
         record = item.element if isinstance(item, edn.Tagged) else item
         if not isinstance(record, edn.Map):
@@ -207,7 +228,7 @@ def _edn_records(text: str) -> Iterator[tuple[int, _Fields]]:
         yield line, {_strip_keyword(key): value for key, value in record.items()}
 
 
-def _json_records(text: str) -> Iterator[tuple[int, _Fields]]:
+def _json_records(text: str) -> Iterator[_Record]:
     """Yield the objects of an array, or of JSON Lines."""
     decoder = json.JSONDecoder(strict=False)
     line = 1
@@ -237,7 +258,7 @@ def _json_fields(record: object) -> _Fields:
     return record
 
 
-def _log_records(text: str) -> Iterator[tuple[int, _Fields]]:
+def _log_records(text: str) -> Iterator[_Record]:
     """Yield the events of clients among the lines of a log.
 
     Any text after the value is the error that the operation has reported.

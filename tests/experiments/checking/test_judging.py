@@ -272,6 +272,27 @@ def test_an_index_that_counts_anew_shows_a_second_test(
     assert _judge(maps % tuple(indexes.split()), tmp_path)[0] == code
 
 
+@pytest.mark.parametrize(
+    ("times", "code"),
+    [
+        ("10 20 30 40 12 22", 2),
+        ("10 20 30 40 50 60", 0),
+        ("10 20 30 40 29 60", 0),  # The clock was set back.
+        ("10 1 30 1 50 1", 0),  # A completion states the latency.
+        ("0 0 0 0 0 0", 0),
+    ],
+)
+def test_a_time_that_begins_anew_shows_a_second_test(times: str, code: int, tmp_path: Path) -> None:
+    maps = _text(f"{WRITE}; {WRITE}; {WRITE}").replace("}", ", :time %s}")
+    assert _judge(maps % tuple(times.split()), tmp_path)[0] == code
+
+
+def test_the_times_of_different_clients_may_be_out_of_order(tmp_path: Path) -> None:
+    reads = "; ".join(f"{client} invoke read nil; {client} ok read nil" for client in range(3))
+    maps = _text(reads).replace("}", ", :time %s}")
+    assert _judge(maps % (10, 20, 30, 40, 5, 50), tmp_path)[0] == 0
+
+
 def test_unusual_tokens_in_ignored_fields_do_not_refuse_a_file(tmp_path: Path) -> None:
     odd = '[#object[a.B 0x1f "x"] #"\\d+" #\'a/b 1/2 \\} #<Foo bar> {:no route :to} ::a ##Inf]'
     assert _judge(_text(f"{WRITE}, :trace {odd}"), tmp_path)[0] == 0
