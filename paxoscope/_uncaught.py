@@ -1,7 +1,6 @@
 """Ends a program with one line if it does not catch an error of Paxoscope."""
 
 import sys
-from traceback import walk_tb
 from types import TracebackType
 
 from experiments import errors
@@ -16,6 +15,8 @@ def _show_uncaught(
     if not isinstance(error, errors.OneLine):
         _previous_hook(kind, error, stack)
         return
+    from traceback import walk_tb  # noqa: PLC0415 # At the start, it may find a user's token.py.
+
     from experiments.terminal import visible  # noqa: PLC0415 # Takes a tenth of a second.
 
     places = [

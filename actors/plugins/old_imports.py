@@ -2,11 +2,13 @@
 
 An old name leads to the very same module as the new one, so classes keep their identity. Each top
 package imports this module, which installs the finder.
+
+Under `python -m`, a user's `random.py` would still shadow Python's own here. So this module avoids
+`importlib.abc`, which imports that and many others.
 """
 
 import sys
 from importlib import import_module
-from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
@@ -151,12 +153,17 @@ def new_name(name: str) -> str | None:
     return f"{new_package}.{module}" if new_package else None
 
 
-class _OldNames(Loader):
+class _OldNames:
     """Finds and loads a module by its old name."""
 
     def find_spec(self, name: str, *_: object) -> ModuleSpec | None:
         new = new_name(name)
-        return ModuleSpec(name, self, loader_state=new) if new and find_spec(new) else None
+        if not (new and find_spec(new)):
+            return None
+        return ModuleSpec(name, self, loader_state=new)  # type: ignore[arg-type] # See the top.
+
+    def create_module(self, _: ModuleSpec) -> None:
+        """Let Python create a module, which `exec_module` then replaces."""
 
     def exec_module(self, module: ModuleType) -> None:
         assert module.__spec__ is not None

@@ -24,7 +24,7 @@ SIMULATIONS = (
 def test_commands_and_their_workers_ignore_modules_of_the_working_folder(
     package: str, command: str, tmp_path: Path
 ) -> None:
-    for name in ("signal", "socket", "selectors", "queue", "numpy"):
+    for name in ("signal", "socket", "selectors", "queue", "numpy", "random", "token", "math"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit(f'{__file__} was imported')")
     shutil.copy(ROOT / "tests/released/program/small_quorum.py", tmp_path)
     ended = run(*command.split(), program=[sys.executable, "-m", package], folder=tmp_path)
