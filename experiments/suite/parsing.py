@@ -110,9 +110,9 @@ def _toml_hint(error: Exception) -> str:
 
 
 def _is_empty(document: Mapping[str, Any]) -> bool:
-    """Return whether the TOML document of a suite says nothing about its runs."""
+    """Return whether the TOML document of a suite says nothing about what to run."""
     stated = {key for key, value in document.items() if value != {}}
-    return stated <= {"name", "description", "revision"}
+    return stated <= {"name", "description", "revision", "repeats", "repeats_max", "precision"}
 
 
 def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -> Suite:

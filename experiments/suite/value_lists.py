@@ -82,9 +82,13 @@ def split_names(text: str) -> list[str]:
 
 
 def with_commas_restored(parts: Sequence[str], names: Collection[str]) -> list[str]:
-    """Return a list in which parts that make sense only together are one of the `names` again."""
+    """Return a list whose commas are where these `names` have them.
+
+    Parts that make sense only together become one name again, and a part that makes sense only as
+    several names is split.
+    """
     by_parts = {tuple(part.strip() for part in name.split(",")): name for name in names}
-    restored = list(parts)
+    restored = [name for part in parts for name in _as_names(part, names)]
     for name_parts, name in by_parts.items():
         if all(part in names for part in name_parts):
             continue
@@ -92,6 +96,16 @@ def with_commas_restored(parts: Sequence[str], names: Collection[str]) -> list[s
             if tuple(restored[start : start + len(name_parts)]) == name_parts:
                 restored[start : start + len(name_parts)] = [name]
     return restored
+
+
+def _as_names(part: str, names: Collection[str]) -> list[str]:
+    """Return the `names` between the commas of a text that is none itself, or else the text."""
+    if part not in names:
+        for comma in re.finditer(",", part):
+            first, rest = part[: comma.start()], _as_names(part[comma.end() :], names)
+            if all(each in names for each in (first, *rest)):
+                return [first, *rest]
+    return [part]
 
 
 def join(values: Sequence[Value]) -> str:

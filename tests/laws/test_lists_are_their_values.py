@@ -85,6 +85,6 @@ def test_a_list_of_cases_is_its_names(draw: Draw) -> None:
     document = {"name": "laws", "cases": cases}
     for _ in range(LISTS):
         chosen = draw.sample(names, draw.randint(1, 4))
-        text = draw.choice((",", ", ")).join(chosen)
+        text = "".join(name + draw.choice((",", ", ")) for name in chosen).rstrip(", ")
         one_by_one = run_ids(*(parse(document, [f"case={name}"]) for name in chosen))
         assert run_ids(parse(document, [f"case=[{text}]"])) == one_by_one, text

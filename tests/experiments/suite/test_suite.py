@@ -360,7 +360,9 @@ def test_a_name_is_one_line_of_text(tmp_path: Path) -> None:
             load_suite(_write(tmp_path, f'name = "{name}"'))
 
 
-@pytest.mark.parametrize("text", ["", "# soon\n", "[base]\n[axes]\n", 'description = "mine"'])
+@pytest.mark.parametrize(
+    "text", ["", "# soon\n", "[base]\n[axes]\n", 'description = "mine"', "repeats = 2"]
+)
 def test_a_suite_without_settings_is_refused_unless_overrides_have_some(
     tmp_path: Path, text: str
 ) -> None:
