@@ -80,6 +80,7 @@ UNITS: Mapping[str, Mapping[str, Decimal]] = {
     },
     "mbit": {f"{prefix}bit/s": size / _PREFIXES["M"] for prefix, size in _PREFIXES.items()},
     "mb": {"MB/s": Decimal(1), "GB/s": Decimal(1000)},
+    "megabytes": {"MB": Decimal(1), "GB": Decimal(1000)},
     "rps": {
         "requests/s": Decimal(1),
         **_PREFIXES,

@@ -326,6 +326,8 @@ def advise(
         "load_rps": load,
         "p99_ms": p99,
     }
+    for number in (link, request, cpu, execution, cores, delay, load, p99):
+        options.note_thousands(number or "")
     return command.run(question, options.overrides(settings), out)
 
 
@@ -438,7 +440,9 @@ def list_all(
 @app.command(rich_help_panel=_RUN)
 def tune(
     suite: options.SuiteName,
-    p99_ms: Annotated[float, option("MS", "Limit on the 99th percentile latency.", min=0.001)],
+    p99_ms: Annotated[
+        float, options.quantity("MS", "Limit on the 99th percentile latency.", unit="ms", min=0.001)
+    ],
     trials: Annotated[int, option("N", "Points to try for each protocol and case.", min=1)] = 40,
     out: options.Out = None,
     settings: options.Settings = None,
@@ -501,7 +505,8 @@ def bench(
     ] = None,
     replicas: Annotated[int | None, option("N", "Number of replicas. Default: 3.")] = None,
     seconds: Annotated[
-        float | None, option("S", "Length of the measurement window. Default: 3.")
+        float | None,
+        options.quantity("S", "Length of the measurement window. Default: 3.", unit="s"),
     ] = None,
     settings: options.Settings = None,
     json_file: options.JsonFile = None,
@@ -541,9 +546,10 @@ def compare(
     folder_b: Annotated[Path, argument("B", "Result folder to compare with it.")],
     threshold: Annotated[
         float,
-        option(
+        options.quantity(
             "PERCENT",
             "Accepted loss of throughput, and accepted rise of the 99th percentile latency.",
+            unit="precision",
         ),
     ] = 5.0,
 ) -> int:
@@ -722,9 +728,17 @@ def grade(
     hint: Annotated[
         int | None, option("N", "With one file: show a hint. 3 reveals the most.", min=1, max=3)
     ] = None,
-    seconds: Annotated[int, option("S", "CPU time limit for each file.", min=1, max=3600)] = 30,
+    seconds: Annotated[
+        int,
+        options.quantity(
+            "S", "CPU time limit for each file.", unit="s", is_whole=True, min=1, max=3600
+        ),
+    ] = 30,
     memory_mb: Annotated[
-        int, option("MB", "Memory limit for each file.", "--memory", min=50)
+        int,
+        options.quantity(
+            "MB", "Memory limit for each file.", "--memory", unit="megabytes", is_whole=True, min=50
+        ),
     ] = 500,
     json_file: options.JsonFile = None,
     csv_file: Annotated[

@@ -7,13 +7,16 @@ No option is ignored in silence. `refuse` ends a command that would not do what 
 """
 # ruff: noqa: PLC0415 # Slow modules are imported late, so that the help appears quickly.
 
+import math
 from collections.abc import Collection
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
 from actors.operating_system import expand_home
+from actors.plugins import spelling
 from experiments.errors import InputError
 from experiments.terminal import Terminal
 
@@ -26,6 +29,47 @@ def option(metavar: str, description: str, *names: str, **checks: Any) -> Any:
     """Return an option with a value. By default, it has the name of its parameter."""
     checks.setdefault("callback", _expand_paths)
     return typer.Option(*names, metavar=metavar, help=description, **checks)
+
+
+def quantity(
+    metavar: str, description: str, *names: str, unit: str, is_whole: bool = False, **limits: float
+) -> Any:
+    """Return an option for a number in a unit of `spelling.UNITS`, or with a unit of its own.
+
+    The `limits` are `min` and `max`. Typer shows them, but leaves their check to the parser.
+    """
+    low, high = limits.get("min", -math.inf), limits.get("max", math.inf)
+
+    def parse(text: str | float) -> float:
+        number = _parse_quantity(str(text), unit)
+        if limits and not low <= number <= high:
+            upper = f" to {high:,g}" if "max" in limits else ""
+            raise typer.BadParameter(f"must be a number from {low:,g}{upper}")
+        if is_whole and not number.is_integer():
+            raise typer.BadParameter(f"must be a whole number, but is {number:g}")
+        return int(number) if is_whole else number
+
+    return option(metavar, description, *names, parser=parse, **limits)
+
+
+def _parse_quantity(text: str, unit: str) -> float:
+    with suppress(ValueError):
+        return float(text)
+    try:
+        number = spelling.parse_number(text, unit)
+    except ValueError as error:
+        units = ", ".join(spelling.UNITS[unit])
+        raise typer.BadParameter(f"must be a number, which may have a unit: {units}") from error
+    note_thousands(text)
+    return float(number)
+
+
+def note_thousands(text: str) -> None:
+    """Note how a number such as 64,128 is read, which may be meant as a list or as a fraction."""
+    from experiments.suite.value_lists import without_thousands
+
+    if spelling.is_number(text) and (number := without_thousands(text)) != text:
+        note(f"{text} is read as one value, {number}")
 
 
 def argument(metavar: str, description: str) -> Any:

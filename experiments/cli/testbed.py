@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from experiments.cli.options import argument, option, refuse, typed
+from experiments.cli.options import argument, option, quantity, refuse, typed
 from experiments.errors import InputError
 from experiments.testbed import cgroups
 from experiments.testbed.network import RATE_MBIT_S_MAX, Limits
@@ -17,10 +17,11 @@ app = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine."
 _Hosts = Annotated[int, option("N", "Number of hosts, beside the head.", min=1, max=100)]
 _Rate = Annotated[
     float,
-    option(
+    quantity(
         "MBIT",
         "Bandwidth of a host in each direction. 0 means no limit.",
         "--rate-mbit-s",
+        unit="mbit",
         min=0,
         max=RATE_MBIT_S_MAX,
     ),

@@ -45,6 +45,8 @@ def _notes(result: Result) -> list[str]:
     ("line", "named"),
     [
         ("run demo --set clients=64,128", "64128"),
+        ("advise --load 64,128", "64128"),
+        ("tune tuning --p99-ms 1,500", "1500"),
         ("run demo --set clients=64 --set clients=128", "--set clients=64 "),
         ("run demo --precision 5 --set precision=2", "--set precision=2"),
         ("run demo --no-peak --set peak=true", "--set peak=true"),
@@ -127,3 +129,32 @@ def test_a_hint_for_several_files_is_named_in_a_note(tmp_path: Path) -> None:
         (tmp_path / "class" / student / "essay.txt").write_text("later")
     (note,) = _notes(_invoke("grade class --hint 1"))
     assert "--hint" in note
+
+
+@pytest.mark.parametrize(("typed", "p99_ms"), [("30s", 30_000), ("500 us", 0.5), (".5", 0.5)])
+def test_an_option_takes_its_number_with_a_unit(
+    typed: str, p99_ms: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    given = []
+    monkeypatch.setattr(tune, "run", lambda *_, **options: given.append(options["p99_ms"]))
+    _invoke(f"tune tuning --p99-ms '{typed}'")
+    assert given == [p99_ms]
+
+
+@pytest.mark.parametrize(
+    ("line", "hint"),
+    [
+        ("tune tuning --p99-ms 5kB", " ms,"),
+        ("bench --seconds long", " s"),
+        ("compare a b --threshold 5s", "%"),
+        ("testbed up --rate-mbit-s fast", "Mbit/s"),
+        ("grade a.py --memory 2s", "MB"),
+        ("grade a.py --seconds 1500ms", "1.5"),
+        ("grade a.py --seconds 2h", "3,600"),
+        ("tune tuning --p99-ms nan", "0.001"),
+    ],
+)
+def test_the_refusal_of_a_number_says_what_it_may_be(line: str, hint: str) -> None:
+    result = _invoke(line)
+    assert result.exit_code == 2
+    assert hint in result.stderr
