@@ -137,8 +137,10 @@ def low_load_layout(points: pd.DataFrame) -> Layout:
     where = {
         key: first[key] for key in ("clients", "request_bytes", _NETWORK) if varies(points[key])
     }
+    # The load is stated even if a search has chosen it. Its other choices tell no bars apart.
+    tuned = fewest_clients["tuned"].str.removeprefix("clients").str.lstrip()
     return place_settings(
-        fewest_clients.assign(peak_role="", tuned=""),
+        fewest_clients.assign(peak_role="", tuned=tuned),
         View(where=where),
         x="replicas",
         directions=[],
@@ -198,7 +200,8 @@ def relief(points: pd.DataFrame) -> go.Figure:
     networks = sorted(all_gains[_NETWORK].unique())
     latency_row = len(protocols) + 1
     idle = low_load_layout(points)
-    figure = _empty_grid(relief.title, protocols, networks, idle.note)
+    idle_settings = "; ".join(each.text for each in idle.printed)
+    figure = _empty_grid(relief.title, protocols, networks, idle_settings)
     for row, protocol in enumerate(protocols, 1):
         for column, network in enumerate(networks, 1):
             is_in_map = (all_gains["protocol"] == protocol) & (all_gains[_NETWORK] == network)

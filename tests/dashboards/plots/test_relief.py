@@ -61,6 +61,12 @@ def test_the_figure_has_a_map_for_each_network_and_the_latency_below(points: pd.
     assert [(bar.name, *bar.y) for bar in bars] == [("Raft", 0.4, 0.4), ("PigRaft", 0.6, 0.6)]
 
 
+def test_the_bars_compare_latencies_whatever_a_search_chose_for_each(points: pd.DataFrame) -> None:
+    figure = relief(points.assign(window=range(1, len(points) + 1), tuned="window"))
+    bars = [trace for trace in figure.data if trace.type == "bar"]
+    assert [(bar.name, *bar.y) for bar in bars] == [("Raft", 0.4, 0.4), ("PigRaft", 0.6, 0.6)]
+
+
 def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.DataFrame) -> None:
     assert has_relief(points)
     assert not has_relief(points[points["protocol"] == "pigraft"])
