@@ -4,6 +4,7 @@ Markers and lines shrink. Curves get different symbols or dashes, and bars diffe
 that a reader can tell them apart in grey.
 """
 
+import re
 from collections import defaultdict
 from collections.abc import Sequence
 from itertools import chain, cycle
@@ -47,12 +48,15 @@ _SHORT_DASHES = {"dash": "4px,2px", "dot": "1px,2px"}
 _PLAIN_PATTERNS, _HATCHED_PATTERNS = ("", ".", "-", "|"), ("/", "x", "\\", "+")
 """Patterns of bars. Bars that are hatched on a screen stay hatched, as a caption may say so."""
 
+_SIZED_FOR_SCREEN = re.compile(r'<span style="font-size: \d+px">(.*?)</span>')
+"""A part of a text that is small on a screen, but would be larger than the rest on paper."""
+
 _LegendEntry = Sequence[Any]
 """The traces of one entry of the legend."""
 
 
 def style(figure: go.Figure) -> None:
-    """Restyle the traces and shapes of a figure."""
+    """Restyle the traces, shapes and notes of a figure."""
     if figure.layout.showlegend is not False:
         _distinguish_curves(_legend_entries(figure, "scatter"))
         _distinguish_bars(_legend_entries(figure, "bar"))
@@ -61,6 +65,8 @@ def style(figure: go.Figure) -> None:
         figure.update_traces(error_x=_ERROR_BARS, error_y=_ERROR_BARS, selector={"type": kind})
     figure.update_traces(textfont_size=SMALL_TEXT, showscale=False, selector={"type": "heatmap"})
     figure.update_traces(textfont_size=SMALL_TEXT, selector={"type": "bar"})
+    for note in figure.layout.annotations:
+        note.text = _SIZED_FOR_SCREEN.sub(r"\1", note.text or "")
     for shape in figure.select_shapes({"type": "line"}):
         shape.line.update(
             width=_THIN_LINE_WIDTH, dash=_SHORT_DASHES.get(shape.line.dash, shape.line.dash)

@@ -15,6 +15,7 @@ from plotly.offline import get_plotlyjs
 
 from dashboards.paper import images
 from dashboards.paper.page_layout import arrange
+from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput, latency_map
@@ -26,6 +27,7 @@ from dashboards.report import figures as of_folder
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.paper.test_grid_layout import grids
+from tests.dashboards.plots.test_designs import PEAKS, PRICES
 from tests.dashboards.plots.test_latency import REGIONS
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
@@ -110,6 +112,13 @@ def overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
 def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None:
     for figure in figures():
         assert_is_legible(page, images.for_paper(figure, width_cm))
+
+
+def test_no_part_of_a_heading_keeps_its_size_of_the_screen() -> None:
+    figure = designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
+    texts = [note.text for note in images.for_paper(figure, 17).layout.annotations]
+    assert any("hosts" in text for text in texts)
+    assert not any("font-size" in text for text in texts)
 
 
 @pytest.mark.long
