@@ -113,6 +113,9 @@ def test_a_link_opens_its_section_with_figures_of_the_full_width(
         tab.get_by_role("link", name=figures[1].title).click()
         expect(drawing).to_be_in_viewport()
         expect(drawing).to_have_attribute("width", "936")
+        tab.get_by_role("link", name="The main finding in detail").click()
+        one_of_two = tab.locator("#finding .main-svg").first
+        expect(one_of_two).to_have_attribute("width", "456")
 
 
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
