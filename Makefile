@@ -20,7 +20,7 @@ export PYTHONDONTWRITEBYTECODE =
 test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
 .PHONY: demo test test-long test-fast test-versions test-oldest test-newest coverage
-.PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard site bench clean
+.PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean
 
 demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
 	$(BIN)/paxoscope run demo
@@ -122,6 +122,13 @@ scorecard: .venv/ready ## Validate the model anew, and store the errors that the
 	$(BIN)/paxoscope reproduce validation --out build/validation
 	$(BIN)/python -m docs.generator.scorecard build/validation
 	$(BIN)/python -m docs.generator
+
+pictures: .venv/ready ## Make the modelled results of the manual anew, and draw its pictures of them
+	rm -rf build/pictures
+	$(BIN)/paxoscope reproduce --quick --out build/pictures/reproduction-quick
+	$(BIN)/paxoscope reproduce family --figure designs --out build/pictures/reproduction-family
+	$(BIN)/paxoscope run raft_relief --out build/pictures/raft_relief
+	$(BIN)/python -m docs.generator.pictures build/pictures
 
 site: .venv/ready ## The playground as a web site, in the folder site
 	$(BIN)/paxoscope site site
