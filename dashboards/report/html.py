@@ -5,7 +5,6 @@ import plotly.io
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
-from actors.plugins.spelling import counted
 from dashboards.playground import player
 from dashboards.report import plotly_script
 from dashboards.report.failures import Failure
@@ -40,11 +39,7 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters |= {
-    "label": theme.protocol_name,
-    "by_protocol": theme.split_by_protocol,
-    "counted": counted,
-}
+_ENVIRONMENT.filters |= {"label": theme.protocol_name, "by_protocol": theme.split_by_protocol}
 _ENVIRONMENT.tests["failure"] = lambda drawn: isinstance(drawn, Failure)
 _ENVIRONMENT.globals |= {
     "embed": embed_figure,
