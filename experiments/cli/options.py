@@ -59,7 +59,8 @@ def _parse_quantity(text: str, unit: str) -> float:
         number = spelling.parse_number(text, unit)
     except ValueError as error:
         units = ", ".join(spelling.UNITS[unit])
-        raise typer.BadParameter(f"must be a number, which may have a unit: {units}") from error
+        rule = f"must be a number such as 1.5 or 1500, which may have a unit: {units}"
+        raise typer.BadParameter(rule) from error
     note_thousands(text)
     return float(number)
 

@@ -13,6 +13,7 @@ the next begins with new registers, so that both together would have false viola
 """
 
 import json
+import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
@@ -93,6 +94,9 @@ _Fields = Mapping[Any, Any]
 _Record = tuple[int, _Fields]
 """The first line of an event, and its fields."""
 
+_START_PARTS = 10
+"""The start of a history is the first of so many equal parts of its time."""
+
 _TYPES = ("invoke", "ok", "fail", "info")
 _FUNCTIONS = ("read", "write", "cas")
 
@@ -120,17 +124,19 @@ def _until_time_restarts(records: Iterable[_Record]) -> Iterator[_Record]:
     """Yield records. Raise LineError where the `:time` of a client's invocations restarts.
 
     A client invokes one operation after the other, while different clients may be logged out of
-    order. A clock may be set back a little, so the time must fall nearer to its start than its end.
+    order. A clock may be set back a little, so the time must fall to the start of the history.
     """
-    spans: dict[int, tuple[float, float]] = {}  # The first and the latest time of each client.
+    last_times: dict[int, float] = {}  # By client.
+    start, end = math.inf, -math.inf
     for line, fields in records:
         process, time = fields.get("process"), fields.get("time")
         is_invocation = _strip_keyword(fields.get("type")) == "invoke"
         if is_invocation and type(process) is int and isinstance(time, int | float):
-            first, latest = spans.get(process, (time, time))
-            if time - first < latest - time and first < latest:
+            has_fallen = time < last_times.get(process, time)
+            if has_fallen and (time - start) * _START_PARTS <= end - start:
                 raise _second_test(line)
-            spans[process] = first, time
+            last_times[process] = time
+            start, end = min(start, time), max(end, time)
         yield line, fields
 
 

@@ -26,7 +26,7 @@ def find_pairs(rows: Sequence[Row]) -> Table | None:
     titles = rows[:start]
     headings = [row.text for row in titles]
     # The third cell of a header is the title of the times.
-    if titles and len(titles[-1].cells) == 3:
+    if titles and _is_header(titles[-1], regions):
         headings.append(titles[-1].cells[2])
     footnotes = [row for row in rows[start:] if _is_footnote(row, regions)]
     unit = unit_of_table(headings, [row.text for row in footnotes])
@@ -46,6 +46,10 @@ def is_pair(row: Row) -> bool:
     return is_time(time) and all(region_name(cell) and not is_time(cell) for cell in regions)
 
 
+def _is_header(row: Row, regions: Collection[str]) -> bool:
+    return len(row.cells) == 3 and not row.is_comment and names_in(row)[2] not in regions
+
+
 def _is_meant_as_pair(row: Row, regions: Collection[str]) -> bool:
     """Return whether a row is a pair, or one with a mistake such as a wrong separator."""
     if is_pair(row):
@@ -53,7 +57,7 @@ def _is_meant_as_pair(row: Row, regions: Collection[str]) -> bool:
     if row.is_comment:
         return False
     words = re.split(r"[\s,;|]+", row.cells[0]) if len(row.cells) == 1 else row.cells
-    if row.is_spaced and len(words) > 3 and is_time(words[-1]):  # One name has several words.
+    if row.is_spaced and len(words) in (4, 5) and is_time(words[-1]):  # A name of several words.
         return any(region_name(word) in regions for word in (words[0], words[-2]))
     known_regions = [word for word in words[:2] if region_name(word) in regions]
     ends_with_time = len(words) == 3 and words[-1][:1].isdigit()

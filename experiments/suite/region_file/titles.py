@@ -3,6 +3,7 @@
 import re
 from collections.abc import Sequence
 
+from experiments.errors import brief
 from experiments.suite.text_tables import Row
 
 TITLE_ROWS_MAX = 50
@@ -27,13 +28,69 @@ _UNIT_IN_TITLE = re.compile(
 )
 """A unit, as in "RTT (ms)", "time in ms" or "rtt_us"."""
 
+_STATED_UNIT = re.compile(
+    r"""
+    (?<![^\W_])
+    (?: rtts? | round[ _-]?trips? | latency | latencies | times | values | units? | all )
+    (?: [ ] (?: are | is | given | measured ) )*  [ ,:/=(\[]+  (?: in[ ] )?
+    (?P<unit>
+        (?a: (?: nano | micro | milli )? seconds | secs | [num]?sec )
+      | (?-i: [nm\u03bc]?s | us (?=[\W_]*$) )  # In capitals, they may be places.
+    )
+    (?![^\W_] | [-'])
+    """,
+    re.IGNORECASE | re.VERBOSE,
+)
+"""A unit that is said to be that of the times, as in "RTT/s" or "All values are in seconds".
 
-def unit_in(titles: Sequence[str], default: str = "ms") -> str:
+Only at the end is "us" a unit, because of "latency us to eu".
+"""
+
+_UNCLEAR_UNIT = re.compile(r"[\W_]*(?i:(nano|micro)?seconds)\b|us$")
+"""A heading such as "Seconds between regions", "Seconds between probes" or a mere "us"."""
+
+_STATED_ONE_WAY = re.compile(r"(^[\W_]*|: |\bare )one[ _-]?way", re.IGNORECASE)
+"""A caption such as "Table 1: one-way delays", unlike "Halve them for one-way delays"."""
+
+
+def unit_of_table(headings: Sequence[str], footnotes: Sequence[str]) -> str:
+    """Return the unit that the texts above and below a table name, by default ms. Raise ValueError.
+
+    The last heading is the nearest to the times, so its unit counts before any other. A footnote
+    may be about anything, so it counts only if it speaks of the times.
+    """
+    unit = ""
+    for footnote in footnotes:
+        if _STATED_ONE_WAY.search(footnote):
+            raise _one_way_error(footnote)
+        unit = unit or _stated_unit(footnote)
+    for heading in headings:
+        # A heading may be a mere unit, which as the title of a column would be a region.
+        title = f"({heading})" if heading.lower() in UNITS.keys() - {"us"} else heading
+        unit = unit_in([title], default=_stated_unit(heading) or unit)
+    if not unit and (unclear := next(filter(_UNCLEAR_UNIT.match, headings), "")):
+        raise ValueError(
+            f"{brief(unclear)!r} may name the unit of the times; "
+            "state it above the table, as in RTT (s), RTT (ms) or RTT (us)"
+        )
+    return unit or "ms"
+
+
+def _stated_unit(text: str) -> str:
+    match = _STATED_UNIT.search(text)
+    return UNITS[match["unit"].lower()] if match else ""
+
+
+def _one_way_error(title: str) -> ValueError:
+    return ValueError(f"{title!r}: must have round-trip times, not one-way delays")
+
+
+def unit_in(titles: Sequence[str], default: str) -> str:
     """Return the last unit that these titles name. Raise ValueError if they name one-way delays."""
     unit = default
     for title in titles:
         if re.search(r"\bone[ _-]?way", title, re.IGNORECASE):
-            raise ValueError(f"{title!r}: must have round-trip times, not one-way delays")
+            raise _one_way_error(title)
         for match in _UNIT_IN_TITLE.finditer(title):
             if not _is_place(match):
                 unit = UNITS[match["unit"].lower()]
@@ -41,10 +98,12 @@ def unit_in(titles: Sequence[str], default: str = "ms") -> str:
 
 
 def _is_place(match: re.Match[str]) -> bool:
-    """Return whether what looks like a unit is a place, as in "Halifax (NS)" or "RTT in US"."""
+    """Return whether what looks like a unit is of a place, as in "Halifax (NS)" or "Site(s)"."""
     letters = match["unit"]
     if letters == "US":
         return "_" not in match[0]
+    if re.search(r"(region|site|host|zone)\(s\)$", match.string[: match.end()], re.IGNORECASE):
+        return True
     is_abbreviation = letters.isupper() and len(letters) <= 2
     ends_quantity = re.search(rf"({_QUANTITY})[ _](in |[(\[])?{letters}[)\]]?$", match.string, re.I)
     return is_abbreviation and not ends_quantity

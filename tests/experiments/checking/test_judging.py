@@ -277,7 +277,8 @@ def test_an_index_that_counts_anew_shows_a_second_test(
     [
         ("10 20 30 40 12 22", 2),
         ("10 20 30 40 50 60", 0),
-        ("10 20 30 40 29 60", 0),  # The clock was set back.
+        ("10 20 5 15 30 40", 2),
+        ("10 20 30 40 18 60", 0),  # The clock was set back.
         ("10 1 30 1 50 1", 0),  # A completion states the latency.
         ("0 0 0 0 0 0", 0),
     ],

@@ -34,6 +34,10 @@ def read(folder: Path, text: str, chosen: str = "", encoding: str = "utf-8") -> 
     return check_setting("regions", f"{path}{chosen}")
 
 
+REMARKS = (
+    *("# timestamps in ns", "Measured in us east", "# Probe interval (s): 10"),
+    *("A failover completes in seconds.", "Halve them for one-way delays.", "It's all s3"),
+)
 FORMS = {
     "the mean of both directions": MATRIX,
     "an empty corner": MATRIX.removeprefix("from"),
@@ -58,8 +62,11 @@ FORMS = {
     "a unit in the corner and another below": f"{MARKDOWN}\nThe pauses were given in seconds.\n",
     "plurals in brackets": MATRIX.replace("from", "Region(s)") + "Measured by our host(s)\n",
     "a unit without a space": IN_SECONDS.replace("from", "RTT(s)"),
-    "a duration in a title": f"Pinged for 60 seconds\n{MATRIX}",
-    "a footnote on one-way delays": f"{MARKDOWN}\nHalve them for one-way delays.\n",
+    "a unit in a title and a duration": f"Unit: s\nPinged for 60 seconds\n{IN_SECONDS}",
+    "a unit and one-way delays below": f"{IN_SECONDS}RTT in seconds; halve for one-way delays\n",
+    **{f"{text} above": f"{text}\n{MATRIX}" for text in ("# 100 pings/sec", "# Regions in us:")},
+    **{f"{text} below": f"{MATRIX}{text}\n" for text in REMARKS},
+    **{f"{text} below pairs": f"{PAIRS}{text}\n" for text in REMARKS},
     "units in the header": MATRIX.replace("south,west", "south (ms),west [ms]"),
     "decimal commas": SYMMETRIC.replace(",", ";").replace(".", ","),
     "a column of remarks": MATRIX.replace("west\n", "west,notes\n").replace("90\n", "90,new\n"),
@@ -143,7 +150,8 @@ ERRORS = {
     MATRIX.replace("from", "one-way delay"): "round-trip",
     f"{MATRIX}Table 1: one-way delays\n": "'Table 1: one-way delays': must have round-trip",
     f"Seconds between regions\n{IN_SECONDS}": "'Seconds between regions' may name the unit",
-    f"{PAIRS}Unit: microseconds\n": "'Unit: microseconds' may name the unit",
+    MATRIX.replace("from", "us"): "'us' may name the unit",
+    f"{PAIRS}One-way delays (half the RTT)\n": "not one-way delays",
     "a b 9\nnew york a 90\nnew york b 80\n": "line 2: '90' is one cell too many",
     "new york b 80\na b 9\n": "line 1: '80' is one cell too many",
     "b new york 80\na b 9\n": "such as new-york",
@@ -187,8 +195,8 @@ def test_a_run_is_identified_by_the_round_trips_and_not_by_their_file(tmp_path: 
     [
         *[(title, "0.22") for title in ("RTT_s", "RTT (Seconds)", "RTT (S)", "Time In Secs")],
         *[(title, "220000") for title in ("Latency_us", "RTT_US", "RTT [usec]")],
-        *[(title, "0.22") for title in ("RTT/s", "seconds", '"RTT, s"', "Latency: sec")],
-        *[(title, "220000") for title in ("RTT \u00b5s", "\u00b5s", "us", "ping us")],
+        *[(title, "0.22") for title in ("RTT/s", "seconds", '"RTT, s"', "value(s)", "RTTs(s)")],
+        *[(title, "220000") for title in ("RTT \u00b5s", "\u00b5s", "RTT us")],
     ],
 )
 def test_a_title_may_name_a_unit_in_any_ordinary_way(tmp_path: Path, title: str, time: str) -> None:
@@ -205,3 +213,8 @@ def test_a_title_may_name_a_unit_in_any_ordinary_way(tmp_path: Path, title: str,
 def test_the_abbreviation_of_a_place_is_no_unit(tmp_path: Path, title: str) -> None:
     text = f"{title}\n,Ohio (US),Halifax (NS)\nOhio (US),0,30\nHalifax (NS),30,0\n"
     assert read(tmp_path, text) == "ohio-us halifax-ns 30"
+
+
+def test_a_region_named_us_is_no_unit(tmp_path: Path) -> None:
+    for title in ("# regions: eu, asia, us", "regions: eu, asia, us"):
+        assert read(tmp_path, f"{title}\neu,us,80\n") == "eu us 80"
