@@ -1,8 +1,8 @@
 """What users wrote against a release, and stored with it, keeps working.
 
-The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053 and 4be58d1c. `program` holds the programs of
-their users and `check.sh`, which runs these on the stored results beside it. `modules.txt` lists
-the public modules of the second to the fourth.
+The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c and 72beb8ad. `program` holds the
+programs of their users and `check.sh`, which runs these on the stored results beside it.
+`modules.txt` lists the public modules of the second to the fourth.
 """
 
 import os
@@ -76,6 +76,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("peaks", "f0a051a2"),
         ("advice", "aecb5053"),
         ("need", "4be58d1c"),
+        ("views", "72beb8ad"),
     ],
 )
 @pytest.mark.sampled(every=5, first=2)
