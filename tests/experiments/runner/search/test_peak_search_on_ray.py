@@ -19,7 +19,8 @@ pytestmark = pytest.mark.ray
 def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: Path) -> None:
     """Each host writes each request once: 0.4 MB/s are enough for almost 400 requests/s."""
     base = {"protocol": "jpaxos", "crash_model": "full", "disk_mb_s": 0.4, "request_bytes": 1000}
-    base |= {"warmup_s": 0.3, "duration_s": 1.0, "dilation": 4}
+    # Beside other tests, a host wakes up late after each write. Slow time makes that negligible.
+    base |= {"warmup_s": 0.3, "duration_s": 1.0, "dilation": 10}
     suite = parse({"name": "disk", "peak": True, "loads_below_peak": 0, "base": base})
     with ResultsWriter(tmp_path, suite) as results:
         while runs := pending_runs(suite, results):
