@@ -8,14 +8,10 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards.paper import images
 from dashboards.report.reproduction_report import draw
+from docs.generator import image_files
 from experiments.reproduction.figures import FIGURES
 from experiments.reproduction.real_hosts.stored import SHIPPED_FILE, summarise
-
-_IMAGE = Path(__file__).parents[1] / "images" / "measured.png"
-_WIDTH_CM = 14.0
-_DPI = 140
 
 
 def store(folder: Path) -> None:
@@ -24,7 +20,7 @@ def store(folder: Path) -> None:
     SHIPPED_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.
     figure = draw(folder, FIGURES["real_peaks"])
     assert figure is not None, f"{folder} has no valid peak"
-    images.save({_IMAGE: figure}, _WIDTH_CM, _DPI)
+    image_files.save({"measured.png": figure})
 
 
 if __name__ == "__main__":

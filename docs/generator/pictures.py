@@ -7,14 +7,11 @@ import sys
 from pathlib import Path
 
 import paxoscope
-from dashboards.paper import images
 from dashboards.report.reproduction_report import draw
+from docs.generator import image_files
 from experiments.reproduction.figures import FIGURES
 
-_IMAGES = Path(__file__).parents[1] / "images"
-_WIDTH_CM = 14.0
 _WIDTH_OF_PANELS_CM = 20.0
-_DPI = 140
 
 
 def store(folder: Path) -> None:
@@ -24,9 +21,9 @@ def store(folder: Path) -> None:
     assert peaks is not None, f"{folder} has no valid peak"
     assert designs is not None, f"{folder} has no valid run of a design"
     relief = paxoscope.load(folder / "raft_relief").figure("relief")
-    images.save({_IMAGES / "reproduction.png": peaks}, _WIDTH_CM, _DPI)
-    with_panels = {_IMAGES / "designs.png": designs, _IMAGES / "raft_relief.png": relief}
-    images.save(with_panels, _WIDTH_OF_PANELS_CM, _DPI)
+    image_files.save({"reproduction.png": peaks})
+    with_panels = {"designs.png": designs, "raft_relief.png": relief}
+    image_files.save(with_panels, _WIDTH_OF_PANELS_CM)
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from dashboards.paper import images
 from dashboards.report.model_figures import latency_against_measured, predicted_against_measured
+from docs.generator import image_files
 from experiments.results.model import model_errors
 from experiments.results.model.model_errors import (
     SHIPPED_FILE,
@@ -18,10 +18,6 @@ from experiments.results.model.model_errors import (
     Statistic,
     Validation,
 )
-
-_IMAGES = Path(__file__).parents[1] / "images"
-_WIDTH_CM = 14.0
-_DPI = 140
 
 
 def store(folder: Path) -> None:
@@ -34,10 +30,10 @@ def store(folder: Path) -> None:
     peaks_figure = predicted_against_measured({key.value: peaks[key] for key in peaks})
     means_figure = latency_against_measured({key.value: means[key] for key in means})
     figures = {
-        _IMAGES / "errors-of-peaks.png": peaks_figure,
-        _IMAGES / "errors-of-latency.png": means_figure,
+        "errors-of-peaks.png": peaks_figure,
+        "errors-of-latency.png": means_figure,
     }
-    images.save(figures, _WIDTH_CM, _DPI)
+    image_files.save(figures)
 
 
 if __name__ == "__main__":
