@@ -31,8 +31,9 @@ def find_matrix(rows: Sequence[Row]) -> Table | None:
     if name_of(header) in _row_names(body) or header.is_right_of(body):
         header = header.with_empty_corner()
     corner, *column_titles = header.cells
-    footnotes = [row.text for row in rows[index + 1 :] if _is_footnote(row, header)]
-    body = [row for row in body if not _is_footnote(row, header)]
+    columns = names_in(header)[1:]
+    footnotes = [row.text for row in rows[index + 1 :] if _is_footnote(row, columns)]
+    body = [row for row in body if not _is_footnote(row, columns)]
     if header.is_spaced:
         body = [row.below(header) for row in body]
     return _read_matrix(column_titles, body, unit_of_table([*titles_above, corner], footnotes))
@@ -62,11 +63,11 @@ def _row_names(rows: Sequence[Row]) -> set[str]:
     return {name_of(row) for row in rows if not row.is_comment} - {""}
 
 
-def _is_footnote(row: Row, header: Row) -> bool:
+def _is_footnote(row: Row, columns: Sequence[str]) -> bool:
     """Return whether a row below the header is mere text."""
     if row.is_comment:
         return True
-    if name_of(row) in names_in(header)[1:]:  # The row of a triangular matrix may be empty.
+    if name_of(row) in columns:  # The row of a triangular matrix may be empty.
         return False
     return not has_times(row) if row.is_spaced else len(row.cells) == 1
 
@@ -82,7 +83,7 @@ def _read_matrix(column_titles: Sequence[str], body: Sequence[Row], default_unit
         for title, text in zip_longest(column_titles, row.cells[1:], fillvalue=""):
             target = region_name(title)
             if target not in remarks:
-                table.add(Cell(row.line, source, target, text, unit_in([title], default_unit)))
+                table.add(Cell(row.line, source, target, text, unit_in(title, default_unit)))
     _refuse_shifted_rows(table, columns)
     table.doubts = _unmatched_names(table, columns, body)
     return table

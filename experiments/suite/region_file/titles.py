@@ -67,7 +67,7 @@ def unit_of_table(headings: Sequence[str], footnotes: Sequence[str]) -> str:
     for heading in headings:
         # A heading may be a mere unit, which as the title of a column would be a region.
         title = f"({heading})" if heading.lower() in UNITS.keys() - {"us"} else heading
-        unit = unit_in([title], default=_stated_unit(heading) or unit)
+        unit = unit_in(title, default=_stated_unit(heading) or unit)
     if not unit and (unclear := next(filter(_UNCLEAR_UNIT.match, headings), "")):
         raise ValueError(
             f"{brief(unclear)!r} may name the unit of the times; "
@@ -85,16 +85,12 @@ def _one_way_error(title: str) -> ValueError:
     return ValueError(f"{title!r}: must have round-trip times, not one-way delays")
 
 
-def unit_in(titles: Sequence[str], default: str) -> str:
-    """Return the last unit that these titles name. Raise ValueError if they name one-way delays."""
-    unit = default
-    for title in titles:
-        if re.search(r"\bone[ _-]?way", title, re.IGNORECASE):
-            raise _one_way_error(title)
-        for match in _UNIT_IN_TITLE.finditer(title):
-            if not _is_place(match):
-                unit = UNITS[match["unit"].lower()]
-    return unit
+def unit_in(title: str, default: str) -> str:
+    """Return the last unit that a title names. Raise ValueError if it names one-way delays."""
+    if re.search(r"\bone[ _-]?way", title, re.IGNORECASE):
+        raise _one_way_error(title)
+    units = [match["unit"] for match in _UNIT_IN_TITLE.finditer(title) if not _is_place(match)]
+    return UNITS[units[-1].lower()] if units else default
 
 
 def _is_place(match: re.Match[str]) -> bool:
