@@ -8,6 +8,7 @@ The input is a run or a point.
 """
 
 import math
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from experiments.results.bottlenecks.limits import Cause, Limit, is_peak
@@ -15,6 +16,7 @@ from experiments.results.estimates.bounds import Bound, Bounded
 from experiments.results.estimates.estimate import Row, Verdict, judge, times_in_words
 from experiments.results.estimates.guarantees import Guarantees, Loss, guarantees
 from experiments.results.estimates.intervals import Interval, interval
+from experiments.results.estimates.peaks import AT
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import RunOrPoint
 
@@ -93,6 +95,28 @@ def compare_peaks(design: Peak, baseline: Peak) -> Gain:
         verdict="ahead" if is_infinite_ratio else judge(higher.over(lower)),
         loss=Loss(design.guarantees, baseline.guarantees),
     )
+
+
+def best_of(points: Sequence[Row]) -> Row:
+    """Return the point that stands for the highest throughput of one protocol.
+
+    `points` are in the order of their load. A burst does not count if another point is a peak. Of
+    throughputs that differ by less than a burst, one that is a peak counts.
+    """
+    last = points[-1]
+    if last.get("peak_role") == AT:
+        return last  # A search has found it. Lower loads exceed it only by noise.
+    peaks = [point for point in points if reached_peak(point) and not exceeds_capacity(point)]
+    if not peaks:
+        return max(points, key=_throughput_rps)
+    highest_peak = max(peaks, key=_throughput_rps)
+    highest = max((point for point in points if not exceeds_capacity(point)), key=_throughput_rps)
+    is_tie = highest[THROUGHPUT] <= CAPACITY_SHARE_MAX * highest_peak[THROUGHPUT]
+    return highest_peak if is_tie else highest
+
+
+def _throughput_rps(row: RunOrPoint) -> float:
+    return row[THROUGHPUT]
 
 
 def shows_limit(highest: Row, last: Row) -> Row:
