@@ -1,0 +1,47 @@
+"""Finds what is broken in the Plotly figures that a browser has drawn.
+
+A figure has a *fault* if a value or an error bar lies outside its axes, if two labels overlap, or
+if its edge cuts a label.
+"""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import plotly.graph_objects as go
+from playwright.sync_api import Browser, Page
+
+from dashboards.paper import images
+from dashboards.report import plotly_script
+
+SCREEN_WIDTH = 1100
+"""The width of a figure in a report, in pixels."""
+
+_FIND = Path(__file__).with_suffix(".js").read_text(encoding="utf-8")
+
+_DRAW = """async ([{data, layout}, width]) => {
+    Plotly.purge("figure");
+    await Plotly.newPlot("figure", data, {width, ...layout}, {staticPlot: true});
+}"""
+
+
+def figure_faults(page: Page) -> list[str]:
+    """Return the faults of all visible figures on a page, which must have finished drawing them."""
+    faults: list[str] = page.evaluate(_FIND)
+    return faults
+
+
+@contextmanager
+def drawing_page(browser: Browser) -> Iterator[Page]:
+    """Open an empty page for `draw_figure`, with the script of reports and the fonts of papers."""
+    with browser.new_page() as page:
+        page.set_content(f"{images.STYLE}<body style='margin: 0'><div id='figure'></div>")
+        page.add_script_tag(content=plotly_script.text())
+        yield page
+
+
+def draw_figure(page: Page, figure: go.Figure, width: int = SCREEN_WIDTH) -> Page:
+    """Replace the figure on a `drawing_page`, and return the page. A figure's own width wins."""
+    page.evaluate(_DRAW, [json.loads(figure.to_json()), width])
+    return page
