@@ -20,7 +20,6 @@ from flask import g, has_app_context
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
 from dashboards.findings import Findings, find
-from dashboards.plots.curves import rows_of
 from experiments.analysis.result_checks import (
     COLUMNS,
     MIXED_FRAMES,
@@ -30,6 +29,7 @@ from experiments.analysis.result_checks import (
     check_results,
 )
 from experiments.results import suite_order
+from experiments.results.comparison.variation import rows_of
 from experiments.results.estimates.points import POINT, aggregate_repeats
 from experiments.results.storage import progress_file, store
 from experiments.results.storage.atomic_files import link_out

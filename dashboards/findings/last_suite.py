@@ -16,11 +16,10 @@ import msgspec
 import numpy as np
 import pandas as pd
 
-from dashboards.plots.curves import varying_settings
 from dashboards.style.setting_labels import defaults
 from experiments.results.bottlenecks.limits import DELAYS
 from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import POINT
+from experiments.results.estimates.points import POINT, varying_settings
 from experiments.results.rows import runs_in
 from experiments.results.storage import store
 from experiments.suite import AUTO, Suite

@@ -9,13 +9,13 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from dashboards.findings.words import with_value
-from dashboards.plots.curves import varying_settings
 from dashboards.plots.world_map import place_name
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import only_slows
 from experiments.analysis.placement import Placement, placement
 from experiments.analysis.wording import sentences
 from experiments.results.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.results.estimates.points import varying_settings
 from experiments.results.estimates.variants import Variant
 from experiments.results.metrics.host_usage import has_single_leader
 from experiments.results.rows import Point, RunOrPoint, points_in

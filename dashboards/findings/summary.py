@@ -14,13 +14,13 @@ from dashboards.findings.measured_conditions import conditions_of
 from dashboards.findings.questions import answer
 from dashboards.findings.study import Findings, Study
 from dashboards.findings.words import name_of, with_names
-from dashboards.plots.curves import matching
 from dashboards.plots.designs import designs
 from dashboards.plots.tuning import within_bound
 from dashboards.style import theme
 from dashboards.style.phrases import checked_replies
 from experiments.advice.answer import stored_advice
 from experiments.analysis.wording import sentences
+from experiments.results.comparison.variation import matching
 from experiments.results.estimates.points import POINT, is_valid, varying
 from experiments.results.metrics.health import trouble
 from experiments.results.rows import Run, points_in, runs_in

@@ -6,7 +6,8 @@ from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
-from dashboards.plots.curves import SETTINGS, Curve, distinguishing_settings, split_into_curves
+from dashboards.plots.curves import Curve, split_into_curves
+from experiments.results.comparison.variation import SETTINGS, swept_settings
 from experiments.results.estimates import variants
 from experiments.results.estimates.peaks import as_asked, without_lower_loads
 from experiments.results.estimates.points import varying_settings
@@ -119,7 +120,7 @@ def _values_by_protocol(points: pd.DataFrame, keys: Sequence[str]) -> dict[str, 
     if not keys:
         return {}
     asked = as_asked(points).drop_duplicates("protocol").set_index("protocol")
-    shown = distinguishing_settings(asked, keys)
+    shown = swept_settings(asked, keys)
     return {str(name): dict(row) for name, row in asked[shown].astype(object).iterrows()}
 
 
@@ -130,7 +131,7 @@ def _combinations(curves: Sequence[Curve], ignored: Sequence[str]) -> list[Combi
     left_out = {*ignored, *variants.SETTINGS}
     varying = varying_settings(asked, [key for key in _KEYS if key not in left_out])
     values_per_rank = asked[varying].groupby(ranks).nunique().max()
-    keys = distinguishing_settings(asked, [key for key in varying if values_per_rank[key] == 1])
+    keys = swept_settings(asked, [key for key in varying if values_per_rank[key] == 1])
     settings = dict(zip(ranks, asked[keys].to_numpy(object).tolist(), strict=True))
     by_rank: defaultdict[int, dict[str, Curve]] = defaultdict(dict)
     for curve in curves:

@@ -12,8 +12,8 @@ import numpy as np
 import pandas as pd
 
 from dashboards.findings.comparison import Comparison, limits_of
-from dashboards.plots.curves import matching
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE
+from experiments.results.comparison.variation import matching
 from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
 from experiments.results.metrics.host_usage import usage_by_run

@@ -24,7 +24,7 @@ from dashboards.paper.about_hosts import have_single_leader, target_of_leader_fa
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.wording import protocol_names, sentence
 from dashboards.plots.catalogue import entry_of
-from dashboards.plots.curves import KEYS, at_lowest_load, size_name, varies
+from dashboards.plots.curves import at_lowest_load, size_name, varies
 from dashboards.plots.grid import facts_of
 from dashboards.plots.highest_load import at_highest_load
 from dashboards.plots.latency import delay_measures
@@ -35,6 +35,7 @@ from dashboards.style.phrases import count, either, kind_of_intervals, span, val
 from dashboards.style.setting_labels import noun
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
+from experiments.results.comparison.variation import KEYS
 from experiments.results.estimates.estimate import Estimate
 from experiments.results.estimates.peaks import BELOW, has_peaks
 from experiments.results.estimates.points import aggregate_repeats, is_valid

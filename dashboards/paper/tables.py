@@ -13,9 +13,10 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.plots.curves import SETTINGS, distinguishing_settings, size_name
+from dashboards.plots.curves import size_name
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import latex_text, markdown_text
+from experiments.results.comparison.variation import SETTINGS, swept_settings
 from experiments.results.estimates.estimate import AT_LEAST, MISSING_VALUE, Estimate
 from experiments.results.estimates.intervals import Interval
 from experiments.results.estimates.points import is_valid, medians
@@ -34,7 +35,7 @@ def result_table(runs: pd.DataFrame) -> pd.DataFrame:
     Only valid runs count. The titles of the columns contain their units.
     """
     valid = with_variants(runs[is_valid(runs)])
-    keys = ["protocol", *distinguishing_settings(valid, (*SETTINGS, "clients"))]
+    keys = ["protocol", *swept_settings(valid, (*SETTINGS, "clients"))]
     measure_titles = _measure_titles(valid)
     points = in_order(medians(valid, keys, measure_titles), keys)
     points = points.assign(protocol=points["protocol"].map(theme.protocol_name))

@@ -18,16 +18,17 @@ import pandas as pd
 
 from dashboards.plots.guides import halo
 from dashboards.style import setting_labels, theme
+from experiments.results.comparison.variation import (
+    SETTINGS,
+    named_by_variants,
+    rows_of,
+    swept_settings,
+)
 from experiments.results.estimates import variants
 from experiments.results.estimates.peaks import as_asked, has_peaks, without_lower_loads
 from experiments.results.estimates.points import POINT, aggregate_repeats, medians
-from experiments.results.estimates.points import varying_settings as varying_settings  # noqa: PLC0414
 from experiments.results.rows import Point, points_in, records_of
-from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.results.suite_order import in_order
-from experiments.suite import SHOWN_CHOICES
-from experiments.suite.revisions import former_leaders
-from experiments.suite.run_config import NAMES
 
 PERCENTILES = {
     "p50": "latency_ms_p50",
@@ -40,14 +41,6 @@ PERCENTILES = {
 LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILES, "mean": "latency_ms_mean"})
 """Columns of the percentiles and the mean of the latency."""
 
-SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
-"""Settings that can distinguish the curves of one protocol. `clients` can, too."""
-
-KEYS = ("protocol", "clients", *SETTINGS, "folder")
-"""Columns that can distinguish two points: the whole configuration, and the folder."""
-
-LOADS = ("clients", "arrival_rate_rps")
-"""The settings that define the load."""
 
 _LINES_MAX = 12
 """More curves cannot be told apart in one figure."""
@@ -99,7 +92,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
 
     # A search for the peak may choose other settings at each point. That does not split a curve.
     asked = as_asked(table)
-    swept = distinguishing_settings(asked, keys)
+    swept = swept_settings(asked, keys)
 
     # Sort the rows by the swept settings, and then along the x axis.
     sort_keys = asked[swept].assign(**{along: table[along]}).reset_index(drop=True)
@@ -129,23 +122,6 @@ def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[
     pairs = zip(keys, values, strict=True)
     labels = [setting_labels.label(key, value, services) for key, value in pairs]
     return ", ".join(label for label in labels if label)
-
-
-def named_by_variants(table: pd.DataFrame) -> Sequence[str]:
-    """Return the settings that need no label, because the column `protocol` names the variant."""
-    if not variants.has_groups(table):
-        return ()
-    implied = list(variants.SETTINGS)
-    pair_count = len(set(rows_of(table, ["case", "protocol"])))
-    is_one_case_per_variant = pair_count == table["case"].nunique() == table["protocol"].nunique()
-    if is_one_case_per_variant:
-        implied.append("case")
-    # `group_leaders` says how the leaders of groups are placed. Older results predate that setting,
-    # and get a value that `former_leaders` derives from their groups and faults.
-    rows = rows_of(table, ["groups", "faults", "group_leaders"])
-    if all(leaders == former_leaders(groups, faults) for groups, faults, leaders in rows):
-        implied.append("group_leaders")
-    return implied
 
 
 def points_with(runs: pd.DataFrame, column: str) -> pd.DataFrame:
@@ -206,46 +182,6 @@ def has_curves_by_clients(points: pd.DataFrame) -> bool:
 def has_few_settings(points: pd.DataFrame) -> bool:
     """Return whether there are so few curves that each can have a line."""
     return len(split_into_curves(points)) <= _LINES_MAX
-
-
-def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
-    """Return a tuple for each row, with its values in the columns `keys`."""
-    return [tuple(row) for row in table[list(keys)].to_numpy(object).tolist()]
-
-
-def matching(
-    table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
-) -> pd.DataFrame:
-    """Return the runs or points of a table that have the settings `keys` of one of `others`."""
-    wanted = set(rows_of(others, keys))
-    is_wanted = np.array([values in wanted for values in rows_of(table, keys)], bool)
-    return table[is_wanted]
-
-
-def swept_settings(points: pd.DataFrame) -> set[str]:
-    """Return the `KEYS` that the user has varied, without those that a search has chosen."""
-    keys = points.columns.intersection(list(KEYS))
-    return set(varying_settings(as_asked(points), keys))
-
-
-def distinguishing_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
-    """Return those of the `keys` that a reader needs in order to tell the rows of a table apart.
-
-    These are the settings that vary, with two exceptions. Of the settings that a search for the
-    peak has chosen, only the clients and `SHOWN_CHOICES` are kept. And a setting is left out if it
-    follows from a name that varies, such as that of a case, a profile or a folder.
-    """
-    varying = varying_settings(table, keys)
-    asked = as_asked(table)
-    if asked is not table:  # A search has chosen some settings.
-        needed = {"clients", *SHOWN_CHOICES, *varying_settings(asked, varying)}
-        varying = [key for key in varying if key in needed]
-    for name in (*NAMES, "folder"):
-        if name in varying:
-            # A setting follows from the name if no value of the name occurs with two of its values.
-            values_per_name = table.groupby(name)[varying].nunique().max()
-            varying = [key for key in varying if key == name or values_per_name[key] > 1]
-    return varying
 
 
 def size_name(points: pd.DataFrame) -> str:

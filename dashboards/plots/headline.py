@@ -14,13 +14,14 @@ import plotly.graph_objects as go
 from numpy.typing import NDArray
 
 from dashboards.findings import Comparison, HostLoad
-from dashboards.plots.curves import KEYS, LOADS, Curve
-from dashboards.plots.dimensions import letters, repeats_protocol
+from dashboards.plots.curves import Curve
 from dashboards.plots.grid import with_printed_values
 from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.plots.peak_marks import throughput_bars, throughput_lines
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import plain_text
+from experiments.results.comparison.dimensions import letters, repeats_protocol
+from experiments.results.comparison.variation import KEYS, LOADS
 from experiments.results.estimates.intervals import interval
 from experiments.results.estimates.peaks import AT
 from experiments.results.estimates.points import varying_settings

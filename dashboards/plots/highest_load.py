@@ -9,12 +9,13 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import LOADS, busiest
+from dashboards.plots.curves import busiest
 from dashboards.plots.grid import facts_of
 from dashboards.plots.layout import Layout, View, place_settings
 from dashboards.style import setting_labels
 from dashboards.style.markup import plain_text
 from experiments.errors import InputError
+from experiments.results.comparison.variation import LOADS
 from experiments.results.rows import Point, cell, records_of
 
 

@@ -18,7 +18,6 @@ from dashboards.plots.bar_groups import group_names, measured_bars
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import (
     LATENCIES,
-    LOADS,
     PERCENTILES,
     Curve,
     has_closed_loads,
@@ -32,7 +31,7 @@ from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
 from dashboards.plots.grid import Subplot, draw_grid, facts_of, with_printed_values
 from dashboards.plots.guides import halo, legend_entry
 from dashboards.plots.hover import hover_text
-from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings, usual_load
+from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings
 from dashboards.plots.open_loop import has_offered_loads
 from dashboards.plots.scatter import latency_axis
 from dashboards.plots.time_series.partitions import has_partitions
@@ -41,6 +40,7 @@ from dashboards.style import theme
 from experiments.analysis.fault_words import only_slows
 from experiments.errors import InputError
 from experiments.results.bottlenecks.limits import measures_latency
+from experiments.results.comparison.variation import LOADS, usual_load
 from experiments.results.estimates.estimate import SAME_SHARE, leading
 from experiments.results.estimates.points import is_valid
 from experiments.results.estimates.variants import with_variants

@@ -14,10 +14,11 @@ from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve, points_with
 from dashboards.plots.facets import Shown, lines
 from dashboards.plots.hover import hover_text
-from dashboards.plots.layout import AUTOMATIC, View, place_settings, usual_load
+from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.errors import InputError
+from experiments.results.comparison.variation import usual_load
 from experiments.results.estimates.estimate import Estimate
 from experiments.results.measures import THROUGHPUT
 from experiments.results.metrics.measurement_window import measured_window

@@ -23,26 +23,25 @@ from typing import Any, Literal, NamedTuple
 import numpy as np
 import pandas as pd
 
-from dashboards.plots.curves import (
-    LOADS,
-    Curve,
-    at_lowest_load,
-    number_duplicates,
-    varies,
-)
-from dashboards.plots.dimensions import (
-    PROTOCOL,
-    Dimension,
-    Variation,
-    find_dimensions,
-    letters,
-    repeats_protocol,
-)
+from dashboards.plots.curves import Curve, at_lowest_load, number_duplicates
 from dashboards.plots.view import View as View  # noqa: PLC0414 # Callers need both names.
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.errors import InputError
 from experiments.results import suite_order
+from experiments.results.comparison.dimensions import (
+    Dimension,
+    find_dimensions,
+    letters,
+    repeats_protocol,
+)
+from experiments.results.comparison.variation import (
+    LOADS,
+    PROTOCOL,
+    Variation,
+    is_quantity,
+    usual_load,
+)
 from experiments.results.estimates.peaks import (
     BELOW,
     CHOSEN,
@@ -221,13 +220,6 @@ def place_settings(
     )
 
 
-def usual_load(points: pd.DataFrame) -> str:
-    """Return the setting of the load that varies: the offered load, or else the clients."""
-    rates = points["arrival_rate_rps"]
-    is_fixed_rate = rates.all() and not varies(points["clients"])
-    return "arrival_rate_rps" if rates[rates > 0].nunique() > 1 or is_fixed_rate else "clients"
-
-
 def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
     """Return the values of a setting in some runs or points, as `View.where` takes them."""
     values = as_asked(with_variants(table))[key].unique().tolist()
@@ -270,9 +262,7 @@ class _Sweep:
     def has_scale(self, key: str, positions: Iterable[int]) -> bool:
         """Return whether a setting is a quantity in these rows, and changes by itself."""
         is_alone = not self.dimensions[key].companions
-        return is_alone and all(
-            setting_labels.is_quantity(key, value) for value in self.values(key, positions)
-        )
+        return is_alone and all(is_quantity(key, value) for value in self.values(key, positions))
 
     @cached_property
     def contenders(self) -> list[tuple[Any, ...]]:

@@ -7,11 +7,12 @@ from typing import Any
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import LOADS, Curve
+from dashboards.plots.curves import Curve
 from dashboards.plots.facets import Shown, bars, lines
 from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
+from experiments.results.comparison.variation import LOADS
 from experiments.results.estimates.gains import reached_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point

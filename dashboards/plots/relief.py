@@ -16,16 +16,17 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import grouped_bars, groups_layout, measure_axis
-from dashboards.plots.curves import size_name, swept_settings, varies
+from dashboards.plots.curves import size_name, varies
 from dashboards.plots.grid import with_printed_values
 from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import Layout, View, place_settings
 from dashboards.plots.traces import CELLS_AXIS, heat_map
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.results.comparison.variation import KEYS, Variation
 from experiments.results.estimates.estimate import format_ratio, marked
 from experiments.results.estimates.gains import Gain, Peak, compare_peaks
-from experiments.results.estimates.peaks import has_peaks, with_most_clients
+from experiments.results.estimates.peaks import as_asked, has_peaks, with_most_clients
 from experiments.results.estimates.variants import has_groups
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
@@ -72,7 +73,7 @@ _LATENCY = "latency_ms_p50"
 
 def has_relief(points: pd.DataFrame) -> bool:
     """Return whether protocols with and without offloading are compared, at high and low load."""
-    varying = swept_settings(points) - {"protocol"}
+    varying = set(Variation(as_asked(points), KEYS).keys) - {"protocol"}
     must_vary = {"clients", "request_bytes", "replicas"}
     has_suitable_settings = must_vary <= varying <= _MAY_VARY
     if not has_suitable_settings or has_groups(points):  # Groups are shards, each with a leader.

@@ -12,12 +12,13 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis as Axis  # noqa: PLC0414 # Released programs import it here.
-from dashboards.plots.curves import LATENCIES, SETTINGS
+from dashboards.plots.curves import LATENCIES
 from dashboards.plots.facets import Shown, lines, setting_axis
 from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.view import such_as
 from dashboards.style import theme
 from experiments.errors import InputError
+from experiments.results.comparison.variation import SETTINGS
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.suite.run_config import RunConfig, one_of
 

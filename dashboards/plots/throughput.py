@@ -4,13 +4,14 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import has_closed_loads, swept_settings, varies
+from dashboards.plots.curves import has_closed_loads, varies
 from dashboards.plots.facets import Shown, bars, lines, title_against
 from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.peak_marks import throughput_lines
 from dashboards.style import theme
+from experiments.results.comparison.variation import swept_settings
 from experiments.results.estimates.intervals import ENDS
-from experiments.results.estimates.peaks import without_lower_loads
+from experiments.results.estimates.peaks import as_asked, without_lower_loads
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import THROUGHPUT
 
@@ -104,7 +105,7 @@ _PER_HOST = "throughput_rps_per_host"
 
 def _is_landscape(points: pd.DataFrame) -> bool:
     """Return whether exactly the protocol, the replicas and the size of requests vary."""
-    return swept_settings(points) == {"protocol", "replicas", "request_bytes"}
+    return set(swept_settings(as_asked(points))) == {"protocol", "replicas", "request_bytes"}
 
 
 @theme.plot(

@@ -12,7 +12,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
-from dashboards.plots.curves import LOADS, Curve, at_lowest_load, has_few_settings, swept_settings
+from dashboards.plots.curves import Curve, at_lowest_load, has_few_settings
 from dashboards.plots.facets import Shown, bars, can_share
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import guide, halo, legend_entry
@@ -22,7 +22,9 @@ from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import plain_text
 from dashboards.style.phrases import READS
+from experiments.results.comparison.variation import LOADS, swept_settings
 from experiments.results.estimates.estimate import is_at_most
+from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import varying_settings
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
 from experiments.results.rows import cell, points_in
@@ -245,7 +247,7 @@ _BARS_IN_HALF_MAX = 10
 
 def has_readers(points: pd.DataFrame) -> bool:
     """Return whether `reads_from` varies, and nothing else but the protocol and the clients."""
-    swept = swept_settings(points)
+    swept = set(swept_settings(as_asked(points)))
     return "reads_from" in swept and swept <= {"protocol", "clients", "reads_from"}
 
 

@@ -8,8 +8,9 @@ from typing import Any, Self
 import numpy as np
 import pandas as pd
 
-from dashboards.plots.curves import KEYS, LATENCIES
+from dashboards.plots.curves import LATENCIES
 from experiments.errors import InputError
+from experiments.results.comparison.variation import KEYS
 from experiments.results.estimates.peaks import CHOSEN, as_asked
 from experiments.results.estimates.variants import Variant, with_variants
 from experiments.suite import AUTO

@@ -17,14 +17,14 @@ from dashboards.findings.questions import BY_CLIENTS, Plots
 from dashboards.findings.sweep import load_setting
 from dashboards.plots import headline
 from dashboards.plots.catalogue import entry_of, read_host_load, read_throughput
-from dashboards.plots.curves import has_curves_by_clients, matching, split_into_curves
-from dashboards.plots.dimensions import PROTOCOL
+from dashboards.plots.curves import has_curves_by_clients, split_into_curves
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import View
 from dashboards.plots.scatter import LATENCY, custom
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report.failures import Failure, attempt
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
+from experiments.results.comparison.variation import PROTOCOL, is_quantity, matching
 from experiments.results.estimates.peaks import as_asked
 
 
@@ -127,6 +127,6 @@ def _x_of_sweep(findings: Findings, points: pd.DataFrame) -> str:
 
     def rank(key: str) -> tuple[bool, int]:
         values = asked[key].unique()
-        return all(setting_labels.is_quantity(key, value) for value in values), len(values)
+        return all(is_quantity(key, value) for value in values), len(values)
 
     return max(keys, key=rank, default=PROTOCOL)

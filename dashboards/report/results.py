@@ -14,7 +14,6 @@ from dashboards.paper import images
 from dashboards.paper.methods import methods
 from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
-from dashboards.plots.curves import varying_settings
 from dashboards.report import figures, folder_report, html
 from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
@@ -24,7 +23,12 @@ from experiments.analysis.result_checks import (
 )
 from experiments.errors import InputError
 from experiments.results.estimates.intervals import ENDS
-from experiments.results.estimates.points import POINT, aggregate_repeats, is_valid
+from experiments.results.estimates.points import (
+    POINT,
+    aggregate_repeats,
+    is_valid,
+    varying_settings,
+)
 from experiments.terminal import Terminal
 
 _SETTINGS = ("protocol", "replicas", "clients")

@@ -9,11 +9,11 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.plots.curves import SETTINGS, distinguishing_settings
 from dashboards.style import setting_labels, theme
 from experiments.analysis.result_checks import at_percentile
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.comparison.variation import SETTINGS, swept_settings
 from experiments.results.estimates.peaks import AT
 from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
@@ -51,7 +51,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
     runs = with_variants(runs)
-    varied = distinguishing_settings(runs, _SETTINGS_OF_A_PROTOCOL)
+    varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
     headings = {measure.column: measure.heading for measure in in_tables(runs)}
     if runs[MEAN_LATENCY].notna().any():  # Findings compare it.

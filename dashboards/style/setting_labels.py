@@ -109,13 +109,6 @@ def noun(key: str) -> str:
     return f"{name} in {unit}" if unit else name
 
 
-def is_quantity(key: str, value: object) -> bool:
-    """Return whether a value has a place on a scale, unlike a name, or a 0 for "unlimited"."""
-    if isinstance(value, str | bool) or value == CHOSEN:
-        return False
-    return bool(value) or key not in _WORDS_FOR_NONE
-
-
 def _name_and_unit(key: str) -> tuple[str, str]:
     """Split the title of a setting. A unit that only counts something is left out."""
     name, _, unit = (DECLARED[key].title if key in DECLARED else key).partition(" (")

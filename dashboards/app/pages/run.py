@@ -34,7 +34,6 @@ from dashboards.app.components import (
 from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
-from dashboards.plots.curves import matching
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.hover import cpu_per_request
@@ -46,6 +45,7 @@ from dashboards.style import theme
 from dashboards.style.setting_labels import point_name, repeat_name
 from experiments.analysis.result_checks import PERCENTILE as DEFAULT_PERCENTILE
 from experiments.analysis.result_checks import RULES, at_percentile, check_results
+from experiments.results.comparison.variation import matching
 from experiments.results.estimates.estimate import in_words
 from experiments.results.estimates.points import POINT, is_valid
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS

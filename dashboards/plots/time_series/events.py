@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.plots.curves import SETTINGS
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.results.comparison.variation import SETTINGS
 from experiments.results.estimates.points import is_valid
 from experiments.results.metrics.health import FAULTS
 from experiments.results.metrics.host_usage import has_single_leader

@@ -15,10 +15,14 @@ import msgspec
 from actors.protocols.presentation import Paper, Presentation, presentation_of
 from actors.protocols.registry import PROTOCOLS, Protocol
 from actors.systems.registry import SYSTEMS, as_protocol
+from experiments.results.estimates.variants import Variant
 from experiments.results.storage.atomic_files import is_inside, replace_file
 from experiments.results.storage.table_files import ResultsError
 
-__all__ = ["FILE", "Paper", "comparisons", "find", "load", "names", "own", "save", "shipped"]
+__all__ = [
+    "FILE", "Paper", "comparisons", "find", "load", "names", "own", "protocol_name", "save",
+    "shipped",
+]  # fmt: skip
 
 FILE = "protocols.json"
 
@@ -35,6 +39,13 @@ def shipped() -> dict[str, Protocol]:
 def find(name: str) -> Presentation:
     """Return the presentation of a protocol. It is empty if the protocol has none or is unknown."""
     return _shipped_presentations().get(name) or own().get(name, _EMPTY)
+
+
+def protocol_name(protocol: str) -> str:
+    """Return the display name of a protocol or of a `Variant`, as plain text."""
+    variant = Variant.named(protocol)
+    name = find(variant.protocol).label or variant.protocol
+    return f"{name} ({variant.groups_in_words})" if variant.groups != 1 else name
 
 
 def names() -> list[str]:

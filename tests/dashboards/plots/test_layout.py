@@ -4,10 +4,10 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from dashboards.plots.dimensions import repeats_protocol
 from dashboards.plots.layout import Layout, View, place_settings
 from dashboards.plots.scatter import custom
 from experiments.errors import InputError
+from experiments.results.comparison.dimensions import repeats_protocol
 from experiments.results.estimates.peaks import AT, BELOW
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of

@@ -11,9 +11,10 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from dashboards.plots.curves import KEYS, distinguishing_settings, varying_settings
 from dashboards.style import setting_labels
+from experiments.results.comparison.variation import KEYS, swept_settings
 from experiments.results.estimates.peaks import CHOSEN, as_asked
+from experiments.results.estimates.points import varying_settings
 from experiments.results.estimates.variants import with_variants
 from experiments.suite import AUTO
 
@@ -27,7 +28,7 @@ class SweptValues:
         asked = as_asked(with_variants(points))
         # With several folders, the case names the folder.
         varying = varying_settings(asked, [key for key in KEYS if key != "folder"])
-        keys = dict.fromkeys([*distinguishing_settings(asked, varying), *varying])
+        keys = dict.fromkeys([*swept_settings(asked, varying), *varying])
         self._services = set(points["service"])
         self._count = len(points)
         self._columns = {key: np.array([*map(_spelled, asked[key])], object) for key in keys}

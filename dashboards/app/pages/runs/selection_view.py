@@ -19,12 +19,14 @@ from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.findings import conditions
 from dashboards.paper.captions import with_printed_values
 from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.curves import KEYS, PERCENTILES, distinguishing_settings, varying_settings
+from dashboards.plots.curves import PERCENTILES
 from dashboards.report.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.errors import InputError
+from experiments.results.comparison.variation import KEYS, swept_settings
+from experiments.results.estimates.points import varying_settings
 from experiments.results.rows import cell, points_in
 from experiments.results.storage.store import ResultsError
 
@@ -118,7 +120,7 @@ def _comparison(chosen: Selection) -> Any:
         return None
     points = points_in(chosen.points.loc[list(chosen.state.ticked)])
     all_points = chosen.results.points(chosen.state.folders)
-    differing = varying_settings(chosen.points, distinguishing_settings(all_points, KEYS))
+    differing = varying_settings(chosen.points, swept_settings(all_points, KEYS))
     headings = []
     for point in points:
         labels = [unescape(label(key, cell(point, key))) for key in differing]
@@ -132,7 +134,7 @@ def _command(chosen: Selection) -> str:
     points = all_points.loc[chosen.points.index]  # Their cases are not labelled with folders.
     folder = chosen.folders[points["folder"].iloc[0]]
     command = ["paxoscope", "run", str(folder / "suite.toml"), "--out", "again"]
-    for key in distinguishing_settings(all_points, KEYS):
+    for key in swept_settings(all_points, KEYS):
         values = points[key].unique().tolist()
         is_filtered = len(values) < all_points[key].nunique()
         if is_filtered and key not in _NOT_SETTINGS:

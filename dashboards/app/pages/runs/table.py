@@ -24,9 +24,9 @@ from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
-from dashboards.plots.curves import KEYS, distinguishing_settings
 from dashboards.style import theme
 from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.comparison.variation import KEYS, swept_settings
 from experiments.results.estimates.estimate import ratio_in_words
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import is_valid
@@ -183,7 +183,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
 
 def _setting_keys(runs: pd.DataFrame) -> list[str]:
     """Return the settings that get a column."""
-    distinguishing = distinguishing_settings(runs, KEYS)
+    distinguishing = swept_settings(runs, KEYS)
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
 
