@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 
 from dashboards.plots.layout import Layout
+from dashboards.plots.ranges import range_for
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, plain_text
 
@@ -189,7 +190,26 @@ def _axes(subplots: Sequence[Subplot]) -> list[tuple[Json, Json]]:
             if subplot.y_scale and subplot.y_scale == before.y_scale:
                 y["showticklabels"] = False
         axes.append((x, y))
+    _fix_shared_ranges([x for x, _ in axes], subplots, "x")
+    _fix_shared_ranges([y for _, y in axes], subplots, "y")
     return axes
+
+
+def _fix_shared_ranges(axes: Sequence[Json], subplots: Sequence[Subplot], letter: str) -> None:
+    """Give a range to the numeric "x" or "y" axes that are shared and have none.
+
+    Plotly finds none for them if another shared axis has one, and then draws empty panels.
+    """
+    sharing = defaultdict(list)
+    for index, axis in enumerate(axes):
+        sharing[axis.get("matches", letter + _suffix(index))].append(index)
+    for indices in sharing.values():
+        first = axes[indices[0]]
+        if len(indices) > 1 and "range" not in first and first.get("type") != "category":
+            traces = [trace for index in indices for trace in subplots[index].traces]
+            ends = range_for(first, traces, letter)
+            for index in indices:
+                axes[index]["range"] = ends
 
 
 def _scales_note(subplots: Sequence[Subplot]) -> str:

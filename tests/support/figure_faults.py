@@ -22,7 +22,8 @@ _FIND = Path(__file__).with_suffix(".js").read_text(encoding="utf-8")
 
 _DRAW = """async ([{data, layout}, width]) => {
     Plotly.purge("figure");
-    await Plotly.newPlot("figure", data, {width, ...layout}, {staticPlot: true});
+    const isForPaper = "width" in layout;
+    await Plotly.newPlot("figure", data, {width, ...layout}, {staticPlot: isForPaper});
 }"""
 
 
@@ -45,3 +46,13 @@ def draw_figure(page: Page, figure: go.Figure, width: int = SCREEN_WIDTH) -> Pag
     """Replace the figure on a `drawing_page`, and return the page. A figure's own width wins."""
     page.evaluate(_DRAW, [json.loads(figure.to_json()), width])
     return page
+
+
+def faults_on_screen_and_paper(page: Page, figure: go.Figure) -> list[str]:
+    """Return the faults of a figure in a report and in a paper's column, on a `drawing_page`."""
+    styles = {"screen": figure, "paper": images.for_paper(figure, images.COLUMN_CM)}
+    return [
+        f"{style}: {fault}"
+        for style, styled in styles.items()
+        for fault in figure_faults(draw_figure(page, styled))
+    ]

@@ -43,6 +43,9 @@
         return across < GAP_PX && down < -one.height / 4;
     }
 
+    // A static figure is the preview of a printed one, which has no script.
+    const isLive = (figure) => figure && !figure._context?.staticPlot;
+
     const watched = new WeakMap();
 
     // Thin the labels of a figure now, and whenever it is redrawn or resized.
@@ -59,6 +62,6 @@
 
     for (const name of ["newPlot", "react"]) {
         const draw = globalThis.Plotly[name];
-        globalThis.Plotly[name] = (...parts) => draw(...parts).then((figure) => figure && watch(figure));
+        globalThis.Plotly[name] = (...parts) => draw(...parts).then((figure) => isLive(figure) ? watch(figure) : figure);
     }
 })();
