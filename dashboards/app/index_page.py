@@ -15,7 +15,7 @@ from flask import Response, request
 from packaging.version import Version
 
 from dashboards.report import plotly_script
-from dashboards.style import theme
+from dashboards.style import look, theme
 
 _TINTED = ("red", "orange", "yellow", "teal", "blue", "gray")
 """The names of the colours that alerts and badges have as a pale background."""
@@ -25,11 +25,6 @@ _TEXT_COLOURS = {
     "dark": {"red": "#ff8787", "yellow": "#ffd43b", "teal": "#38d9a9"},
 }
 """The colours of highlighted text in each scheme."""
-
-
-_LINKS = {"light": "#0b5cad", "dark": "#4dabf7"}
-"""The colour of links in each scheme."""
-
 
 _PLOTLY = "/_dash-component-suites/plotly/package_data/plotly.min.js"
 
@@ -49,32 +44,36 @@ def customize_index_html(index: str, prefix: str, pages: Iterable[str]) -> str:
 
     With the hint, the browser loads Plotly while the server computes the first page, not after.
     """
-    style = "".join(_scheme_css(name, scheme) for name, scheme in theme.SCHEMES.items())
+    style = look.style_sheet() + "".join(map(_scheme_css, theme.SCHEMES))
     # Otherwise a dark page is white while it loads.
-    dark_paper = theme.SCHEMES["dark"].paper
-    while_loading = f"html:not([data-mantine-color-scheme]){{background:{dark_paper}}}"
+    while_loading = f":root:not([data-mantine-color-scheme]){{{look.colours('dark')}}}"
     style += f"@media (prefers-color-scheme:dark){{{while_loading}}}"
     preload = f'<link rel="preload" as="script" fetchpriority="low" href="{prefix}{_PLOTLY}">'
     paths = " ".join(path for path in pages if path != "/")
     script = f'<script data-prefix="{prefix}" data-pages="{paths}">{FIRST_SCRIPT}</script>'
     index = index.replace("<html>", '<html lang="en">')
     index = index.replace("{%favicon%}", script + "{%favicon%}")
-    return index.replace("</head>", f"<style>{style}</style>{preload}</head>")
+    # The style sheets of the pages come later, so that they can override the shared rules.
+    index = index.replace("{%css%}", f"<style>{style}</style>{{%css%}}")
+    return index.replace("</head>", f"{preload}</head>")
 
 
-def _scheme_css(name: str, scheme: theme.Scheme) -> str:
-    """Return a rule that sets Mantine's colours of text for the light or the dark scheme."""
+def _scheme_css(name: str) -> str:
+    """Return a rule that sets our colours and Mantine's for the light or the dark scheme."""
     colours = {
-        "text": scheme.ink,
-        "dimmed": scheme.muted,
-        "anchor": _LINKS[name],
+        "text": "var(--ink)",
+        "dimmed": "var(--muted)",
+        "anchor": "var(--link)",
+        "default": "var(--card)",
+        "default-color": "var(--ink)",
+        "default-border": "var(--edge)",
         **{f"{colour}-text": value for colour, value in _TEXT_COLOURS[name].items()},
         # Text in the same colour is hard to read on a light tint of it.
-        **{f"{colour}-light-color": scheme.ink for colour in _TINTED},
+        **{f"{colour}-light-color": "var(--ink)" for colour in _TINTED},
     }
     variables = ";".join(f"--mantine-color-{key}:{value}" for key, value in colours.items())
     # The repeated `:root` gives this rule a higher specificity than Mantine's.
-    return f':root:root[data-mantine-color-scheme="{name}"]{{{variables}}}'
+    return f':root:root[data-mantine-color-scheme="{name}"]{{{look.colours(name)}{variables}}}'
 
 
 def connect(app: Dash) -> None:

@@ -16,9 +16,6 @@ from dashboards.app.components import note
 from dashboards.app.prefix import address
 from dashboards.style import theme
 
-_WIDTH_MAX_PIXELS = 1920
-"""Largest width of the content. Longer lines are hard to read, and figures gain nothing."""
-
 _DARK = theme.SCHEMES["dark"]
 _GREYS = [
     "#c1c2c5", "#a6a7ab", "#909296", "#5c5f66", "#373a40", "#2c2e33", "#25262b",
@@ -29,8 +26,8 @@ _GREYS = [
 _MANTINE_THEME = {
     "fontFamily": theme.FONT,
     "primaryColor": "blue",
-    "defaultRadius": "sm",
-    "fontSizes": {"sm": "15px"},
+    "defaultRadius": "var(--radius)",
+    "fontSizes": {"sm": "14px", "md": "14px", "lg": "16px"},
     "colors": {"dark": _GREYS},
     # These values give white or black text enough contrast on coloured backgrounds.
     "primaryShade": 8,
@@ -45,7 +42,7 @@ def layout(root: Path, prefix: str) -> Any:
     hidden_graph = dcc.Graph(style={"display": "none"})
     label: Any = {"aria-label": "Running commands"}
     activity_bar = html.Section(id="activity", **label)  # `activity.js` fills it.
-    page = dmc.Box(hidden_graph, id="page", maw=_WIDTH_MAX_PIXELS, mx="auto")
+    page = html.Div(hidden_graph, id="page")
     templates = {name: template.to_plotly_json() for name, template in theme.TEMPLATES.items()}
     return dmc.MantineProvider(
         [
@@ -63,8 +60,8 @@ def layout(root: Path, prefix: str) -> Any:
                     dmc.AppShellHeader(_header(root, prefix)),
                     dmc.AppShellMain([activity_bar, page], id="content", tabIndex=-1),
                 ],
-                header={"height": 56},
-                padding="lg",
+                header={"height": {"base": 56, "xs": 46}},
+                padding={"base": 12, "sm": 20},
             ),
         ],
         theme=_MANTINE_THEME,
@@ -77,14 +74,11 @@ def links(pages: Iterable[tuple[str, str]], current: str | None) -> list[Any]:
 
     The last one opens the manual beside the dashboard.
     """
-    link_style: Any = {"size": "sm", "c": "var(--mantine-color-text)"}
-    current_style: Any = {"fw": 700, "underline": "always", "aria-current": "page"}
-    other_style: Any = {"fw": 400, "underline": "hover"}
     page_links = []
     for path, title in pages:
-        emphasis = current_style if path == current else other_style
-        page_links.append(dmc.Anchor(title, href=address(path), **link_style, **emphasis))
-    to_manual = dmc.Anchor("Manual", href=address(manual.PATH), target="_blank", **link_style)
+        state: Any = {"aria-current": "page" if path == current else "false"}
+        page_links.append(dmc.Anchor(title, href=address(path), **state))
+    to_manual = dmc.Anchor("Manual", href=address(manual.PATH), target="_blank")
     return [*page_links, to_manual]
 
 
@@ -109,23 +103,24 @@ def _header(root: Path, prefix: str) -> Any:
     return dmc.Group(
         [
             dmc.Anchor(
-                dmc.Text("Paxoscope", fw=700, size="xl"),
+                "Paxoscope",
                 href=f"{prefix}/",
                 underline="never",
-                c="var(--mantine-color-text)",
+                c="var(--ink)",
+                fw=700,
                 visibleFrom="xs",
             ),
             html.Nav(dmc.Group(id="links"), **label),
-            note(f"folder: {root}", ml="auto", truncate="start", maw="20%", visibleFrom="md"),
+            note(f"folder: {root}", truncate="start", maw="25%", fz=13, visibleFrom="md"),
             dmc.ColorSchemeToggle(
                 lightIcon="\N{BLACK SUN WITH RAYS}",
                 darkIcon="\N{LAST QUARTER MOON}",
-                variant="default",
+                variant="subtle",
+                color="gray",
+                c="dimmed",
                 **{"aria-label": "Light or dark"},
             ),
         ],
-        h="100%",
-        px={"base": "sm", "xs": "lg"},
+        id="menu",
         wrap="nowrap",
-        justify="space-between",
     )

@@ -18,6 +18,7 @@ from markdown_it.token import Token
 from werkzeug import Response
 
 from dashboards.app.prefix import address
+from dashboards.style import look
 from experiments.results.storage.environment import ROOT
 
 PATH = "/manual/"
@@ -35,14 +36,19 @@ PATTERNS = (
 """The files of the manual: its pages, their pictures, and the examples that they link to."""
 
 _STYLE = """
-:root { color-scheme: light dark; font: 16px/1.55 system-ui, sans-serif; }
-body { max-width: 52rem; margin: 0 auto; padding: 0 1rem 3rem; overflow-wrap: break-word; }
-nav { display: flex; gap: 1rem; padding: 1rem 0; border-bottom: 1px solid #8884; }
-a { color: light-dark(#0b5cad, #4dabf7); }
+:root { color-scheme: light dark; }
+body { overflow-wrap: break-word; }
+nav { display: flex; gap: 26px; padding: 12px max(12px, 50% - 440px); background: var(--card);
+  border-bottom: 1px solid var(--line); }
+main.card { box-sizing: border-box; max-width: 880px; margin: 20px auto;
+  padding: 28px min(4%, 40px); font-size: 15px; line-height: 1.6; }
+h2 { margin-top: 32px; font-size: 18px; }
+h3 { margin-top: 24px; font-size: 15px; }
+a:not([href]) { color: inherit; }
 code { font-size: 0.88em; }
-pre { padding: 0.75rem; overflow-x: auto; background: #8882; }
+pre { padding: 0.75rem; overflow-x: auto; background: var(--page); border-radius: var(--radius); }
 table { display: block; overflow-x: auto; border-collapse: collapse; }
-th, td { padding: 0.3rem 0.6rem; border: 1px solid #8884; text-align: left; }
+th, td { padding: 0.3rem 0.6rem; border: 1px solid var(--line); text-align: left; }
 img { max-width: 100%; }
 """
 
@@ -94,15 +100,17 @@ def render(path: Path) -> str:
     for token in tokens:
         _disable_missing_links(token.children or [], path.parent)
     title = escape(headings[0] if headings else "Manual")
+    dark = f"@media (prefers-color-scheme:dark){{:root{{{look.colours('dark')}}}}}"
+    style = look.style_sheet() + dark + _STYLE
     root = address("/")
     contents = address(f"{PATH}docs/contents.md")
     return (
         '<!doctype html><html lang="en"><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
         f'<link rel="icon" href="{root}_favicon.ico">'
-        f"<title>{title} - Paxoscope</title><style>{_STYLE}</style>"
+        f"<title>{title} - Paxoscope</title><style>{style}</style>"
         f'<nav><a href="{root}">Dashboard</a><a href="{contents}">Contents</a></nav>'
-        f"<main>{markdown.renderer.render(tokens, markdown.options, {})}</main></html>"
+        f'<main class="card">{markdown.renderer.render(tokens, markdown.options, {})}</main></html>'
     )
 
 

@@ -57,18 +57,18 @@ class Page(NamedTuple):
 
 
 PAGES = {
-    "/": Page("Findings", so_far.findings_layout, follows=Change.RUNS, lists_folders=True),
-    design.PATH: Page("Design", design.layout),
-    "/playground": Page("Playground", playground.layout),
+    "/": Page("Results", so_far.findings_layout, follows=Change.RUNS, lists_folders=True),
+    start.PATH: Page("New sweep", start.layout),
     "/runs": Page("Runs", runs.layout, lists_folders=True),
     "/run": Page("Run", run.layout, in_navigation=False),
     "/paper": Page(
         "S-Paxos paper", so_far.paper_layout, follows=Change.SCORECARDS, lists_folders=True
     ),
-    start.PATH: Page("Start", start.layout),
+    design.PATH: Page("Design", design.layout),
+    "/playground": Page("Playground", playground.layout),
     activity_bar.LIVE_PATH: Page("Live", live.layout, in_navigation=False, follows=Change.COMMANDS),
 }
-"""All pages, by address."""
+"""All pages by address, in the order of the menu."""
 
 _DIRECT = Access()
 

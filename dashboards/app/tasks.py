@@ -4,7 +4,7 @@ There is one task for each shipped suite, and one for the quick reproduction of 
 The name of a task is also its title, and the name of its result folder below the `root`.
 
 The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
-on the page "Start" would accept that suite.
+on the page "New sweep" would accept that suite.
 """
 
 import json

@@ -8,7 +8,7 @@ from markupsafe import Markup
 from dashboards.playground import player
 from dashboards.report import plotly_script
 from dashboards.report.failures import Failure
-from dashboards.style import theme
+from dashboards.style import look, theme
 
 PLOTLY_CONFIG = {
     "responsive": True,
@@ -43,11 +43,10 @@ _ENVIRONMENT.filters |= {"label": theme.protocol_name, "by_protocol": theme.spli
 _ENVIRONMENT.tests["failure"] = lambda drawn: isinstance(drawn, Failure)
 _ENVIRONMENT.globals |= {
     "embed": embed_figure,
-    "font": Markup(theme.FONT),  # noqa: S704 - a constant.
+    "look": Markup(look.style_sheet()),  # noqa: S704 - our own style sheet.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
     "player": lambda: Markup(player.script()),  # noqa: S704 - our own script.
     "player_style": lambda: Markup(player.style()),  # noqa: S704 - our own style sheets.
-    "scheme": theme.SCHEMES["light"],
     "warnings_heading": "Warnings about runs",
 }
 

@@ -31,27 +31,46 @@ from experiments.results.storage import presentations
 
 P = ParamSpec("P")
 
-FONT = "system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
+FONT = "Inter, system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
 
 
 class Scheme(NamedTuple):
-    """Colours of paper, text, axes and grids."""
+    """Colours of pages and figures."""
 
+    page: str
     paper: str
+    """Background of figures, and of the cards on a page."""
     ink: str
     muted: str
     """Colour of axes and of secondary text."""
+    link: str
     grid: str
+    edge: str
+    """Colour of the borders of buttons and inputs."""
     hatching: str
     """Colour of the stripes on bars. It contrasts with the colours and tints of all protocols."""
 
 
 SCHEMES = {
     "light": Scheme(
-        paper="#ffffff", ink="#1f2933", muted="#52606d", grid="#e4e7eb", hatching="#101418"
+        page="#f6f7f9",
+        paper="#ffffff",
+        ink="#1f2933",
+        muted="#52606d",
+        link="#0b63c5",
+        grid="#e4e7eb",
+        edge="#cfd6de",
+        hatching="#101418",
     ),
     "dark": Scheme(
-        paper="#1a1b1e", ink="#dee2e6", muted="#a6adb5", grid="#343a42", hatching="#fefeff"
+        page="#101113",
+        paper="#1a1b1e",
+        ink="#dee2e6",
+        muted="#a6adb5",
+        link="#4dabf7",
+        grid="#343a42",
+        edge="#434a54",
+        hatching="#fefeff",
     ),
 }
 

@@ -1,4 +1,4 @@
-// The browser's side of the form on the page "Start". See pages/start_form.py.
+// The browser's side of the form on the page "New sweep". See pages/start_form.py.
 
 (() => {
     const TYPING_PAUSE_MS = 250;

@@ -36,10 +36,10 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     """Yield the recommendation and its reasons, the bars, the tables, a figure, and the caveats."""
     if not advice or advice.remedies is None:
         yield _why_preliminary(advice)
-    yield dmc.Title(advice.sentence, order=1, fz={"base": 20, "sm": 24})
+    yield html.H1(advice.sentence)
     yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
     yield from number_components(advice)
-    yield dmc.Title("What the answer rests on", order=2, fz="md")
+    yield html.H2("What the answer rests on")
     for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
         yield dmc.Text(text, size="sm")
 
@@ -70,7 +70,7 @@ def number_components(advice: Advice) -> Iterator[Any]:
         yield graph("latency-against-load", figure, tools=[figure_help(need_curves, figure)])
     peaks, *other_tables = advice.tables()
     for texts in [_without_columns_of_bars(peaks), *other_tables]:
-        yield dmc.Title(texts.title, order=2, fz="md")
+        yield html.H2(texts.title)
         yield html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
 
 

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from urllib.parse import parse_qsl
 
 import dash_mantine_components as dmc
-from dash import ALL
+from dash import ALL, html
 
 from dashboards.app.components import help_button, select
 from experiments.advice.form_limits import CHOICES, MAXIMA
@@ -98,7 +98,7 @@ def components(query: str) -> list[Any]:
     parts = []
     for title, fields in (("Your service", _SERVICE_FIELDS), ("What it needs", _NEED_FIELDS)):
         inputs = [_input(key, in_link.get(key, "")) for key in fields]
-        heading = [dmc.Title(title, order=2, fz="lg"), help_button(title.lower(), *_HELP[title])]
+        heading = [html.H2(title), help_button(title.lower(), *_HELP[title])]
         parts.append(dmc.Group(heading, gap="xs"))
         parts.append(dmc.SimpleGrid(inputs, cols=2, spacing="xs", verticalSpacing=6))
     return parts

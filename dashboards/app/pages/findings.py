@@ -71,7 +71,7 @@ def layout(results: ResultIndex, query: str) -> Any:
     name = requested if requested in names else names[0]
     notes = [*missing_folders([requested], names), *preliminary(results, name)]
     page = [*notes, *_page(results, names, name, parameters)]
-    return dmc.Stack(page, maw=1400, mx="auto", gap="sm")
+    return dmc.Stack(page, gap="sm")
 
 
 def connect(app: Dash, results: ResultIndex) -> None:

@@ -43,7 +43,7 @@ def layout(results: ResultIndex, query: str) -> Any:
         ]
         is_running = any(command.folder == folder for command in running)
         parts = [*finished, *parts] if is_running else [*parts, *finished]
-    return dmc.Stack(parts, maw=1180, mx="auto")
+    return dmc.Stack(parts)
 
 
 def connect(app: Dash, results: ResultIndex) -> None:

@@ -97,7 +97,7 @@ def _page(results: ResultIndex, name: str, folder_choice: Any) -> list[Any]:
     except ResultsError as error:
         return [folder_choice, error_alert("This reproduction cannot be shown", str(error))]
     evaluation = evaluation_of(folder)
-    head = [dmc.Title(evaluation.title, order=1, fz={"base": 20, "sm": 24}), report_link(name)]
+    head = [html.H1(evaluation.title), report_link(name)]
     if is_quick(folder):
         head.append(dmc.Badge("quick: fewer and shorter runs", variant="light"))
     page = [dmc.Group([dmc.Group(head), folder_choice], justify="space-between", align="flex-end")]
@@ -133,7 +133,7 @@ def _claims_by_group(
 
 def _heading(group: Group, scores: Sequence[Score]) -> Any:
     """Return the title of a group with its tally, its help, and the links to its sources."""
-    title = dmc.Title(f"{group.title}: {group.tally(scores)}", order=2, fz={"base": 17, "sm": 20})
+    title = html.H2(f"{group.title}: {group.tally(scores)}")
     sources = [
         note(html.A(source.title, href=source.url, rel="noreferrer", className="link"), span=True)
         for source in group.sources

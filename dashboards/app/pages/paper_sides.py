@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple
 
 import dash_mantine_components as dmc
+from dash import html
 
 from dashboards.app.components import graph, note
 from dashboards.app.result_index import ResultIndex
@@ -51,7 +52,7 @@ def section(results: ResultIndex, name: str) -> list[Any]:
     if evidence := side_by_side.evidence_of(pairs[0]):
         figure = graph("side-by-side", draw_evidence(evidence))
         columns.append(dmc.GridCol(figure, span={"base": 12, "lg": 4}))
-    title = dmc.Title(side_by_side.TITLE, order=2, fz={"base": 17, "sm": 20})
+    title = html.H2(side_by_side.TITLE)
     return [dmc.Stack([title, note(origins), dmc.Grid(columns)], gap="xs", id="sides")]
 
 

@@ -10,8 +10,8 @@ The functions that this page calls need the run in different forms: as a pandas 
 the type `Run`, which `as_run` makes of the row, or as `one_run`, a table with only that row.
 """
 
-import html
 from collections.abc import Iterator, Mapping, Sequence
+from html import unescape
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlencode
@@ -19,6 +19,7 @@ from urllib.parse import parse_qs, urlencode
 import dash_mantine_components as dmc
 import msgspec
 import pandas as pd
+from dash import html
 
 from dashboards.app.components import (
     error_alert,
@@ -125,7 +126,7 @@ def _heading(run: "pd.Series[Any]", folder: str) -> Any:
     case = f"{run['case']}, " if run["case"] else ""
     where = BACKENDS.get(run["backend"], run["backend"])
     about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
-    return dmc.Group([dmc.Title(point_name(as_run(run)), order=2), about], align="baseline")
+    return dmc.Group([html.H1(point_name(as_run(run))), about], align="baseline")
 
 
 def _links(runs: pd.DataFrame, one_run: pd.DataFrame, folder: str) -> Any:
@@ -255,7 +256,7 @@ def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
     for event in events_in_window(as_run(run), events):
         duration_s = event.ended_s - event.time_s
         duration = f"{duration_s:.2f}" if duration_s > 0 else ""
-        rows.append([f"{event.time_s:.2f}", html.unescape(event.text), duration])
+        rows.append([f"{event.time_s:.2f}", unescape(event.text), duration])
     return table(["time in the measurement window (s)", "event", "duration (s)"], rows)
 
 

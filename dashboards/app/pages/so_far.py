@@ -1,4 +1,4 @@
-"""Chooses what the pages "Findings" and "S-Paxos paper" show, given the results that exist so far.
+"""Chooses what the pages "Results" and "S-Paxos paper" show, given the results that exist so far.
 
 If there are results, `findings` and `paper` lay out these pages. Before that, a page shows the
 state of the command that will produce its results or, if there is none, offers to start one.
@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
+from dash import html
 
 from dashboards.app import activity, following, tasks
 from dashboards.app.activity import RunningCommand
@@ -48,7 +49,7 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
             )
     page = paper.layout(results, query)
     if not with_verdicts:
-        return dmc.Stack([page, start.reproduction_card(results, running)], maw=720, mx="auto")
+        return dmc.Stack([page, start.reproduction_card(results, running)])
     return page
 
 
@@ -71,5 +72,5 @@ def _waiting_page(
     results: ResultIndex, running: Sequence[RunningCommand], folder: str, title: str
 ) -> Any:
     """Return a page without results, which shows the state of the command that writes `folder`."""
-    heading = dmc.Title(title, order=1, fz={"base": 20, "sm": 24})
-    return dmc.Stack([heading, live.status(results, running, folder)], maw=1180, mx="auto")
+    heading = html.H1(title)
+    return dmc.Stack([heading, live.status(results, running, folder)])

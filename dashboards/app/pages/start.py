@@ -1,8 +1,8 @@
-"""Two pages from which a reader starts measurements: the welcome, and the page "Start".
+"""Two pages from which a reader starts measurements: the welcome, and the page "New sweep".
 
-`welcome` is the first page of a dashboard without results. `layout` is the page "Start", which also
-has the form of `start_form` and lists the shipped suites. Both have cards. The card of a `Task` has
-its duration, a button and its command line.
+`welcome` is the first page of a dashboard without results. `layout` is the page "New sweep", which
+also has the form of `start_form` and lists the shipped suites. Both have cards. The card of a
+`Task` has its duration, a button and its command line.
 """
 
 from collections.abc import Iterator, Sequence
@@ -34,8 +34,6 @@ _ABOUT = (
 )
 
 _COLUMNS: Any = {"base": 1, "sm": 2}
-_WIDTH_MAX_PIXELS = 980
-_FORM_WIDTH_MAX_PIXELS = 1120
 
 
 def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
@@ -55,27 +53,27 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     to_manual = link("Read the manual", manual.PATH, loads=True)
     cards = [_demo_card(results, running), reproduction_card(results, running), playground, design]
     parts = [
-        dmc.Title("A laboratory for consensus", order=1, fz={"base": 24, "sm": 32}),
+        html.H1("A laboratory for consensus"),
         dmc.Text(_ABOUT, size="lg"),
         dmc.SimpleGrid(cards, cols=_COLUMNS),
         dmc.Group([link("Set up your own sweep", PATH), to_manual]),
     ]
-    return dmc.Stack(parts, maw=_WIDTH_MAX_PIXELS, mx="auto")
+    return dmc.Stack(parts)
 
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page with the form, the two ready-made tasks, and the shipped suites."""
     has_form = activity.can_start_suites(results)
     parts = [
-        dmc.Title("Start a sweep", order=1, fz={"base": 24, "sm": 32}),
+        html.H1("Start a sweep"),
         start_form.layout(results, query) if has_form else note(activity.why_no_suites(results)),
         # Only these cards follow the commands. Laying out the page again would disturb typing.
         html.Div(_task_cards(results), id="start-tasks"),
         following.trigger("start-commands", Change.COMMANDS),
-        dmc.Title("Shipped suites", order=2, fz="xl", mt="sm"),
+        html.H2("Shipped suites"),
         html.Div(list(_subjects(has_form=has_form))),
     ]
-    return dmc.Stack(parts, maw=_FORM_WIDTH_MAX_PIXELS, mx="auto")
+    return dmc.Stack(parts)
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -166,11 +164,10 @@ def _task_card(
 
 
 def _link_card(title: str, text: str, action: str, href: str) -> Any:
-    # The keyboard stops only at the link.
-    button = prefix.link(dmc.Button(action, variant="default", tabIndex=-1), href)
+    button = prefix.link(action, href, className="button")
     return _card(title, text, dmc.Group(button))
 
 
 def _card(title: str, text: str, *controls: Any) -> Any:
-    parts = [dmc.Title(title, order=2, fz="lg"), dmc.Text(text, flex=1), *controls]
+    parts = [html.H2(title), dmc.Text(text, flex=1), *controls]
     return dmc.Paper(dmc.Stack(parts, gap="xs", h="100%"), withBorder=True, p="md")

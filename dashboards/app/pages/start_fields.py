@@ -1,4 +1,4 @@
-"""The inputs of the form on the page "Start". `start_form` reacts to them.
+"""The inputs of the form on the page "New sweep". `start_form` reacts to them.
 
 Each input has the id {"entry": key}. Below it, {"reading": key} shows how it was read.
 """
@@ -136,7 +136,7 @@ def _with_reading(key: str, control: Any, *, is_marked: bool = False) -> Any:
 
 
 def _section(title: str, *content: Any) -> Any:
-    return html.Section([dmc.Title(title, order=2, fz="lg"), *content], className="form-section")
+    return html.Section([html.H2(title), *content], className="form-section")
 
 
 def _search() -> Any:

@@ -1,4 +1,4 @@
-"""The form on the page "Start": its origin, its fields, and the summary that starts the sweep.
+"""The form on the page "New sweep": its origin, its fields, and the summary that starts the sweep.
 
 `experiments.form` decides what the entries mean. Every callback reviews them anew, because a
 request may hold anything. The callbacks exist only on a server that may start suites.

@@ -155,3 +155,19 @@ def test_the_reduced_plotly_script_is_served_and_cached(root: Path) -> None:
 def test_no_script_replaces_native_functions_of_the_browser(site: Site) -> None:
     page = site.open("/")
     assert "[native code]" in page.evaluate("String(String.prototype.trim)")
+
+
+def test_the_menu_follows_the_work() -> None:
+    assert list(LINKED)[:3] == ["/", "/start", "/runs"]
+
+
+@pytest.mark.long
+def test_all_pages_have_the_same_width(site: Site) -> None:
+    site.page.set_viewport_size({"width": 1440, "height": 900})
+    edges = set()
+    for path in LINKED:
+        content = site.open(path).locator("#page > :not(.dash-graph):visible").first
+        box = content.bounding_box()
+        assert box is not None
+        edges.add((box["x"], box["width"]))
+    assert edges == {(64, 1312)}

@@ -84,7 +84,7 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
         with page.expect_download():
             page.get_by_role("button", name="Save").click()
 
-        page.get_by_role("link", name="Start", exact=True).click()
+        page.get_by_role("link", name="New sweep", exact=True).click()
         expect(page.get_by_text("--allow-host")).to_be_visible()
         expect(page.locator("[data-start]")).to_have_count(0)
 

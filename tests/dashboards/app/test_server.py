@@ -167,7 +167,7 @@ def test_an_unexpected_error_is_shown_on_the_page(
     monkeypatch.setitem(server.PAGES, "/failing", server.Page("Failing", fail))
     page = site.open("/failing")
     expect(page.get_by_text("ZeroDivisionError: of all things")).to_be_visible()
-    expect(page.get_by_role("link", name="Findings")).to_be_visible()
+    expect(page.get_by_role("link", name="Results")).to_be_visible()
     assert "the page Failing cannot be shown" in caplog.text
 
 

@@ -1,0 +1,27 @@
+"""Provides the style sheet that the dashboard, the manual and the reports share."""
+
+from pathlib import Path
+
+from dashboards.style import theme
+
+_RULES = Path(__file__).with_suffix(".css").read_text(encoding="utf-8")
+
+
+def style_sheet() -> str:
+    """Return the shared rules, with the font and the colours of the light scheme as variables."""
+    return f":root{{--font:{theme.FONT};{colours('light')}}}{_RULES}"
+
+
+def colours(scheme_name: str) -> str:
+    """Return the declarations of the CSS variables that hold the colours of a scheme."""
+    scheme = theme.SCHEMES[scheme_name]
+    variables = {
+        "ink": scheme.ink,
+        "muted": scheme.muted,
+        "line": scheme.grid,
+        "edge": scheme.edge,
+        "card": scheme.paper,
+        "page": scheme.page,
+        "link": scheme.link,
+    }
+    return "".join(f"--{name}:{colour};" for name, colour in variables.items())
