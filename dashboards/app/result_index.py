@@ -28,6 +28,7 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
+from experiments.reproduction.figures import FIGURES
 from experiments.results import suite_order
 from experiments.results.comparison.variation import rows_of
 from experiments.results.estimates.points import POINT, aggregate_repeats
@@ -107,8 +108,16 @@ class ResultIndex:
         return not self._has_results(self.root)
 
     def folders(self) -> list[Folder]:
-        """Return all folders that hold results, the latest first, with their problems."""
-        names = self._folders_with(RUNS_FILE)
+        """Return all folders that hold results, the latest first, with their problems.
+
+        The suites of a reproduction stay together, and begin with its main comparison.
+        """
+        by_command: dict[PurePosixPath, list[str]] = {}
+        for name in self._folders_with(RUNS_FILE):
+            path = PurePosixPath(name)
+            is_in_reproduction = os.path.isfile(self.root / path.parent / SCORECARD)
+            by_command.setdefault(path.parent if is_in_reproduction else path, []).append(name)
+        names = [name for each in by_command.values() for name in sorted(each, key=_figure_rank)]
         return [Folder(_printable(name), self._problem(name)) for name in names]
 
     def skipped_links(self) -> list[str]:
@@ -290,6 +299,13 @@ class ResultIndex:
                 cached = _CachedFolder(name, folder, stamp)
                 self._cached_folders[name] = cached
         return cached
+
+
+def _figure_rank(name: str) -> int:
+    """Return the position of the first figure of a reproduction that is drawn from a folder."""
+    suite = PurePosixPath(name).name
+    ranks = (rank for rank, figure in enumerate(FIGURES.values()) if suite in figure.suites)
+    return next(ranks, len(FIGURES))
 
 
 def _is_valid_unicode(name: str) -> bool:

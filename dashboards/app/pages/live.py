@@ -80,9 +80,9 @@ def status(results: ResultIndex, running: Sequence[RunningCommand], folder: str)
         return alert
     if is_unfinished:
         return _stopped_alert(results, running, folder)
-    start_link = link("Start a sweep", start.PATH)
+    start_link = link("New sweep", start.PATH)
     if folder and _shown_folder(results, folder):
-        return dmc.Alert(start_link, title=f"{folder} is no longer running", color="teal")
+        return dmc.Alert(start_link, title=f"{folder} has finished", color="teal")
     return dmc.Alert(start_link, title="Nothing is running here", color="blue")
 
 

@@ -25,7 +25,7 @@ def findings_layout(results: ResultIndex, query: str) -> Any:
         return findings.layout(results, query)
     running = activity.running_commands(results)
     if running:
-        title = "The findings appear when a run has finished"
+        title = "The results appear when a run has finished"
         return _waiting_page(results, running, running[0].folder, title)
     return start.welcome(results, running)
 

@@ -43,6 +43,22 @@ def test_nested_folders_are_found_and_the_latest_comes_first(tmp_path: Path) -> 
     assert names == ["reproduction/suite", "old"]
 
 
+@pytest.mark.parametrize(
+    "suites",
+    [("srds12_replicas", "leader_crash", "unknown"), ("real_replicas", "real_crashes")],
+)
+def test_a_reproduction_begins_with_its_main_comparison(
+    tmp_path: Path, suites: tuple[str, ...]
+) -> None:
+    main, *side_studies = (f"paper/{suite}" for suite in suites)
+    for written_at_s, name in enumerate([main, "between", *side_studies, "later"]):
+        record(tmp_path / name)
+        os.utime(tmp_path / name / "runs.parquet", (written_at_s, written_at_s))
+    (tmp_path / "paper" / "scorecard.json").write_text("[]")
+    assert ResultIndex(tmp_path).readable() == ["later", main, *side_studies, "between"]
+    assert ResultIndex(tmp_path / "paper").readable()[0] == suites[0]
+
+
 def test_a_root_that_is_a_result_folder_itself_is_found(tmp_path: Path) -> None:
     record(tmp_path / "one")
     assert [folder.name for folder in ResultIndex(tmp_path / "one").folders()] == ["."]
