@@ -165,7 +165,7 @@ def table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> Any:
             dmc.TableThead(dmc.TableTr([dmc.TableTh(heading) for heading in head])),
             dmc.TableTbody([dmc.TableTr([_cell(content) for content in row]) for row in rows]),
         ],
-        striped=True,
+        borderColor="var(--line)",
         fz="sm",
     )
 

@@ -39,9 +39,9 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     yield html.H1(advice.sentence)
     yield from (dmc.Text(reason, size="sm") for reason in advice.reasons)
     yield from number_components(advice)
-    yield html.H2("What the answer rests on")
-    for text in [*advice.notes, *advice.assumption_notes, advice.model_errors]:
-        yield dmc.Text(text, size="sm")
+    grounds = [*advice.notes, *advice.assumption_notes, advice.model_errors]
+    paragraphs = [dmc.Text(text) for text in grounds]
+    yield dmc.Stack([html.H2("What the answer rests on"), *paragraphs], gap="xs", className="card")
 
 
 def _why_preliminary(advice: Advice) -> Any:
@@ -49,7 +49,7 @@ def _why_preliminary(advice: Advice) -> Any:
     if advice.simulated_share:
         text = "Some of its simulations are missing, so the answer may change."
     else:
-        text = "The answer is only computed. Simulate to confirm peaks and to measure latencies."
+        text = "The answer is only computed. Simulate to confirm peaks and to get latencies."
     badge = dmc.Badge("Preliminary", color="yellow", variant="light")
     return dmc.Group([badge, dmc.Text(text, size="sm")], gap="xs", className="preliminary")
 
@@ -57,21 +57,21 @@ def _why_preliminary(advice: Advice) -> Any:
 def number_components(advice: Advice) -> Iterator[Any]:
     """Yield the hosts, the bars, the figure of the need and the tables."""
     help_on_answer = help_button("this answer", *advice.remarks)
-    yield dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap")
+    hosts = dmc.Group([note(advice.hosts), help_on_answer], gap="xs", wrap="nowrap", mb="xs")
     highest_rps = max(design.peak_rps for design in advice.designs)
     recommended = advice.recommended
     bars = [
         _bar(advice, design, highest_rps, is_recommended=design is recommended)
         for design in advice.designs
     ]
-    yield html.Div(bars, id="design-bars")
+    yield html.Div([hosts, html.Div(bars, id="design-bars")], className="card")
     if has_need_curves(advice):
         figure = need_curves(advice)
         yield graph("latency-against-load", figure, tools=[figure_help(need_curves, figure)])
     peaks, *other_tables = advice.tables()
     for texts in [_without_columns_of_bars(peaks), *other_tables]:
-        yield html.H2(texts.title)
-        yield html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
+        rows = html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
+        yield html.Div([html.H2(texts.title), rows], className="card")
 
 
 def _without_columns_of_bars(texts: TextTable) -> TextTable:

@@ -290,7 +290,7 @@ def _configuration(run: "pd.Series[Any]") -> Any:
         dmc.AccordionItem([dmc.AccordionControl(title), dmc.AccordionPanel(body)], value=title)
         for title, body in tables.items()
     ]
-    return dmc.Accordion(items, multiple=True, value=[open_title])
+    return dmc.Accordion(items, multiple=True, value=[open_title], className="card", p=0)
 
 
 def _columns_table(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:

@@ -12,7 +12,7 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, html
 
-from dashboards.app import activity, following, form_links, manual, prefix, tasks
+from dashboards.app import activity, following, form_links, prefix, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import copyable_command, running_notice, start_button
 from dashboards.app.components import link, note
@@ -27,17 +27,18 @@ from experiments.suite.subjects import suites_by_subject
 
 PATH = form_links.PATH
 
-_ABOUT = (
-    "Paxoscope runs consensus protocols such as Multi-Paxos, S-Paxos and Raft, on Ray or in a "
-    "simulator. It measures their throughput and latency, checks their safety, and shows what a "
-    "system gains by offloading its leader."
-)
+_ABOUT = "Run Multi-Paxos, S-Paxos, Raft and others, and compare their throughput and latency."
 
 _COLUMNS: Any = {"base": 1, "sm": 2}
 
 
 def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     """Return the first page of a dashboard without results."""
+    form = _card(
+        "Your own sweep",
+        "Choose protocols, hosts and a load. Give any setting several values to sweep it.",
+        dmc.Group(prefix.link("Set up your own sweep", PATH, className="button primary")),
+    )
     playground = _link_card(
         "Playground",
         "Step through the protocols message by message, and crash a host with a click.",
@@ -50,13 +51,12 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
         "Choose a design",
         "/design",
     )
-    to_manual = link("Read the manual", manual.PATH, loads=True)
-    cards = [_demo_card(results, running), reproduction_card(results, running), playground, design]
+    further_cards = [reproduction_card(results, running, variant="default"), design, playground]
+    three_columns: Any = {"base": 1, "md": 3}
     parts = [
-        html.H1("A laboratory for consensus"),
-        dmc.Text(_ABOUT, size="lg"),
-        dmc.SimpleGrid(cards, cols=_COLUMNS),
-        dmc.Group([link("Set up your own sweep", PATH), to_manual]),
+        html.Div([html.H1("A laboratory for consensus"), note(_ABOUT)]),
+        dmc.SimpleGrid([_demo_card(results, running), form], cols=_COLUMNS),
+        dmc.SimpleGrid(further_cards, cols=three_columns),
     ]
     return dmc.Stack(parts)
 
@@ -65,13 +65,12 @@ def layout(results: ResultIndex, query: str) -> Any:
     """Return the page with the form, the two ready-made tasks, and the shipped suites."""
     has_form = activity.can_start_suites(results)
     parts = [
-        html.H1("Start a sweep"),
+        html.H1("New sweep"),
         start_form.layout(results, query) if has_form else note(activity.why_no_suites(results)),
         # Only these cards follow the commands. Laying out the page again would disturb typing.
         html.Div(_task_cards(results), id="start-tasks"),
         following.trigger("start-commands", Change.COMMANDS),
-        html.H2("Shipped suites"),
-        html.Div(list(_subjects(has_form=has_form))),
+        html.Div([html.H2("Shipped suites"), *_subjects(has_form=has_form)], className="card"),
     ]
     return dmc.Stack(parts)
 
@@ -109,8 +108,10 @@ def _subjects(*, has_form: bool) -> Iterator[Any]:
         yield html.Details([heading, html.Ul(items)], className="subject")
 
 
-def reproduction_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
-    """Return the card that offers the quick reproduction."""
+def reproduction_card(
+    results: ResultIndex, running: Sequence[RunningCommand], variant: str = "filled"
+) -> Any:
+    """Return the card that offers the quick reproduction. `variant` is that of its button."""
     return _task_card(
         results,
         running,
@@ -118,6 +119,7 @@ def reproduction_card(results: ResultIndex, running: Sequence[RunningCommand]) -
         title="S-Paxos paper",
         text="Repeat the evaluation of the S-Paxos paper with short runs, and judge each claim.",
         action="Reproduce the paper",
+        variant=variant,
     )
 
 
@@ -127,7 +129,7 @@ def _demo_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
         running,
         tasks.DEMO,
         title="Demo",
-        text="Measure JPaxos and S-Paxos on this machine, and watch the curves grow.",
+        text="Compare JPaxos and S-Paxos under a rising load, and watch the curves grow.",
         action="Run the demo",
     )
 
@@ -140,6 +142,7 @@ def _task_card(
     title: str,
     text: str,
     action: str,
+    variant: str = "filled",
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
@@ -154,12 +157,12 @@ def _task_card(
         duration += ", less its finished runs"
     if name in activity.unfinished_folders(results, running):
         action = f"Resume {task.title}"
+    button = start_button(results, running, name, action, variant=variant)
     return _card(
         title,
         text,
-        dmc.Text(f"{duration}.", size="sm", fw=600),
-        dmc.Group(start_button(results, running, name, action)),
         copyable_command(tasks.command_line(task, results.root)),
+        dmc.Group([*button, note(f"{duration}.")], gap="4px 12px"),
     )
 
 
@@ -170,4 +173,4 @@ def _link_card(title: str, text: str, action: str, href: str) -> Any:
 
 def _card(title: str, text: str, *controls: Any) -> Any:
     parts = [html.H2(title), dmc.Text(text, flex=1), *controls]
-    return dmc.Paper(dmc.Stack(parts, gap="xs", h="100%"), withBorder=True, p="md")
+    return dmc.Stack(parts, gap="xs", py="md", className="card")

@@ -27,6 +27,16 @@ def wait_until(condition: Callable[[], bool]) -> None:
         time.sleep(0.01)
 
 
+@pytest.mark.long
+def test_an_empty_dashboard_offers_the_form_like_the_demo(browser: Browser, tmp_path: Path) -> None:
+    look = "each => [each.getBoundingClientRect().y, getComputedStyle(each).backgroundColor]"
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/")
+        demo = page.get_by_role("button", name="Run the demo")
+        form = page.get_by_role("link", name="Set up your own sweep")
+        assert form.evaluate(look) == demo.evaluate(look)
+
+
 @pytest.mark.slow
 def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
