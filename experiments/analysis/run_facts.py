@@ -10,7 +10,6 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
-from msgspec.structs import replace
 
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.registry import PROTOCOLS
@@ -20,16 +19,15 @@ from experiments.results.bottlenecks import limits
 from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_detection import batch_share, doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
+from experiments.results.estimates.noise import were_random
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import POINT, is_valid, varying
-from experiments.results.estimates.precision import is_random
 from experiments.results.metrics import offered_load
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.model.capacity import batch_settings
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage.tables import is_undecided
-from experiments.suite.revisions import options_today
 from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
 
 ROUNDING = 1e-6
@@ -101,7 +99,6 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
     configs = [config_of(row) for row in rows]
     windows = np.array([measured_window(row) for row in rows]).reshape(-1, 2)
     warmup_s, duration_s = windows.T
-    depends_on_seed = [_was_random(config, row) for config, row in zip(configs, rows, strict=True)]
     return {
         "warmup_s": warmup_s,
         "duration_s": duration_s,
@@ -112,8 +109,8 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         "limiting_setting": [limit_in_words(row) for row in rows],
         "doubt": [_doubt(row) for row in rows],
         "weakness_of_verdict": [_weakness_of_verdict(row) for row in rows],
+        "is_random": were_random(runs),
         # An empty list would not make a column of bools.
-        "is_random": np.array(depends_on_seed, bool),
         "is_limited": np.array([config.is_limited for config in configs], bool),
         "models_cpu": np.array([config.models_cpu for config in configs], bool),
         "has_peak": np.array([has_peak(config) for config in configs], bool),
@@ -127,12 +124,6 @@ def _batch_bytes_max(config: RunConfig) -> float:
     if protocol is None or not protocol.batches_requests:
         return math.nan
     return float(getattr(config, batch_settings(config).size))
-
-
-def _was_random(config: RunConfig, row: Run) -> bool:
-    """Return whether a run depended on its seed, by the rules of the release that stored it."""
-    options = options_today(config.protocol, config.protocol_options, row["revision"])
-    return is_random(replace(config, protocol_options=options), row["leader_changes"])
 
 
 def _doubt(run: Run) -> str:

@@ -156,6 +156,8 @@ class Point(RunOrPoint):
     """
 
     repeats: int
+    noise_share: float
+    throughput_noise_share: float
     observed_ms_p50: float
     observed_ms_p99: float
     name: NotRequired[str]

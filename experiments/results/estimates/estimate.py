@@ -210,7 +210,7 @@ Verdict = Literal["equal", "unclear", "ahead"]
 
 
 def judge(times: Interval, same_share: float = SAME_SHARE) -> Verdict:
-    """Return whether a ratio shows a difference: it must be large enough, and not noise."""
+    """Return whether an `intervals.ratio` shows a difference: large enough, and not noise."""
     if abs(times.value - 1) < same_share:
         return "equal"
     may_be_noise = math.isnan(times.value) or times.low <= 1 <= times.high
@@ -224,7 +224,7 @@ class Contrast(NamedTuple):
     """The one with the higher throughput, or with the lower value of any other measure."""
     worse: RunOrPoint
     times: Interval
-    """The higher value divided by the lower one."""
+    """The higher value divided by the lower one, with its confidence interval."""
     verdict: Verdict
     bound: Bound = "exact"
     """How the true ratio relates to `times`, if the end of a run has cut a wait short."""

@@ -6,6 +6,7 @@ A point stores the interval of a measure in two more columns, see `ENDS`.
 import math
 from typing import NamedTuple
 
+from experiments.results.estimates.noise import Noise, ends_of_ratio
 from experiments.results.rows import RunOrPoint, cell
 
 ENDS = ("", "_low", "_high")
@@ -34,11 +35,14 @@ def interval(point: RunOrPoint, measure: str) -> Interval:
 
 
 def ratio(point: RunOrPoint, other: RunOrPoint, measure: str) -> Interval:
-    """Return a measure of one point divided by that of another.
+    """Return a measure of one point divided by that of another, with its confidence interval."""
+    times = quotient(float(cell(point, measure)), float(cell(other, measure)))
+    return with_noise(times, Noise.of(point, measure), Noise.of(other, measure))
 
-    The interval of the ratio includes 1 if the intervals of the two points overlap.
-    """
-    return interval(point, measure).over(interval(other, measure))
+
+def with_noise(times: float, dividend: Noise, divisor: Noise) -> Interval:
+    """Return a ratio of two medians with its 95% confidence interval."""
+    return Interval(times, *ends_of_ratio(times, dividend, divisor))
 
 
 def quotient(numerator: float, denominator: float) -> float:

@@ -11,7 +11,7 @@ import numpy as np
 import pandas as pd
 
 from experiments.results import measures
-from experiments.results.estimates import precision
+from experiments.results.estimates import noise, precision
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.rows import Point, Run, as_point
 from experiments.suite.run_config import RunConfig
@@ -96,7 +96,8 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
     The interval is the 95% confidence interval of the median or, with fewer than
     `REPEATS_FOR_CONFIDENCE` repeats, their range. Its ends are measured values, so they are never
     impossible ones. If a precision was asked for, it is that of
-    `experiments.results.estimates.precision`.
+    `experiments.results.estimates.precision`. A point also has the highest `noise.priors` of its
+    repeats.
     """
     keys = list(keys)
     point_id = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
@@ -117,9 +118,9 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
         for end, table in zip(ENDS, (median, low, high), strict=True)
     ]
     settings = rows.loc[~point_id.duplicated(), keys].reset_index(drop=True)
-    points = pd.concat(
-        [settings.assign(repeats=repeats, precision=asked_precision), *measure_tables], axis=1
-    )
+    priors = {name: share.groupby(point_id).max() for name, share in noise.priors(rows).items()}
+    about_repeats = settings.assign(repeats=repeats, precision=asked_precision, **priors)
+    points = pd.concat([about_repeats, *measure_tables], axis=1)
     points.attrs = rows.attrs
     return _with_caveats(points, rows, point_id)
 

@@ -76,7 +76,7 @@ def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
 
 
 def test_the_finding_has_the_best_design_and_the_guarantee_that_it_gives_up() -> None:
-    found = find(PEAKS, aggregate_repeats(PEAKS))
+    found = find(PEAKS, aggregate_repeats(PEAKS).assign(throughput_noise_share=0.0))
     assert found.plot is designs
     assert numbers(found.sentence)[-1] == "4.0"
     assert "no total order" in found.sentence

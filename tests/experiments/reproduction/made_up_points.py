@@ -12,6 +12,8 @@ _AT_PEAK = {
     "replicas": 3,
     "clients": 4000,
     "arrival_rate_rps": 0.0,
+    "noise_share": 0.0,
+    "throughput_noise_share": 0.0,
     "limited_by": "CPU",
     "busiest_resource": "CPU of the leader",
     "cpu_cores_leader_host": 1.0,

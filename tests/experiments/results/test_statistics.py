@@ -706,10 +706,10 @@ def test_an_interval_contains_the_median_with_a_probability_of_95_percent(repeat
 
 
 def test_the_interval_of_a_ratio_includes_1_if_the_ranges_overlap() -> None:
-    point = {"x": 10.0, "x_low": 9.0, "x_high": 12.0}
-    other = {"x": 8.0, "x_low": 5.0, "x_high": 9.0}
-    assert ratio(point, other, "x") == pytest.approx((1.25, 1.0, 2.4))
-    assert ratio(point, {"x": 5.0}, "x") == pytest.approx((2.0, 1.8, 2.4))
+    point = {"x": 10.0, "x_low": 9.0, "x_high": 12.0, "repeats": 3}
+    other = {"x": 8.0, "x_low": 5.0, "x_high": 9.0, "repeats": 3}
+    times = ratio(point, other, "x")
+    assert times.low < 1 < times.value == 1.25 < times.high
     assert ratio(point, other | {"x_low": 0.0}, "x").high == math.inf
 
 

@@ -21,7 +21,9 @@ P99 = "latency_ms_p99"
 
 
 def p99(value: float, low: float = 0, high: float = 0, **marks: float) -> dict[str, float]:
-    return {P99: value, f"{P99}_low": low or value, f"{P99}_high": high or value, **marks}
+    """Return a point that is exact, unless it has the ends of three repeats."""
+    ends = {f"{P99}_low": low or value, f"{P99}_high": high or value}
+    return {P99: value, **ends, "repeats": 3 if low else 1, "noise_share": 0.0, **marks}
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,154 @@
+"""How far noise may move the ratio of two medians. Every test of a difference rests on this.
+
+A few repeats say little about their own variance, and a single run says nothing. So the test is a
+moderated t-test on logarithms: the variance of a point is the weighted mean of what its repeats
+show and of an assumed one, the *prior*, which counts as one more repeat.
+
+A point that was repeated until it had a precision keeps the interval of `precision` instead. Its
+repeats ended when they happened to agree, which that interval allows for.
+
+docs/internals/statistics.md gives the rates of errors.
+"""
+
+import math
+from functools import cache
+from statistics import NormalDist
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from actors.protocols.traits import Trait
+from experiments.results.estimates.precision import is_random, outside, student_t_975
+from experiments.results.estimates.variants import Variant
+from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import RunOrPoint, cell
+from experiments.suite.revisions import options_today
+from experiments.suite.run_config import RunConfig, settings_with
+
+PRIOR_SHARE = 0.1
+"""The standard deviation that is assumed of random runs, as a share of their value."""
+
+SIMULATED_PRIOR_SHARE_MIN = 0.03
+"""The least that is assumed of a simulated throughput. A seed may affect a whole run alike."""
+
+_ERROR_FACTOR = 2
+"""A run estimates its own error from only three parts, so the true one may be twice as large."""
+
+_PRIOR_FREEDOM = 2
+"""Degrees of freedom beyond one for each run. With fewer, single runs would miss a gain of 2."""
+
+_SETTINGS = (
+    *("protocol", "protocol_options", "backend", "faults"),
+    *("crash_model", "disk_sync_ms", "disk_mb_s"),
+    *settings_with(Trait.RANDOM),
+)
+"""The settings that `is_random` reads."""
+
+_ERRORS = ("throughput_error_share", "burst_share", "completed")
+_COLUMNS = {*_SETTINGS, "revision", "leader_changes"}
+
+
+class Noise(NamedTuple):
+    """How uncertain a median is. The default is that of an exact number."""
+
+    variance: float = 0.0
+    """The variance of its logarithm."""
+    repeats: int = 1
+    reach_share: float = 0.0
+    """How far the interval of a precision reaches, as a share of the median."""
+
+    @classmethod
+    def of(cls, point: RunOrPoint, measure: str) -> "Noise":
+        """Return the noise of a measure. A row without the columns of `priors` counts as random."""
+        columns: Any = point
+        prior_column = "throughput_noise_share" if measure == THROUGHPUT else "noise_share"
+        prior_variance = columns.get(prior_column, PRIOR_SHARE) ** 2
+        if not columns.get("repeats", 1) > 1:
+            return cls(prior_variance)
+        repeats = int(columns["repeats"])
+        median = cell(point, measure)
+        low = columns.get(f"{measure}_low", median)
+        high = columns.get(f"{measure}_high", median)
+        if columns.get("precision", 0) > 0:
+            return cls(reach_share=high / median - 1 if median else 0.0)
+        deviation = _log_distance(low, high) / _expected_width(repeats)
+        variance = (prior_variance + (repeats - 1) * deviation**2) / repeats
+        return cls(variance * _variance_of_median(repeats), repeats)
+
+
+def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float, float]:
+    """Return the 95% confidence interval of a ratio of two medians, given the noise of each."""
+    freedom = _PRIOR_FREEDOM + dividend.repeats + divisor.repeats
+    margin = _student_t(freedom) * math.sqrt(dividend.variance + divisor.variance)
+    least = math.exp(-margin) * max(0.0, 1 - dividend.reach_share) / (1 + divisor.reach_share)
+    inverse = math.exp(-margin) * max(0.0, 1 - divisor.reach_share) / (1 + dividend.reach_share)
+    return times * least, times / inverse if inverse else math.inf
+
+
+def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
+    """Return the noise that is assumed of each run; nothing if the table lacks their settings.
+
+    `noise_share` is 0 if nothing in a run is random. `throughput_noise_share` is the same, except
+    in a simulation without faults: no machine disturbs that, so the run shows its own error.
+    """
+    if not _COLUMNS.issubset(runs.columns):
+        return {}
+    noise_share = PRIOR_SHARE * were_random(runs)
+    errors = runs.reindex(columns=_ERRORS).astype(float)
+    error_share = _ERROR_FACTOR * errors["throughput_error_share"]
+    counting_share = errors["completed"].clip(lower=1) ** -0.5  # That of Poisson arrivals.
+    own_share = np.fmax.reduce([error_share, errors["burst_share"], counting_share])
+    is_steady_simulation = (runs["backend"] == "simulation") & (runs["faults"] == "")
+    shows_own_error = is_steady_simulation & error_share.notna() & (noise_share > 0)
+    return {
+        "noise_share": noise_share,
+        "throughput_noise_share": noise_share.mask(
+            shows_own_error, np.maximum(own_share, SIMULATED_PRIOR_SHARE_MIN)
+        ),
+    }
+
+
+def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run depended on its seed, by the rules of the release that stored it."""
+    settings = zip(*(runs[key].tolist() for key in _SETTINGS), strict=True)
+    has_new_leader = (runs["leader_changes"] > 0).tolist()
+    verdicts = map(_was_random, settings, runs["revision"].tolist(), has_new_leader)
+    return pd.Series(list(verdicts), runs.index, dtype=bool)
+
+
+@cache
+def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) -> bool:
+    settings = dict(zip(_SETTINGS, values, strict=True))
+    protocol = Variant.named(settings["protocol"]).protocol
+    options = options_today(protocol, settings["protocol_options"], revision)
+    config = RunConfig(**settings | {"protocol": protocol, "protocol_options": options})
+    return is_random(config, leader_changes=has_new_leader)
+
+
+def _log_distance(low: float, high: float) -> float:
+    if low == high:
+        return 0.0
+    return math.log(high / low) if low > 0 else math.inf
+
+
+@cache
+def _expected_width(repeats: int) -> float:
+    """Return the mean width of the interval of normal repeats, in standard deviations.
+
+    Its ends are order statistics, whose means follow from Blom's approximation.
+    """
+    rank_of_high = repeats - outside(repeats)
+    return 2 * NormalDist().inv_cdf((rank_of_high - 3 / 8) / (repeats + 1 / 4))
+
+
+def _variance_of_median(repeats: int) -> float:
+    """Return the variance of the median of normal repeats, relative to that of a single one."""
+    if repeats <= 2:  # The median is the mean.
+        return 1 / repeats
+    return math.pi / (2 * repeats + 1)
+
+
+@cache
+def _student_t(freedom: int) -> float:
+    return float(student_t_975(freedom))
