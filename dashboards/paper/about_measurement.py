@@ -15,8 +15,7 @@ from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style.phrases import checked_replies, kind_of_intervals, values
 from experiments.analysis.comparison import group_by_point
 from experiments.results.bottlenecks.host_resources import are_real
-from experiments.results.bottlenecks.limit_detection import SATURATED_SHARE
-from experiments.results.bottlenecks.limits import RESOURCES
+from experiments.results.bottlenecks.limits import RESOURCES, SATURATED_SHARE
 from experiments.results.estimates.peaks import AT as AT_PEAK
 from experiments.results.estimates.points import POINT, aggregate_repeats, is_valid
 from experiments.results.estimates.precision import (

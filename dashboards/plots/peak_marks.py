@@ -12,8 +12,8 @@ from dashboards.plots.facets import Shown, bars, lines
 from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
+from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.comparison.variation import LOADS
-from experiments.results.estimates.gains import reached_peak
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point
 
@@ -45,18 +45,18 @@ def throughput_bars(
 def _needs_marks(layout: Layout) -> bool:
     """Return whether only some points are peaks. Along a load, the curves show that themselves."""
     curves = [curve for panel in layout.panels for curve in panel.curves]
-    kinds = {reached_peak(point) for curve in curves for point in curve.records}
+    kinds = {is_peak(point) for curve in curves for point in curve.records}
     return layout.x not in LOADS and len(kinds) > 1
 
 
 def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     trace = measured_line(curve, x, y)
     shape = trace["marker"]["symbol"]
-    symbols = [shape if reached_peak(point) else f"{shape}-open" for point in curve.records]
+    symbols = [shape if is_peak(point) else f"{shape}-open" for point in curve.records]
     outline = {"width": 2, "color": theme.colour(curve.protocol)}
     return [trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}]
 
 
 def _marked_number(point: Point) -> str:
     number = theme.format_si(point[THROUGHPUT])
-    return number if reached_peak(point) else f"{number}*"
+    return number if is_peak(point) else f"{number}*"

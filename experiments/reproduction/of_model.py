@@ -24,6 +24,7 @@ from experiments.reproduction.readings import (
     ratio_of_peaks,
     why_bounded,
 )
+from experiments.results.bottlenecks.limits import BURST_FACTOR
 from experiments.results.estimates.bounds import Bounded
 from experiments.results.storage.claim_evidence import Evidence, Mark, Series
 
@@ -106,7 +107,7 @@ def _judge_against_capacity(rows: pd.DataFrame) -> Finding:
     )
     return Finding(
         f"{least:.0f}% to {most:.0f}%",
-        grade(reproduced=least >= 90 and most <= 102, trend=least >= 80),
+        grade(reproduced=least >= 90 and most <= 100 * BURST_FACTOR, trend=least >= 80),
         f"At 100 Mbit/s, {percents.idxmin()} is furthest from its capacity.",
         evidence,
     )

@@ -4,9 +4,9 @@ import pytest
 
 from actors.protocols.config import CPU_COSTS
 from experiments.results.bottlenecks import limits
-from experiments.results.bottlenecks.limit_detection import SATURATED_SHARE, is_at_capacity
+from experiments.results.bottlenecks.limit_detection import is_at_capacity
 from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.bottlenecks.limits import Cause
+from experiments.results.bottlenecks.limits import SATURATED_SHARE, Cause
 from experiments.results.model.capacity import batch_settings
 from tests.laws.drawn import Draw, Settings, loaded, rate, row, steady
 from tests.support.simulated import point

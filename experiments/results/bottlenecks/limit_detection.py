@@ -29,15 +29,19 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
 from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_evidence import EVIDENCE, older_evidence
-from experiments.results.bottlenecks.limits import WINDOWS, Cause, Doubt, busiest_resource, cause_of
+from experiments.results.bottlenecks.limits import (
+    SATURATED_SHARE,
+    WINDOWS,
+    Cause,
+    Doubt,
+    busiest_resource,
+    cause_of,
+)
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.offered_load import answers_offered_rate
 from experiments.results.model.capacity import batch_settings, capacity, open_batches
 from experiments.results.rows import Run, RunOrPoint, as_run, cell, runs_in
 from experiments.suite.run_config import RunConfig, config_of
-
-SATURATED_SHARE = 0.9
-"""Utilization from which a modelled resource, or a CPU quota, is saturated."""
 
 REAL_SATURATED_SHARE = 0.85
 """Utilization from which real cores are saturated. They also work for Ray and the kernel."""

@@ -5,8 +5,15 @@ Wherever a run is accepted, so is a point.
 
 from typing import assert_never
 
-from experiments.results.bottlenecks.limit_detection import SATURATED_SHARE
-from experiments.results.bottlenecks.limits import Cause, Doubt, Limit, Place, busiest_resource
+from experiments.results.bottlenecks.limits import (
+    SATURATED_SHARE,
+    UNTUNED,
+    Cause,
+    Doubt,
+    Limit,
+    Place,
+    busiest_resource,
+)
 from experiments.results.rows import RunOrPoint, cell
 
 
@@ -20,7 +27,7 @@ def limit_in_words(row: RunOrPoint) -> str:
     limit = Limit.of(row)
     match limit.cause:
         case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
-            words = f"the {limit.name}"
+            words = _resource_in_words(limit)
         case (
             Cause.WINDOW
             | Cause.DISSEMINATION_WINDOW
@@ -53,6 +60,11 @@ def limit_in_words(row: RunOrPoint) -> str:
     return words
 
 
+def _resource_in_words(limit: Limit) -> str:
+    resource = f"the {limit.once_tuned.name}"
+    return f"{resource} with untuned settings" if limit.is_untuned else resource
+
+
 def _offered_rate_in_words(row: RunOrPoint) -> str:
     rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
     # So close to saturation, a short run cannot tell which of the two is the limit.
@@ -80,6 +92,8 @@ def doubt_in_words(doubt: Doubt) -> str:
 
 def short_name(limit: Limit) -> str:
     """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
+    if limit.is_untuned:
+        return short_name(limit.once_tuned) + UNTUNED
     match limit.place:
         case Place.LEADER:
             return f"leader's {limit.cause}"

@@ -4,20 +4,33 @@ The table of runs stores a limit as text, in the columns `limited_by` and `busie
 this module reads and writes these texts. `limit_detection` finds the limit of a run, and
 `limit_words` describes it.
 
+`Limit.of` is the one rule for what a peak is: a resource of the hosts limited the throughput, and
+other settings would not get clearly more out of that resource.
+
 To add a cause, add a member to `Cause`. mypy then names each `match` that has to handle it.
 """
 
+import math
 from enum import Enum, StrEnum, auto
 from typing import NamedTuple, assert_never
 
 from experiments.results.rows import RunOrPoint
+
+SATURATED_SHARE = 0.9
+"""Utilization from which a modelled resource, or a CPU quota, is saturated."""
+
+PEAK_SHARE = 0.9
+"""Share of the computed capacity that a peak reaches. What is missing then counts as a tie."""
+
+BURST_FACTOR = 1.02
+"""A run that exceeds the computed capacity by this factor has counted a burst of replies."""
 
 
 class Kind(Enum):
     """A class of causes that have the same consequence for a comparison."""
 
     RESOURCE = auto()
-    """A resource of the hosts was saturated. Only such a run has reached its peak."""
+    """A resource of the hosts was saturated. Only such a run can have reached its peak."""
     SETTING = auto()
     """A setting held the run back. A search for the peak removes such a limit."""
     HARNESS = auto()
@@ -112,38 +125,67 @@ _CAUSES = {cause.value: cause for cause in Cause}
 _PLACES = {place.value: place for place in Place}
 _PLACES["the follower"] = Place.FOLLOWER  # The advice of release 0.3.0 stores this.
 
+UNTUNED = ", untuned"
+"""Ends the name of a limit that `is_untuned`."""
+
 
 class Limit(NamedTuple):
     """What keeps a run from a higher throughput, and where."""
 
     cause: Cause = Cause.UNKNOWN
     place: Place = Place.NOWHERE
+    is_untuned: bool = False
+    """Whether the resource is saturated, but other settings may get more out of it.
+
+    With few clients, it works on the overhead of small batches, or the load is uneven.
+    """
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Limit":
         """Return the limit of a run or a point."""
         cause = cause_of(row)
         if cause.kind is Kind.RESOURCE:
-            return cls(cause, busiest_resource(row).place)
+            return cls(cause, busiest_resource(row).place, _is_below_capacity(row))
+        if cause is Cause.CLIENTS and row.get("busiest_share", 0.0) >= SATURATED_SHARE:
+            return busiest_resource(row)._replace(is_untuned=True)  # More clients fill its batches.
         return cls(cause)
 
     @classmethod
     def named(cls, name: str) -> "Limit":
         """Return the limit that is stored under a `name`. Any other text is an unknown limit."""
-        cause, _, place = name.partition(" of ")
-        return cls(_CAUSES.get(cause, Cause.UNKNOWN), _PLACES.get(place, Place.NOWHERE))
+        cause, _, place = name.removesuffix(UNTUNED).partition(" of ")
+        return cls(
+            _CAUSES.get(cause, Cause.UNKNOWN),
+            _PLACES.get(place, Place.NOWHERE),
+            name.endswith(UNTUNED),
+        )
 
     @property
     def name(self) -> str:
         """The text that tables and files hold, such as "uplink of the leader" or "clients"."""
+        if self.is_untuned:
+            return self.once_tuned.name + UNTUNED
         if self.place is Place.NOWHERE:
             return self.cause.value
         return f"{self.cause} of {self.place}"
 
     @property
+    def once_tuned(self) -> "Limit":
+        """The same cause and place, without `is_untuned`."""
+        return Limit(self.cause, self.place)
+
+    @property
     def is_peak(self) -> bool:
         """Whether a throughput with this limit is the highest that the hosts allow."""
-        return self.cause.kind is Kind.RESOURCE
+        return self.cause.kind is Kind.RESOURCE and not self.is_untuned
+
+
+def _is_below_capacity(row: RunOrPoint) -> bool:
+    """Return whether the computed capacity leaves room, and no search has tried to use it."""
+    capacity_rps = row.get("capacity_rps", math.inf)
+    if row.get("tuned") or not math.isfinite(capacity_rps):
+        return False
+    return bool(row["throughput_rps"] < PEAK_SHARE * capacity_rps)
 
 
 def cause_of(row: RunOrPoint) -> Cause:
@@ -157,8 +199,8 @@ def busiest_resource(row: RunOrPoint) -> Limit:
 
 
 def is_peak(row: RunOrPoint) -> bool:
-    """Return whether a resource of its hosts limited a run or a point."""
-    return cause_of(row).kind is Kind.RESOURCE
+    """Return whether the throughput of a run or a point is the highest that its hosts allow."""
+    return Limit.of(row).is_peak
 
 
 def saturates_leader(row: RunOrPoint) -> bool:

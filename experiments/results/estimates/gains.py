@@ -1,8 +1,8 @@
 """Compares the peak throughputs of two designs, such as a protocol and its baseline.
 
-A throughput is a peak only if a resource of the hosts limited it. Otherwise it is a lower bound of
-the peak, and a ratio with it is a bound as well, or says nothing about the peaks. `compare_peaks`
-decides this. Other modules only put its result into words.
+`limits.is_peak` says whether a throughput is a peak. Otherwise it is a lower bound of the peak, and
+a ratio with it is a bound as well, or says nothing about the peaks. `compare_peaks` decides this.
+Other modules only put its result into words.
 
 The input is a run or a point.
 """
@@ -11,20 +11,15 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from experiments.results.bottlenecks.limits import Cause, Limit, is_peak
+from experiments.results.bottlenecks.limits import BURST_FACTOR, Limit, is_peak
 from experiments.results.estimates.bounds import Bound, Bounded
 from experiments.results.estimates.estimate import Row, Verdict, judge, times_in_words
 from experiments.results.estimates.guarantees import Guarantees, Loss, guarantees
-from experiments.results.estimates.intervals import Interval, interval
+from experiments.results.estimates.intervals import Interval, interval, quotient, with_noise
+from experiments.results.estimates.noise import Noise
 from experiments.results.estimates.peaks import AT
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import RunOrPoint
-
-CAPACITY_SHARE_MIN = 0.85
-"""The share of the computed capacity that counts as the peak, if no search has looked for more."""
-
-CAPACITY_SHARE_MAX = 1.05
-"""A short run can exceed this share of the computed capacity, by one burst of replies too many."""
 
 
 class Peak(NamedTuple):
@@ -33,23 +28,29 @@ class Peak(NamedTuple):
     throughput_rps: Interval
     limit: Limit
     guarantees: Guarantees
+    noise: Noise = Noise()
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Peak":
         """Return what a run or a point shows of the peak of its design."""
-        return cls(interval(row, THROUGHPUT), Limit.of(row), guarantees(row))
+        return cls(
+            interval(row, THROUGHPUT), Limit.of(row), guarantees(row), Noise.of(row, THROUGHPUT)
+        )
 
     @classmethod
     def of_curve(cls, highest: RunOrPoint, last: RunOrPoint) -> "Peak":
         """Return the peak of a curve, given its points with the most throughput and most load."""
-        limiting = shows_limit(highest, last)
-        limit = Limit(Cause.CLIENTS) if is_held_back(limiting) else Limit.of(limiting)
-        return cls.of(highest)._replace(limit=limit)
+        return cls.of(best_of([highest, last]))
 
     @property
     def bounded_rps(self) -> Bounded:
-        """The median throughput. It is a lower bound unless a resource of the hosts limited it."""
+        """The median throughput. It is a lower bound unless it is a peak."""
         return Bounded(self.throughput_rps.value, "exact" if self.limit.is_peak else "at least")
+
+    def over(self, divisor: "Peak") -> Interval:
+        """Return this throughput divided by another, with its confidence interval."""
+        times = quotient(self.throughput_rps.value, divisor.throughput_rps.value)
+        return with_noise(times, self.noise, divisor.noise)
 
 
 class Gain(NamedTuple):
@@ -87,10 +88,10 @@ class Gain(NamedTuple):
 
 def compare_peaks(design: Peak, baseline: Peak) -> Gain:
     """Return the ratio of two peaks, whether it is exact or a bound, and what it costs."""
-    lower, higher = sorted([design.throughput_rps, baseline.throughput_rps])
-    is_infinite_ratio = higher.value > lower.value == 0
+    lower, higher = sorted([design, baseline], key=lambda peak: peak.throughput_rps.value)
+    is_infinite_ratio = higher.throughput_rps.value > lower.throughput_rps.value == 0
     return Gain(
-        times=design.throughput_rps.over(baseline.throughput_rps),
+        times=design.over(baseline),
         bound=design.bounded_rps.over(baseline.bounded_rps).bound,
         verdict="ahead" if is_infinite_ratio else judge(higher.over(lower)),
         loss=Loss(design.guarantees, baseline.guarantees),
@@ -100,23 +101,27 @@ def compare_peaks(design: Peak, baseline: Peak) -> Gain:
 def best_of(points: Sequence[Row]) -> Row:
     """Return the point that stands for the highest throughput of one protocol.
 
-    `points` are in the order of their load. A burst does not count if another point is a peak. Of
-    throughputs that differ by less than a burst, one that is a peak counts.
+    `points` differ in their load. The highest throughput gives way to a peak that nearly equals
+    it. A burst gives way to a peak that is closer to the computed capacity.
     """
-    last = points[-1]
-    if last.get("peak_role") == AT:
-        return last  # A search has found it. Lower loads exceed it only by noise.
-    peaks = [point for point in points if reached_peak(point) and not exceeds_capacity(point)]
+    # Lower loads exceed the peak that a search has found only by noise.
+    points = [point for point in points if point.get("peak_role") == AT] or points
+    highest = max(points, key=_throughput_rps)
+    peaks = [point for point in points if is_peak(point) and not exceeds_capacity(point)]
     if not peaks:
-        return max(points, key=_throughput_rps)
-    highest_peak = max(peaks, key=_throughput_rps)
-    highest = max((point for point in points if not exceeds_capacity(point)), key=_throughput_rps)
-    is_tie = highest[THROUGHPUT] <= CAPACITY_SHARE_MAX * highest_peak[THROUGHPUT]
-    return highest_peak if is_tie else highest
+        return highest
+    peak = max(peaks, key=_throughput_rps)
+    if exceeds_capacity(highest):
+        return min(peak, highest, key=_distance_from_capacity)
+    return peak if highest[THROUGHPUT] <= BURST_FACTOR * peak[THROUGHPUT] else highest
 
 
 def _throughput_rps(row: RunOrPoint) -> float:
-    return row[THROUGHPUT]
+    return row[THROUGHPUT] if row[THROUGHPUT] > 0 else 0.0  # It is nan without a valid run.
+
+
+def _distance_from_capacity(row: RunOrPoint) -> float:
+    return abs(row[THROUGHPUT] / row["capacity_rps"] - 1)
 
 
 def shows_limit(highest: Row, last: Row) -> Row:
@@ -129,25 +134,16 @@ def shows_limit(highest: Row, last: Row) -> Row:
 
 
 def is_held_back(row: RunOrPoint) -> bool:
-    """Return whether a resource is saturated well below the computed capacity, without a search.
-
-    With few clients or a small window, batches are small, and the resource works on their overhead.
-    The throughput is then only where these settings put it: a lower bound of the peak.
-    """
-    capacity_rps = row.get("capacity_rps", math.inf)
-    if row.get("tuned") or not is_peak(row) or not math.isfinite(capacity_rps):
-        return False
-    return row[THROUGHPUT] < CAPACITY_SHARE_MIN * capacity_rps
+    """Return whether a resource is saturated, but other settings may get more out of it."""
+    return Limit.of(row).is_untuned
 
 
 def exceeds_capacity(row: RunOrPoint) -> bool:
-    """Return whether a throughput is clearly more than the hosts can sustain."""
-    return bool(row[THROUGHPUT] > CAPACITY_SHARE_MAX * row.get("capacity_rps", math.inf))
+    """Return whether a throughput is more than the hosts can sustain: it has counted a burst."""
+    return bool(row[THROUGHPUT] > BURST_FACTOR * row.get("capacity_rps", math.inf))
 
 
-def reached_peak(row: RunOrPoint) -> bool:
-    """Return whether a row saturated a resource, and its fixed settings did not hold it back."""
-    return is_peak(row) and not is_held_back(row)
+reached_peak = is_peak
 
 
 def gain_over(design: RunOrPoint, baseline: RunOrPoint) -> Gain:

@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 
 from experiments.results.bottlenecks.host_resources import capacities
-from experiments.results.bottlenecks.limit_detection import SATURATED_SHARE
+from experiments.results.bottlenecks.limits import SATURATED_SHARE
 from experiments.results.metrics.failover import RECOVERED_SHARE
 from experiments.results.metrics.health import FAULTS, Tables
 from experiments.results.metrics.host_usage import usage_by_host

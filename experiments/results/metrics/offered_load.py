@@ -16,6 +16,7 @@ import pandas as pd
 from numpy.typing import ArrayLike, NDArray
 
 from experiments.errors import InputError
+from experiments.results.bottlenecks.limits import BURST_FACTOR
 from experiments.results.model.capacity import capacity
 from experiments.results.rows import RunOrPoint
 from experiments.suite.run_config import RunConfig
@@ -55,8 +56,8 @@ def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
     signs = {
         RATE_MISSED: ~answers_offered_rate(throughput, rate, window_s),
         GROWING_QUEUE: growth > np.maximum(noise, GROWTH_SHARE * in_flight_at_first),
-        # A throughput well above the computed capacity refutes that capacity.
-        ABOVE_CAPACITY: (rate > capacity_rps) & (KEPT_UP_SHARE * throughput <= capacity_rps),
+        # A throughput above the computed capacity, by more than a burst, refutes that capacity.
+        ABOVE_CAPACITY: (rate > capacity_rps) & (throughput <= BURST_FACTOR * capacity_rps),
     }
     is_open_loop = rate > 0
     clearest_sign = np.select(

@@ -10,7 +10,6 @@ machine instead of the model. That shows in three ways:
 The caller then repeats the run, usually with a higher dilation.
 """
 
-from experiments.results.bottlenecks import limits
 from experiments.results.bottlenecks.limit_detection import REAL_SATURATED_SHARE
 from experiments.results.bottlenecks.limits import Cause, Kind, cause_of
 from experiments.results.metrics.lateness import lateness_ms, standstill_s
@@ -106,7 +105,7 @@ def _standstill_s(config: RunConfig, result: RunResult) -> float:
 def _harmless_lag_ms(config: RunConfig, result: RunResult) -> float:
     """Return the lateness that hardly changes the results of a run, as far as that is known."""
     row = limit_of(config, result)
-    if limits.is_peak(row) and not config.arrival_rate_rps:
+    if cause_of(row).kind is Kind.RESOURCE and not config.arrival_rate_rps:
         # The saturated resource sets the throughput of closed-loop clients, and so their latency.
         return float(QUEUED_LAG_SHARE_MAX * row["latency_ms_p50"])
     if cause_of(row) in (Cause.CLIENTS, Cause.OFFERED_RATE):

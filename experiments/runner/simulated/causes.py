@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from actors.simulation.run import SimulationError, simulate_run
 from experiments.results.bottlenecks import limit_detection
-from experiments.results.bottlenecks.limits import WINDOWS, Cause, cause_of
+from experiments.results.bottlenecks.limits import SATURATED_SHARE, WINDOWS, Cause, cause_of
 from experiments.results.model.capacity import batch_settings
 from experiments.results.rows import Run
 from experiments.suite.run_config import BIN_S, RunConfig, conflicts, in_range
@@ -66,7 +66,7 @@ def cause(config: RunConfig, run: Run) -> Cause:
     if gain(*suspected_settings) >= GAIN_MIN:
         return suspected_settings[-1]
     # A resource that is not saturated cannot be the limit, so the verdict of the counters stands.
-    if run["busiest_share"] < limit_detection.SATURATED_SHARE:
+    if run["busiest_share"] < SATURATED_SHARE:
         return cause_of(run)
     # Batches may fill only with many more clients, so these are doubled twice more.
     if gain(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
