@@ -27,15 +27,17 @@ class Head:
         self._legends = _fill_legends(figure, width - _SIDE_MARGINS)
         notes = map(figure_text, facts_of(figure).get("notes", ()))
         self._notes = wrap("<br>".join(notes), width - _SIDE_MARGINS, SMALL_TEXT)
-        rows = len(self._legends)
-        self._legend_height = _LEGEND_PADDING + _LEGEND_ROW * rows if rows else 0
+        rows_height = sum(self._legends.values())
+        self._legend_height = _LEGEND_PADDING + rows_height if rows_height else 0
         notes_height = height_of(self._notes, SMALL_TEXT) + _GAP_BELOW_NOTES if self._notes else 0
         self.height = self._legend_height + notes_height
 
     def place(self, figure_height: float) -> None:
         """Put the legend and the notes at the top of a figure of this height."""
-        for row, name in enumerate(self._legends):
-            self._figure.layout[name].y = 1 - row * _LEGEND_ROW / figure_height
+        top = 0.0
+        for name, height in self._legends.items():
+            self._figure.layout[name].y = 1 - top / figure_height
+            top += height
         if self._notes:
             self._figure.add_annotation(
                 text=self._notes, name=NOTES, font_size=SMALL_TEXT, showarrow=False, borderpad=0,
@@ -44,8 +46,8 @@ class Head:
             )  # fmt: skip
 
 
-def _fill_legends(figure: go.Figure, width: float) -> list[str]:
-    """Fill rows with the entries of the legend, and return their names in the layout.
+def _fill_legends(figure: go.Figure, width: float) -> dict[str, float]:
+    """Fill rows with the entries of the legend. Return their heights by their names in the layout.
 
     Each row is a legend of its own. In one legend, Plotly would give every entry the width of the
     longest, and every row twice the height of its text.
@@ -53,21 +55,24 @@ def _fill_legends(figure: go.Figure, width: float) -> list[str]:
     entries = [trace for trace in figure.data if trace.showlegend is not False and trace.name]
     if figure.layout.showlegend is False or not entries:
         figure.layout.showlegend = False  # Or Plotly shows entries without a name.
-        return []
+        return {}
     figure.update_traces(legendgroup=None, showlegend=False)
-    names: list[str] = []
+    heights: dict[str, float] = {}
     free_width = 0.0
     for trace in entries:
-        entry_width = _LEGEND_SYMBOL + width_of(trace.name, SMALL_TEXT)
+        text = wrap(trace.name, width - _LEGEND_SYMBOL, SMALL_TEXT)
+        lines = 1 + text.count("<br>")
+        entry_width = _LEGEND_SYMBOL + width_of(text, SMALL_TEXT) if lines == 1 else width
         if entry_width > free_width:
-            names.append(f"legend{len(names) + 1}" if names else "legend")
+            row = f"legend{len(heights) + 1}" if heights else "legend"
+            heights[row] = lines * _LEGEND_ROW
             free_width = width
         free_width -= entry_width
-        trace.update(showlegend=True, legend=names[-1])
+        trace.update(name=text, showlegend=True, legend=row)
     figure.layout.legend = None
     look = {
         "orientation": "h", "traceorder": "normal", "font": {"size": SMALL_TEXT},
         "x": 0.5, "xanchor": "center", "yanchor": "top", "bgcolor": theme.CLEAR,
     }  # fmt: skip
-    figure.update_layout(dict.fromkeys(names, look))
-    return names
+    figure.update_layout(dict.fromkeys(heights, look))
+    return heights

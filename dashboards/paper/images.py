@@ -15,7 +15,7 @@ import kaleido
 import plotly.graph_objects as go
 from choreographer.browsers.chromium import Chromium
 
-from dashboards.paper import grid_layout, page_layout
+from dashboards.paper.page_layout import arrange
 from dashboards.paper.print_style import SMALL_TEXT, TEXT, style
 from dashboards.style import theme
 from experiments.errors import InputError
@@ -100,7 +100,6 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     axis = {"automargin": False, "title": title, "tickfont": {"size": SMALL_TEXT}, "ticklen": 3}
     drawn.update_xaxes(axis, tickangle=0).update_yaxes(axis)
     style(drawn)
-    arrange = grid_layout.arrange if grid_layout.has_grid(drawn) else page_layout.arrange
     arrange(drawn, width_cm * _PIXELS_PER_CM)
     return drawn
 

@@ -1,8 +1,9 @@
-"""Moves the texts beside the markers of a printed panel to where they cover nothing.
+"""Keeps the texts at the markers and bars of a printed panel from covering anything.
 
 Places are in pixels from the lower left corner of the panel.
 """
 
+import re
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
@@ -11,7 +12,7 @@ from numpy.typing import NDArray
 
 from dashboards.paper.print_style import SMALL_TEXT
 from dashboards.paper.text_size import width_of
-from dashboards.paper.ticks import Scale
+from dashboards.paper.ticks import Scale, letter_of_numbers
 
 _SIDES = {
     "top left": (-1, 1), "bottom right": (1, -1), "middle right": (1, 0), "middle left": (-1, 0),
@@ -23,6 +24,11 @@ _OVERHANG = 4
 """How far a text may reach beyond the upper and the right edge, which have no axis."""
 _SAMPLES = np.linspace(0, 1, 24)[:, None, None]
 """The places along each segment of a line at which a text could cross it."""
+
+_BARS_SHARE = 0.85
+"""The share of its place that a group of bars fills, and a little more for rounding."""
+_MARKS = re.compile("[\u2265\u2264\u2020*]")
+"""The marks that say of a number that it is a bound, or that a warning concerns it."""
 
 _Places = NDArray[np.float64]
 """A row of x and y for each place."""
@@ -80,6 +86,16 @@ def place_texts(traces: Sequence[Any], x: Scale, y: Scale, size: tuple[float, fl
     for curve, own_texts, own_sides in zip(curves, texts, sides, strict=True):
         if has_texts(curve):
             curve.update(text=own_texts, textposition=own_sides)
+
+
+def drop_crowded_numbers(traces: Sequence[Any], group_width: float) -> None:
+    """Remove the numbers on groups of bars if they are wider than the bars. Their marks stay."""
+    numbers = [trace for trace in traces if letter_of_numbers(trace) == "y"]
+    bars_per_group = len({trace.offsetgroup for trace in numbers})
+    widths = [width_of(text, SMALL_TEXT) for trace in numbers for text in trace.text]
+    if widths and max(widths) > _BARS_SHARE * group_width / bars_per_group:
+        for trace in numbers:
+            trace.text = ["".join(_MARKS.findall(text)) for text in trace.text]
 
 
 def _along_line(places: _Places) -> _Places:

@@ -28,20 +28,8 @@ _DEFAULT_LINE_WIDTH = 2
 _THIN_LINE_WIDTH = 0.8
 _ERROR_BARS = {"thickness": _THIN_LINE_WIDTH, "width": 2}
 
-_SYMBOLS = (
-    *("circle", "square-open", "triangle-up", "diamond-open", "x", "triangle-down-open"),
-    *("square", "circle-open", "diamond", "cross", "star", "triangle-up-open"),
-)
-_FILLED_SYMBOLS = (
-    "circle",
-    "square",
-    "triangle-up",
-    "diamond",
-    "triangle-down",
-    "star",
-    "cross",
-    "x",
-)
+_SHAPES = ("circle", "square", "triangle-up", "diamond", "triangle-down", "star", "cross", "x")
+"""The markers of curves. All are filled, because a hollow one means a bound."""
 _DASHES = ("solid", "6px,2px", "2px,2px", "8px,2px,2px,2px", "12px,3px", "8px,2px,2px,2px,2px,2px")
 _SHORT_DASHES = {"dash": "4px,2px", "dot": "1px,2px"}
 """Plotly's own dashes are longer than many features of a small panel."""
@@ -110,15 +98,15 @@ def _distinguish_curves(entries: Sequence[_LegendEntry]) -> None:
 
 
 def _set_symbol(trace: go.Scatter, curve_number: int) -> None:
-    has_symbol_per_point = isinstance(trace.marker.symbol, tuple)
-    if has_symbol_per_point:
-        # Whether a point is hollow has a meaning here, so only the shape changes.
-        shape = _FILLED_SYMBOLS[curve_number % len(_FILLED_SYMBOLS)]
-        trace.marker.symbol = [
-            f"{shape}-open" if symbol.endswith("-open") else shape for symbol in trace.marker.symbol
-        ]
-    else:
-        trace.marker.symbol = _SYMBOLS[curve_number % len(_SYMBOLS)]
+    """Change the shape of the markers of a trace. Those that are hollow stay so."""
+    shape = _SHAPES[curve_number % len(_SHAPES)]
+
+    def reshaped(symbol: str | None) -> str:
+        return f"{shape}-open" if str(symbol).endswith("-open") else shape
+
+    symbols = trace.marker.symbol
+    has_symbol_per_point = isinstance(symbols, tuple)
+    trace.marker.symbol = [*map(reshaped, symbols)] if has_symbol_per_point else reshaped(symbols)
 
 
 def _distinguish_bars(entries: Sequence[_LegendEntry]) -> None:

@@ -5,17 +5,23 @@ heights are in its unit.
 """
 
 import re
+from collections.abc import Iterator
 
 from dashboards.style.markup import plain_text
 
 _LINE_HEIGHT = 1.25
 """Height of a line, relative to its font."""
 _NARROW, _WIDE = frozenset("iljtfrI.,:;'|()[]/- "), frozenset("MWmw%@")
+_BOLD_FACTOR = 1.07
+_SQUARE = re.compile("[\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\uff00-\uff60]")
+"""A character of Chinese, Japanese or Korean. Lines break between any two of them."""
+_SQUARES_IN_LINE_MIN = 5
 
 
 def width_of(text: str, font: float) -> float:
     """Return the width of the widest line of a text."""
-    return max(font * sum(map(_character_width, plain_text(line))) for line in text.split("<br>"))
+    size = _BOLD_FACTOR * font if "<b>" in text else font
+    return max(size * sum(map(_character_width, plain_text(line))) for line in text.split("<br>"))
 
 
 def height_of(text: str, font: float) -> float:
@@ -25,6 +31,8 @@ def height_of(text: str, font: float) -> float:
 
 def _character_width(character: str) -> float:
     """Return the approximate width of a character, as a share of the font size."""
+    if _SQUARE.match(character) or character == "\N{HORIZONTAL ELLIPSIS}":
+        return 1
     if character in _NARROW:
         return 0.32
     if character in _WIDE:
@@ -39,15 +47,25 @@ def wrap(text: str, width: float, font: float) -> str:
     has_unit = bool(name) and unit.endswith(")")
     if has_unit and "<br>" not in text and width_of(name, font) <= width < width_of(text, font):
         text = f"{name}<br>({unit}"
-    lines = [""]
+    if _SQUARE.search(text):
+        width = max(width, _SQUARES_IN_LINE_MIN * font)
+    lines = []
     for given_line in text.split("<br>"):
-        # Otherwise a unit stays with what precedes it: no break before "(" or after a digit.
-        words = re.sub(r" (?=\()|(?<=\d) ", "\N{NO-BREAK SPACE}", given_line).split(" ")
-        for word in words:
-            extended_line = f"{lines[-1]} {word}".strip()
-            if lines[-1] and width_of(extended_line, font) > width:
-                lines.append(word)
-            else:
-                lines[-1] = extended_line
         lines.append("")
-    return "<br>".join(filter(None, lines))
+        for part in _parts(given_line, width, font):
+            if lines[-1] and width_of((lines[-1] + part).rstrip(), font) > width:
+                lines.append("")
+            lines[-1] += part
+    return "<br>".join(filter(None, map(str.strip, lines)))
+
+
+def _parts(line: str, width: float, font: float) -> Iterator[str]:
+    """Yield the parts of a line after which it may break, each with its trailing space."""
+    # A unit stays with what precedes it: after a digit always, and before "(" if there is room.
+    for phrase in re.split(r"(?<=\D )(?!\()", line):
+        if width_of(phrase.rstrip(), font) <= width:
+            yield phrase
+        else:
+            yield from re.split(
+                rf"(?<= )(?=\()|(?<={_SQUARE.pattern})(?={_SQUARE.pattern})", phrase
+            )

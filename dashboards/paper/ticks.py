@@ -6,7 +6,7 @@ Lengths are in pixels.
 
 import math
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import count, pairwise
 from typing import Any, Self
 
@@ -14,17 +14,19 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from dashboards.paper.print_style import SMALL_TEXT
-from dashboards.paper.text_size import width_of
+from dashboards.paper.text_size import height_of, width_of
+from dashboards.plots.ranges import range_for
 from dashboards.style import theme
+from dashboards.style.markup import plain_values
 
-_PADDING_SHARE = 0.07
-"""How far a range reaches beyond its values, as a share of their span."""
 _OVERHANG = 3
 """How far a label may reach beyond either end of a horizontal axis."""
 _LABEL_GAP, _LINE_DISTANCE = 4, 1.35 * SMALL_TEXT
 _LABELS_MAX = 8
 _MANTISSAS = (range(1, 10), (1, 2, 5), (1, 3), (1,))
 """The labels within a power of ten on a logarithmic axis, from many to few."""
+_TEXTS_SHARE_MAX = 0.5
+"""The share of an axis that the texts at the ends of bars may take."""
 _PREFIXES = ("", "k", "M", "G", "T")
 
 
@@ -32,30 +34,27 @@ _PREFIXES = ("", "k", "M", "G", "T")
 class Scale:
     """The range of an axis, and its ticks. On a logarithmic axis, its ends are exponents."""
 
+    title: str
+    is_horizontal: bool
     low: float
     high: float
     is_log: bool
+    axis: Any = field(compare=False)
+    """The Plotly axis, with the format of its labels and any ticks that it has on a screen."""
+    texts: Sequence[tuple[float, float]] = field(compare=False)
+    """The values at which texts begin, such as the ends of bars, each with the text's length."""
     values: Sequence[float] = ()
     labels: Sequence[str] = ()
+    angle: int = 0
 
     @classmethod
-    def of(cls, axis: Any, values: NDArray[np.float64]) -> Self:
-        """Return the range for some values on a Plotly axis, with room for their markers."""
-        is_log = axis.type == "log"
-        places = np.log10(values[values > 0]) if is_log else values
-        places = places[np.isfinite(places)]
-        if not places.size or (axis.range and not is_log):
-            start, end = axis.range or (0, 1)
-            return cls(start, end, is_log)
-        low, high = float(places.min()), float(places.max())
-        if axis.range:  # It ends at round numbers, on which a marker may lie.
-            start, end = axis.range
-            padding = _PADDING_SHARE * (end - start)
-            return cls(min(start, low - padding), max(end, high + padding), is_log)
-        if axis.rangemode == "tozero" and not is_log and low >= 0:
-            return cls(0, (1 + _PADDING_SHARE) * high or 1, is_log)
-        padding = _PADDING_SHARE * (high - low) or (0.3 if is_log else abs(high) / 2 or 1)
-        return cls(low - padding, high + padding, is_log)
+    def of(cls, axis: Any, title: str, traces: Sequence[Any], notes: Sequence[Any]) -> Self:
+        """Return the range of a Plotly axis for some traces and annotations, without ticks."""
+        letter = axis.plotly_name[0]
+        as_dicts = (trace.to_plotly_json() for trace in traces)
+        low, high = range_for(axis.to_plotly_json(), as_dicts, letter)
+        texts = tuple(_texts_along(letter, traces, notes))
+        return cls(title, letter == "x", low, high, axis.type == "log", axis, texts)
 
     @property
     def layout(self) -> dict[str, Any]:
@@ -63,26 +62,33 @@ class Scale:
         ticks = {"tickmode": "array", "tickvals": self.values, "ticktext": self.labels}
         return {"range": [self.low, self.high], **ticks}
 
+    @property
+    def length_min(self) -> float:
+        """The least length that leaves room for bars beside their texts."""
+        return max((length for _, length in self.texts), default=0) / _TEXTS_SHARE_MAX
+
     def shares(self, values: ArrayLike) -> NDArray[np.float64]:
         """Return where values lie along the axis, from 0 to 1. Those without a place are nan."""
-        places = np.asarray(values, float)
+        places = plain_values(values).astype(float)
         if self.is_log:
             places = np.log10(np.where(places > 0, places, np.nan))
         return (places - self.low) / (self.high - self.low)
 
-    def with_ticks(self, axis: Any, length: float) -> Self:
-        """Return this scale with as many labels as have room along a Plotly axis."""
-        is_horizontal = axis.plotly_name.startswith("x")
-        fitting = self
-        for values, labels in self._candidates(axis):
-            scale = replace(self, values=values, labels=labels)
-            fitting = scale._around_labels(length) if is_horizontal else scale
-            if fitting._has_room(length, is_horizontal=is_horizontal):
+    def fitted(self, length: float) -> Self:
+        """Return this scale with room for its texts, and with as many labels as fit."""
+        extended = fitting = self._around_texts(length)
+        for values, labels in extended._candidates():
+            scale = replace(extended, values=values, labels=labels)
+            fitting = scale._around_labels(length) if self.is_horizontal else scale
+            if fitting._has_room(length):
                 break
         return fitting
 
-    def _candidates(self, axis: Any) -> Iterator[tuple[list[float], list[str]]]:
+    def _candidates(self) -> Iterator[tuple[list[float], list[str]]]:
         """Yield ticks with their labels, from many to few."""
+        axis = self.axis
+        if axis.visible is False or (axis.showticklabels, axis.showgrid) == (False, False):
+            return  # It has no scale on a screen either.
         if axis.ticktext:  # Each value of a setting keeps its tick, even without a label.
             yield list(axis.tickvals), list(axis.ticktext)
             short = [*map(_shortened, axis.tickvals, axis.ticktext)]
@@ -94,6 +100,8 @@ class Scale:
         decades = [*self._decades()] if self.is_log else []
         is_wide = self.is_log and self.high - self.low > 0.6
         steps = [] if is_wide else [*_steps(low, high)]
+        if axis.tickformat == theme.WHOLE_TICKS:
+            steps = [values for values in steps if all(value % 1 == 0 for value in values)]
         for values in [*steps, *decades] if steps else decades:
             inside = [
                 value for value in values if low - 1e-9 * abs(low) <= value <= high * 1.000001
@@ -108,6 +116,14 @@ class Scale:
         for stride in range(2, len(exponents)):
             yield [10.0**exponent for exponent in exponents if exponent % stride == 0]
 
+    def _around_texts(self, length: float) -> Self:
+        """Return this scale, extended so that its texts end within the panel."""
+        ends = [
+            self.shares([value])[0] / max(1 - text_length / length, _TEXTS_SHARE_MAX)
+            for value, text_length in self.texts
+        ]
+        return replace(self, high=self.low + (self.high - self.low) * np.nanmax([1, *ends]))
+
     def _around_labels(self, length: float) -> Self:
         """Return this scale, extended so that its first and last label stay within the panel."""
         shares = self.shares(self.values)
@@ -118,15 +134,38 @@ class Scale:
         span = (self.high - self.low) / max(0.5, 1 - left - right)
         return replace(self, low=self.low - left * span, high=self.high + right * span)
 
-    def _has_room(self, length: float, *, is_horizontal: bool) -> bool:
+    def _has_room(self, length: float) -> bool:
         places = length * self.shares(self.values)
         labelled = [(place, text) for place, text in zip(places, self.labels, strict=True) if text]
         for (place, text), (next_place, next_text) in pairwise(labelled):
             widths = width_of(text, SMALL_TEXT) + width_of(next_text, SMALL_TEXT)
-            needed = widths / 2 + _LABEL_GAP if is_horizontal else _LINE_DISTANCE
+            needed = widths / 2 + _LABEL_GAP if self.is_horizontal else _LINE_DISTANCE
             if abs(next_place - place) < needed:
                 return False
         return True
+
+
+def _texts_along(
+    letter: str, traces: Sequence[Any], notes: Sequence[Any]
+) -> Iterator[tuple[float, float]]:
+    """Yield the value and the length of each text that follows a bar or a line along an axis."""
+    length_of = width_of if letter == "x" else height_of
+    for trace in traces:
+        if letter_of_numbers(trace) == letter:
+            for value, text in zip(plain_values(trace[letter]), trace.text, strict=True):
+                yield value, length_of(text, SMALL_TEXT) + _OVERHANG
+    for note in notes:
+        if letter == "x" and note.xanchor == "left" and "domain" not in (note.xref or ""):
+            yield note.x, (note.xshift or 0) + width_of(note.text, SMALL_TEXT)
+
+
+def letter_of_numbers(trace: Any) -> str:
+    """Return the axis along which a trace has numbers beyond the ends of bars, or ""."""
+    if trace.type == "bar" and trace.textposition == "outside":
+        return "x" if trace.orientation == "h" else "y"
+    if trace.type == "scatter" and trace.mode == "text":
+        return "x" if trace.textposition == "middle right" else "y"
+    return ""
 
 
 def _steps(low: float, high: float) -> Iterator[list[float]]:

@@ -136,9 +136,9 @@ def _add_mark(figure: go.Figure, evidence: Evidence) -> None:
     mark = evidence.mark
     end = mark.value if mark.until is None else mark.until
     if mark.axis == "x":
-        extent = {"x0": mark.value, "x1": end, "y0": 0, "y1": 1, "yref": "paper"}
+        extent = {"x0": mark.value, "x1": end, "y0": 0, "y1": 1, "yref": "y domain"}
     else:
-        extent = {"y0": mark.value, "y1": end, "x0": 0, "x1": 1, "xref": "paper"}
+        extent = {"y0": mark.value, "y1": end, "x0": 0, "x1": 1, "xref": "x domain"}
     if mark.until is None:
         figure.add_shape(type="line", line={"color": theme.MUTED, "dash": "dash"}, **extent)
     else:
@@ -154,5 +154,11 @@ def _mark_label(mark: Mark, *, is_log: bool) -> dict[str, Any]:
         end = math.log10(end)  # Plotly places annotations, unlike shapes, by the exponent.
     label = {"text": figure_text(mark.label), "showarrow": False, "font": {"size": 12}}
     if mark.axis == "x":
-        return label | {"x": end, "xanchor": "right", "y": 1, "yref": "paper", "yanchor": "bottom"}
-    return label | {"y": end, "yanchor": "bottom", "x": 0, "xref": "paper", "xanchor": "left"}
+        return label | {
+            "x": end,
+            "xanchor": "right",
+            "y": 1,
+            "yref": "y domain",
+            "yanchor": "bottom",
+        }
+    return label | {"y": end, "yanchor": "bottom", "x": 0, "xref": "x domain", "xanchor": "left"}

@@ -284,8 +284,7 @@ def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Pla
         figure.add_trace(line, **place)
     title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
     figure.update_yaxes(theme.linear_axis(title), **place)
-    hosts = sorted(set(points["replicas"]))
-    figure.update_xaxes(title_text="Hosts (count)", tickvals=hosts, **place)
+    figure.update_xaxes(Axis.of("replicas", "Hosts (count)").layout(points), **place)
 
 
 def _add_bars(

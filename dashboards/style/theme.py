@@ -123,6 +123,9 @@ SI_TICKS = "~s"
 PLAIN_TICKS = ",~g"
 """The tick format without SI prefixes, which would give "500m cores" or "5k ms"."""
 
+WHOLE_TICKS = "d"
+"""The tick format for small counts."""
+
 PROTOCOLS = {name: (look.label, look.colour) for name, look in presentations.shipped().items()}
 """The label and the colour of each protocol that comes with Paxoscope, by its name.
 

@@ -19,7 +19,6 @@ from dashboards.plots.guides import legend_entry
 from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.plots.time_series.event_marks import (
     LABEL_PIXELS,
-    above_panel,
     event_markers,
     event_shapes,
     event_texts,
@@ -104,7 +103,8 @@ def runs_with_faults(
         left_panel = 2 * row - 1  # Panels count from 1, row by row.
         for panel in (left_panel, left_panel + 1):
             shapes += event_shapes(whole_panel(panel), run_events, theme.NEUTRAL_BACKGROUND)
-        headings += _heading(run, run_events, left_panel)
+        _, top = figure.get_subplot(row, 1).yaxis.domain
+        headings += _heading(run, run_events, left_panel, top)
 
     figure.add_traces(list(_legend(all_events)))
     # Beside the panels, the legend would take the width that the labels of events need.
@@ -205,17 +205,16 @@ def _line(bins: pd.DataFrame, run: FaultyRun, column: str, values: Mapping[str, 
     )
 
 
-def _heading(run: FaultyRun, events: Sequence[Event], panel: int) -> Iterator[dict[str, Any]]:
-    """Yield the texts above a panel: the name of the run, and below it the events that fit."""
+def _heading(
+    run: FaultyRun, events: Sequence[Event], panel: int, top: float
+) -> Iterator[dict[str, Any]]:
+    """Yield the texts above a panel: the name of the run, and below it the events that fit.
+
+    `top` is the upper edge of the panel, as a share of the figure.
+    """
     texts = list(event_texts(events, run.row["duration_s"], panel, gap_pixels=4))
     top_of_texts = max((text["yshift"] + LABEL_PIXELS for text in texts), default=4)
-    place = above_panel(panel)
-    yield {
-        **place,
-        "text": f"<b>{run.name}</b>",
-        "xref": f"{place['xref']} domain",  # So x is a share of the panel's width, not a time.
-        "x": 0,
-        "xanchor": "left",
-        "yshift": 2 + top_of_texts,
-    }
+    place = {"x": 0, "xref": "paper", "xanchor": "left", "y": top, "yref": "paper"}
+    look = {"yanchor": "bottom", "yshift": 2 + top_of_texts, "showarrow": False}
+    yield {"text": f"<b>{run.name}</b>", **place, **look}
     yield from texts

@@ -4,6 +4,8 @@ In a partial partition, only some links between hosts are cut. Each case of the 
 other links, and becomes a group of bars with one bar for each protocol.
 """
 
+from dataclasses import replace
+
 import pandas as pd
 import plotly.graph_objects as go
 
@@ -51,14 +53,13 @@ def costs_of_broken_links(
         recovered_label=[f"{share:.0%}" for share in points[_RECOVERED.column]],
     )
     layout = place_settings(points, view, x="case", directions=("columns",))
-    measures = [facets.Shown(y) for y in (Axis.of("leader_changes"), Axis.of(WAIT), _RECOVERED)]
+    changes = replace(Axis.of("leader_changes"), ticks=theme.WHOLE_TICKS)
+    measures = [facets.Shown(y) for y in (changes, Axis.of(WAIT), _RECOVERED)]
     numbers = {"leader_changes": "changes_label", _RECOVERED.column: "recovered_label"}
     figure = facets.bars(costs_of_broken_links.title, layout, measures, numbers=numbers)
     # Leader changes are whole numbers, so their axis has whole steps, at most about four.
     step = 1 + layout.points["leader_changes"].max() // 4
-    return figure.update_yaxes(
-        dtick=step, selector=lambda axis: axis.title.text == figure.layout.yaxis.title.text
-    )
+    return figure.update_yaxes(dtick=step, selector={"tickformat": theme.WHOLE_TICKS})
 
 
 def _throughput_after(run: Run, timeline: pd.DataFrame, events: pd.DataFrame) -> float:

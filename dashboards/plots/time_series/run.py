@@ -230,10 +230,9 @@ def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tup
         led = groups_led(counters).rename(_bin_to_time_s)
         total = _dashed_lines(run, {"all hosts": led.sum(axis=1)})
         by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
-        integer_ticks = "d"
         yield (
-            Panel("Groups<br>(count)", integer_ticks, total),
-            Panel("Groups led<br>(count)", integer_ticks, by_host),
+            Panel("Groups<br>(count)", theme.WHOLE_TICKS, total),
+            Panel("Groups led<br>(count)", theme.WHOLE_TICKS, by_host),
         )
 
 

@@ -138,7 +138,7 @@ def test_a_lower_bound_keeps_its_mark_on_narrow_bars_and_is_explained() -> None:
     assert AT_LEAST not in caption(delays, runs)
     runs.loc[0, "unanswered"] = 1
     printed = for_paper(delays(aggregate_repeats(runs)), 8.4)
-    numbers = [each for each in printed.select_traces({"mode": "text"}) if each.visible]
+    numbers = printed.select_traces({"mode": "text"})
     assert [text for each in numbers for text in each.text if text] == [AT_LEAST]
     assert AT_LEAST in caption(delays, runs)
     assert latex_text(caption(delays, runs)).isascii()

@@ -1,9 +1,7 @@
 """Figures for papers are readable at the width of a column, and without colours."""
 
-import json
 import re
 from collections.abc import Iterator
-from itertools import combinations
 from pathlib import Path
 from typing import Any
 
@@ -11,14 +9,13 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 from playwright.sync_api import Browser, Page
-from plotly.offline import get_plotlyjs
 
 from dashboards.paper import images
-from dashboards.paper.page_layout import arrange
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput, latency_map
+from dashboards.plots.relief import relief
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.time_series.events import MAX_RUNS
 from dashboards.plots.time_series.faults import runs_with_faults
@@ -29,6 +26,7 @@ from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.paper.test_grid_layout import grids
 from tests.dashboards.plots.test_designs import PEAKS, PRICES
 from tests.dashboards.plots.test_latency import REGIONS
+from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     SCENARIOS,
@@ -37,13 +35,12 @@ from tests.dashboards.result_set import (
     results_with_faults,
     runs_of,
 )
+from tests.support.figure_faults import draw_figure, drawing_page, figure_faults
 
 
 @pytest.fixture(scope="module")
 def page(browser: Browser) -> Iterator[Page]:
-    with browser.new_page() as page:
-        page.set_content(f"{images.STYLE}<body style='margin: 0'><div id='figure'></div>")
-        page.add_script_tag(content=get_plotlyjs())
+    with drawing_page(browser) as page:
         yield page
 
 
@@ -67,6 +64,8 @@ def figures() -> Iterator[go.Figure]:
         for protocol in ("jpaxos", "pigpaxos", "raft")
     ]
     yield latency_map(pd.concat(tied, ignore_index=True))
+    yield designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
+    yield relief(aggregate_repeats(relieved_runs()))
 
 
 def test_the_labels_of_an_axis_depend_only_on_its_own_values() -> None:
@@ -77,31 +76,20 @@ def test_the_labels_of_an_axis_depend_only_on_its_own_values() -> None:
     for trace in latencies:
         trace.y = [0.7, 1.8]
     figure.layout.yaxis2.update(range=None, tickvals=None, dtick="D2")
-    arrange(figure, 500)
-    assert figure.layout.yaxis2.dtick == "D2"
+    ticks = images.for_paper(figure, 13).layout.yaxis2.tickvals
+    assert len(ticks) >= 3
+    assert 0.5 <= min(ticks) < max(ticks) <= 2
 
 
-DRAW = """async figure => {
-    await Plotly.newPlot("figure", figure.data, figure.layout, {staticPlot: true});
-    const texts = [...document.querySelectorAll("svg text")].map(text => {
-        const {left, right, top, bottom} = text.getBoundingClientRect();
-        return {text: text.textContent, left, right, top, bottom};
-    });
-    return texts.filter(each => each.text.trim() && each.right > each.left);
-}"""
+TEXTS = """() => [...document.querySelectorAll("svg text")]
+    .map(text => ({text: text.textContent, bottom: text.getBoundingClientRect().bottom}))
+    .filter(each => each.text.trim())"""
 
 
 def shown_texts(page: Page, figure: go.Figure) -> list[dict[str, Any]]:
-    """Draw a figure, and return each of its texts with its edges in pixels."""
-    texts: list[dict[str, Any]] = page.evaluate(DRAW, json.loads(figure.to_json()))
+    """Draw a figure, and return each of its texts with its lower edge in pixels."""
+    texts: list[dict[str, Any]] = draw_figure(page, figure).evaluate(TEXTS)
     return texts
-
-
-def overlap(one: dict[str, Any], other: dict[str, Any]) -> bool:
-    return bool(
-        min(one["right"], other["right"]) - max(one["left"], other["left"]) > 1
-        and min(one["bottom"], other["bottom"]) - max(one["top"], other["top"]) > 3
-    )
 
 
 # --- In a browser -------------------------------------------------------------------------------
@@ -142,10 +130,7 @@ def test_no_text_of_a_grid_overlaps_another_or_is_cut(page: Page, width_cm: floa
 def assert_is_legible(page: Page, drawn: go.Figure) -> None:
     texts = shown_texts(page, drawn)
     assert len(texts) >= 5
-    width, height = drawn.layout.width, drawn.layout.height
-    assert [each for each in texts if each["left"] < -1 or each["right"] > width + 1] == []
-    assert [each for each in texts if each["top"] < -1 or each["bottom"] > height + 1] == []
-    assert [pair for pair in combinations(texts, 2) if overlap(*pair)] == []
+    assert figure_faults(page) == []
     assert {*legend_of(drawn)} - {None} <= {each["text"] for each in texts}
 
 
@@ -158,7 +143,7 @@ def test_the_figures_of_the_headline_name_their_protocols(page: Page, tmp_path: 
         assert any("S-Paxos" in each["text"] for each in shown_texts(page, drawn))
 
 
-def test_a_crash_has_a_readable_time_axis_and_one_line_above_each_row(page: Page) -> None:
+def test_a_crash_has_a_readable_time_axis_and_one_heading_for_each_row(page: Page) -> None:
     tables = results_with_faults("2 kill host leader", duration_s=10.0)
     drawn = images.for_paper(runs_with_faults(*tables), 8.4)
     shown_texts(page, drawn)
@@ -171,8 +156,10 @@ def test_a_crash_has_a_readable_time_axis_and_one_line_above_each_row(page: Page
             "8",
             "10",
         ]
-    assert not any("<br>" in axis.title.text for axis in drawn.select_xaxes())
-    assert [note.text for note in drawn.layout.annotations] == ["<b>JPaxos</b>", "<b>S-Paxos</b>"]
+    texts = [note.text for note in drawn.layout.annotations]
+    assert [texts.count(text) for text in ("<b>JPaxos</b>", "<b>S-Paxos</b>", "Time (s)")] == [
+        1
+    ] * 3
 
 
 @pytest.mark.long
@@ -223,7 +210,9 @@ def test_a_narrow_range_of_latencies_has_labels_with_decimals() -> None:
 def test_curves_and_bars_differ_without_colours() -> None:
     points = aggregate_repeats(runs_of(("jpaxos", "spaxos", "multipaxos"), clients=(10, 1000)))
     curves = images.for_paper(throughput_by_clients(points), 8.4)
-    assert len({trace.marker.symbol for trace in curves.data}) == 3
+    symbols = {trace.marker.symbol for trace in curves.data}
+    assert len(symbols) == 3
+    assert not any("open" in symbol for symbol in symbols), "a hollow marker means a bound"
     bars = images.for_paper(ablation(points[points["clients"] == 10]), 8.4)
     assert len({trace.marker.pattern.shape for trace in bars.select_traces({"type": "bar"})}) == 3
 
