@@ -158,6 +158,7 @@ class Point(RunOrPoint):
     repeats: int
     noise_share: float
     throughput_noise_share: float
+    latency_noise_share: float
     observed_ms_p50: float
     observed_ms_p99: float
     name: NotRequired[str]

@@ -42,6 +42,8 @@ def ratio(point: RunOrPoint, other: RunOrPoint, measure: str) -> Interval:
 
 def with_noise(times: float, dividend: Noise, divisor: Noise) -> Interval:
     """Return a ratio of two medians with its 95% confidence interval."""
+    if times == 0:  # It has no logarithm, and differs from any other number.
+        return Interval(0.0, 0.0, 0.0)
     return Interval(times, *ends_of_ratio(times, dividend, divisor))
 
 

@@ -21,7 +21,7 @@ import pandas as pd
 from actors.protocols.traits import Trait
 from experiments.results.estimates.precision import is_random, outside, student_t_975
 from experiments.results.estimates.variants import Variant
-from experiments.results.measures import THROUGHPUT
+from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.rows import RunOrPoint, cell
 from experiments.suite.revisions import options_today
 from experiments.suite.run_config import RunConfig, settings_with
@@ -30,7 +30,7 @@ PRIOR_SHARE = 0.1
 """The standard deviation that is assumed of random runs, as a share of their value."""
 
 SIMULATED_PRIOR_SHARE_MIN = 0.03
-"""The least that is assumed of a simulated throughput. A seed may affect a whole run alike."""
+"""The least that is assumed of a random simulation. A seed may affect a whole run alike."""
 
 _ERROR_FACTOR = 2
 """A run estimates its own error from only three parts, so the true one may be twice as large."""
@@ -45,7 +45,17 @@ _SETTINGS = (
 )
 """The settings that `is_random` reads."""
 
-_ERRORS = ("throughput_error_share", "burst_share", "completed")
+_PRIOR_COLUMNS = {
+    THROUGHPUT: "throughput_noise_share",
+    MEAN_LATENCY: "latency_noise_share",
+    "latency_ms_p50": "latency_noise_share",
+}
+"""The measures that have a prior of their own. That of the others is `noise_share`."""
+
+_EVIDENCE = (
+    *("throughput_error_share", "burst_share", "completed"),
+    *("latency_ms_p50", "latency_ms_p99"),
+)
 _COLUMNS = {*_SETTINGS, "revision", "leader_changes"}
 
 
@@ -62,7 +72,7 @@ class Noise(NamedTuple):
     def of(cls, point: RunOrPoint, measure: str) -> "Noise":
         """Return the noise of a measure. A row without the columns of `priors` counts as random."""
         columns: Any = point
-        prior_column = "throughput_noise_share" if measure == THROUGHPUT else "noise_share"
+        prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
         prior_variance = columns.get(prior_column, PRIOR_SHARE) ** 2
         if not columns.get("repeats", 1) > 1:
             return cls(prior_variance)
@@ -89,24 +99,37 @@ def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float,
 def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     """Return the noise that is assumed of each run; nothing if the table lacks their settings.
 
-    `noise_share` is 0 if nothing in a run is random. `throughput_noise_share` is the same, except
-    in a simulation without faults: no machine disturbs that, so the run shows its own error.
+    All are 0 if nothing in a run is random. No machine disturbs a simulation, so one without faults
+    shows the noise of its throughput and of its typical latency itself.
     """
     if not _COLUMNS.issubset(runs.columns):
         return {}
-    noise_share = PRIOR_SHARE * were_random(runs)
-    errors = runs.reindex(columns=_ERRORS).astype(float)
-    error_share = _ERROR_FACTOR * errors["throughput_error_share"]
-    counting_share = errors["completed"].clip(lower=1) ** -0.5  # That of Poisson arrivals.
-    own_share = np.fmax.reduce([error_share, errors["burst_share"], counting_share])
-    is_steady_simulation = (runs["backend"] == "simulation") & (runs["faults"] == "")
-    shows_own_error = is_steady_simulation & error_share.notna() & (noise_share > 0)
+    is_noisy = were_random(runs)
+    shows_noise = is_noisy & (runs["backend"] == "simulation") & (runs["faults"] == "")
+    noise_share = PRIOR_SHARE * is_noisy
+    evidence = runs.reindex(columns=_EVIDENCE).astype(float)
+
+    def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
+        return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
+
     return {
         "noise_share": noise_share,
-        "throughput_noise_share": noise_share.mask(
-            shows_own_error, np.maximum(own_share, SIMULATED_PRIOR_SHARE_MIN)
-        ),
+        "throughput_noise_share": where_shown(_throughput_noise_share(evidence)),
+        "latency_noise_share": where_shown(_latency_noise_share(evidence)),
     }
+
+
+def _throughput_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return the largest error of the throughput that each run shows; nan if it is too short."""
+    error_share = _ERROR_FACTOR * runs["throughput_error_share"]
+    counting_share = runs["completed"].clip(lower=1) ** -0.5  # That of Poisson arrivals.
+    return error_share.clip(lower=np.fmax(runs["burst_share"], counting_share))
+
+
+def _latency_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return less than the usual prior if nearly all requests of a run take about equally long."""
+    tail_share = runs["latency_ms_p99"] / runs["latency_ms_p50"] - 1
+    return PRIOR_SHARE * tail_share.clip(upper=1)
 
 
 def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":

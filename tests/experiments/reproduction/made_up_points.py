@@ -14,6 +14,7 @@ _AT_PEAK = {
     "arrival_rate_rps": 0.0,
     "noise_share": 0.0,
     "throughput_noise_share": 0.0,
+    "latency_noise_share": 0.0,
     "limited_by": "CPU",
     "busiest_resource": "CPU of the leader",
     "cpu_cores_leader_host": 1.0,

@@ -90,3 +90,16 @@ def test_points_with_a_precision_differ_if_their_intervals_do_not_overlap(faster
 
 def test_a_repeat_without_replies_leaves_a_ratio_open() -> None:
     assert contrast(point_of(0, 100, 100), point_of(150), THROUGHPUT).verdict == "unclear"
+
+
+@pytest.mark.parametrize(("tail", "verdict"), [(1.2, "ahead"), (3.0, "unclear")])
+def test_one_simulation_shows_its_median_latency_if_requests_take_equally_long(
+    tail: float, verdict: str
+) -> None:
+    open_loop = SIMULATED | {"arrival_rate_rps": 100.0}
+    one, other = (
+        point_of(100, latency_ms_p50=median_ms, latency_ms_p99=tail * median_ms, **open_loop)
+        for median_ms in (1.0, 1.25)
+    )
+    assert contrast(one, other, "latency_ms_p50").verdict == verdict
+    assert contrast(one, other, "latency_ms_p99").verdict == "unclear"
