@@ -7,10 +7,8 @@ differ between A and B, since their effect is what is being compared. Some setti
 `compare` gives each point a verdict on its measures. `changes` lists the settings, code and
 machine that differ between A and B, and `Comparison` holds both tables.
 
-The relative change of a measure is B's median divided by A's, less 1. Its 95% confidence interval
-is that of a ratio of means, by Welch's t on logarithms: docs/internals/statistics.md gives the
-reasons. The interval is wider if runs were repeated until they reached a precision, because such
-repeats tend to end when their variance happens to be low.
+The relative change of a measure is B's median divided by A's, less 1. That ratio, its interval and
+the test for a difference are those of the comparison table.
 """
 
 import math
@@ -19,32 +17,26 @@ from dataclasses import dataclass
 from numbers import Real
 from typing import Any, Literal, NamedTuple, Self, get_args
 
-import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
 from actors.plugins.spelling import counted
-from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from experiments.errors import ArgumentError, InputError
+from experiments.results.comparison.variation import swept_settings
 from experiments.results.estimates.estimate import Estimate, judge
-from experiments.results.estimates.intervals import Interval
+from experiments.results.estimates.intervals import Interval, ratio
 from experiments.results.estimates.peaks import as_asked, without_lower_loads
-from experiments.results.estimates.points import POINT, summarise
-from experiments.results.estimates.precision import WIDENING, student_t_975
+from experiments.results.estimates.points import summarise
 from experiments.results.metrics.offered_load import sustained_load
 from experiments.results.rows import Point, Run, cell, runs_in
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.results.storage.tables import failure_reason, is_valid
 from experiments.suite import DEFAULT_POINT_KEYS
-from experiments.suite.run_config import NAMES, format_value
+from experiments.suite.run_config import format_value
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""
 
 THRESHOLD_PERCENT = 100 * THRESHOLD
-
-REPEATS_MIN = 2
-"""Valid repeats that each side needs for an interval."""
 
 COMPARED_METRICS = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
 """The measures of a point that are shown for both sides."""
@@ -144,7 +136,7 @@ def compare(
       - `<measure>_a`, `<measure>_b`: the medians.
       - `<measure>_a_text`, `<measure>_b_text`: the medians as text, with the mark of a bound.
       - `<measure>_change`: the relative change; inf from 0, and nan if it was not measured.
-      - `<measure>_change_low`, `<measure>_change_high`: its interval; nan if there is none.
+      - `<measure>_change_low`, `<measure>_change_high`: its interval; nan from 0, too.
     - For each of `DECIDING_METRICS`, `<measure>_verdict`.
     - `verdict`: the worst of those verdicts, unless the point is lost or only one side has it.
     """
@@ -226,9 +218,8 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
 
 def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
     """Return the settings that distinguish points; none if each side has a single point."""
-    varying = _independent_settings(_prepare_for_matching(runs_a))
-    varying |= _independent_settings(_prepare_for_matching(runs_b))
-    keys = [key for key in _SETTINGS if key in varying and key in POINT]
+    swept_a, swept_b = (swept_settings(_prepare_for_matching(runs)) for runs in (runs_a, runs_b))
+    keys = [key for key in _SETTINGS if key in (*swept_a, *swept_b)]
     # `own_files` numbers the versions of a user's files within one result set. Only their digests
     # can be compared between two sets.
     return ["own_digests" if key == "own_files" else key for key in keys]
@@ -245,19 +236,6 @@ def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
     overloaded = is_overloaded.astype(float).where(runs["faults"] == "")
     runs = runs.assign(overloaded=runs["overloaded"].fillna(overloaded))
     return as_asked(without_lower_loads(runs))
-
-
-def _independent_settings(runs: pd.DataFrame) -> set[str]:
-    """Return the settings that have several values, unless another setting implies these.
-
-    Each of `NAMES`, such as a profile, implies other settings. So a setting counts only if it
-    varies among runs with equal names. Likewise, a name counts only if it varies within a case,
-    which is a suite's name for a set of settings.
-    """
-    counts_within_names = runs.groupby(list(NAMES))[list(_SETTINGS)].nunique().max()
-    counts_within_cases = runs.groupby("case")[list(NAMES)].nunique().max()
-    value_counts = {**counts_within_names, **counts_within_cases, "case": runs["case"].nunique()}
-    return {str(key) for key, count in value_counts.items() if count > 1}
 
 
 def _runs_of_common_points(
@@ -319,7 +297,7 @@ def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) ->
     for measure in COMPARED_METRICS:
         row |= _change_columns(measure, a, b)
     verdicts = {
-        f"{measure}_verdict": _judge_measure(measure, row, a, b, threshold)
+        f"{measure}_verdict": _judge_measure(measure, a, b, threshold)
         for measure in DECIDING_METRICS
     }
     return row | verdicts | {"verdict": _judge_point(row, list(verdicts.values()))}
@@ -327,75 +305,38 @@ def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) ->
 
 def _change_columns(measure: str, a: _Side, b: _Side) -> _Row:
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
-    change = relative_change(before.value, after.value)
-    # Percentiles come from a histogram, so they are only as exact as its buckets.
-    resolution = BUCKET_WIDTH if measure.startswith("latency_ms_p") else 0.0
-    has_precision = any(run.get("precision") for run in (*a.valid, *b.valid))
-    values_a, values_b = (
-        np.array([cell(run, measure) for run in side.valid], float) for side in (a, b)
-    )
-    low, high = interval(values_a, values_b, resolution, WIDENING if has_precision else 1.0)
-    # The interval is that of the means, so it is extended to contain the change of the medians.
+    times = _times(measure, a, b)
     return {
         f"{measure}_a": before.value,
         f"{measure}_b": after.value,
         f"{measure}_a_text": before.number,
         f"{measure}_b_text": after.number,
-        f"{measure}_change": change,
-        f"{measure}_change_low": np.minimum(low, change),
-        f"{measure}_change_high": np.maximum(high, change),
+        f"{measure}_change": times.value - 1,
+        f"{measure}_change_low": times.low - 1,
+        f"{measure}_change_high": times.high - 1,
     }
 
 
-def relative_change(before: float, after: float) -> float:
-    """Return the relative change of a number; inf from 0, nan if either is nan."""
-    if after == before:
-        return 0.0
-    return after / before - 1 if before else after * math.inf
+def _times(measure: str, a: _Side, b: _Side) -> Interval:
+    """Return a measure of B relative to that of A. From 0, that is inf unless it has stayed 0."""
+    before, after = (cell(side.point, measure) for side in (a, b))
+    if before == 0:
+        return Interval(1.0 if after == 0 else after * math.inf, math.nan, math.nan)
+    return ratio(b.point, a.point, measure)
 
 
-def interval(
-    a: NDArray[np.float64],
-    b: NDArray[np.float64],
-    resolution: float = 0.0,
-    widening: float = 1.0,
-) -> tuple[float, float]:
-    """Return the 95% confidence interval of the relative change of the mean from `a` to `b`.
-
-    `resolution` is the error of a single ratio, as a logarithm. `widening` is above 1 if the
-    number of repeats depended on their values. Both ends are nan if a side has fewer than
-    `REPEATS_MIN` values, or one that is not above 0.
-    """
-    if min(len(a), len(b)) < REPEATS_MIN or not (np.min(a) > 0 and np.min(b) > 0):
-        return math.nan, math.nan
-    logs_a, logs_b = np.log(a), np.log(b)
-    log_ratio = float(logs_b.mean() - logs_a.mean())
-    # These are the variances of the two means.
-    variance_a = float(logs_a.var(ddof=1)) / len(a)
-    variance_b = float(logs_b.var(ddof=1)) / len(b)
-    half_width = resolution
-    if variance_a or variance_b:
-        variance = variance_a + variance_b
-        # The Welch-Satterthwaite equation gives the degrees of freedom.
-        freedom = variance**2 / (variance_a**2 / (len(a) - 1) + variance_b**2 / (len(b) - 1))
-        half_width += widening * float(student_t_975(freedom)) * math.sqrt(variance)
-    return math.expm1(log_ratio - half_width), math.expm1(log_ratio + half_width)
-
-
-def _judge_measure(measure: str, row: _Row, a: _Side, b: _Side, threshold: float) -> Verdict:
-    """Return the verdict on one measure of a point, whose change is in `row` already."""
+def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdict:
+    """Return the verdict on one measure of a point."""
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
     if a.valid and b.valid and (before.is_overloaded or after.is_overloaded):
         if before.is_overloaded == after.is_overloaded:  # Only the throughput can decide.
             return "within"
         return "worse" if after.is_overloaded else "better"
-    change = row[f"{measure}_change"]
-    low, high = row[f"{measure}_change_low"], row[f"{measure}_change_high"]
-    if math.isnan(change):
+    times = _times(measure, a, b)
+    if math.isnan(times.value):
         return "not measured"
-    ratio = Interval(1 + change, 1 + low, 1 + high)
-    difference = judge(ratio, threshold + 1e-9)  # Allow for rounding.
-    is_worse = change * DECIDING_METRICS[measure] > 0
+    difference = judge(times, threshold + 1e-9)  # Allow for rounding.
+    is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
     # If a value is only a lower bound, the true one may be higher, which may change the verdict.
     if difference == "equal":
         return "unclear" if after.is_lower_bound else "within"

@@ -30,7 +30,7 @@ _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
 _MEANINGS = {
     "lost": "A has valid runs of the point, but all runs of B failed",
-    "unclear": "the change may be noise, or hidden by a lower bound. Measure more",
+    "unclear": "the change may be noise, or hidden by a lower bound. Add repeats",
     "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]
@@ -121,9 +121,13 @@ def _format_interval(point: _Point, measure: str) -> str:
     """Return the 95% confidence interval of the change of a measure, or that there is none."""
     low = point[f"{measure}_change_low"]
     high = point[f"{measure}_change_high"]
-    if min(point["repeats_a"], point["repeats_b"]) < comparison.REPEATS_MIN:
-        return f"none, repeats {point['repeats_a']}, {point['repeats_b']}"
-    return "none" if math.isnan(low) else f"{_format_percent(low)} to {_format_percent(high)}"
+    if math.isnan(low):
+        return "none"
+    if low == high:
+        return "no noise"
+    if math.isinf(high):
+        return f"from {_format_percent(low)}"
+    return f"{_format_percent(low)} to {_format_percent(high)}"
 
 
 def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:

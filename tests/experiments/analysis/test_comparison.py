@@ -2,16 +2,13 @@
 
 import math
 
-import numpy as np
 import pandas as pd
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
-from numpy.typing import NDArray
 
-from experiments.analysis.comparison import VERDICTS, changes, compare, interval, relative_change
+from experiments.analysis.comparison import VERDICTS, changes, compare
+from experiments.results.estimates.intervals import ratio
 from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.estimates.precision import REPEATS_MIN, WIDENING, intervals_per_deviation
+from experiments.results.rows import points_in
 from tests.dashboards.result_set import failed, runs_of
 
 
@@ -71,17 +68,19 @@ def test_a_setting_that_one_set_sweeps_matches_only_equal_values() -> None:
 
 
 @pytest.mark.sampled(every=3)
-@pytest.mark.parametrize("name", ["case", "profile", "workload"])
-def test_points_match_by_name_although_the_named_settings_differ(name: str) -> None:
-    """The hosts named "slow" have a lower `egress_mbit_s` in B, which is reported."""
-    fast = runs_of(("jpaxos",), clients=(1, 100)).assign(**{name: "fast"}, egress_mbit_s=1000.0)
+@pytest.mark.parametrize(
+    ("name", "setting"),
+    [("case", "egress_mbit_s"), ("profile", "egress_mbit_s"), ("workload", "kv_zipf_skew")],
+)
+def test_points_match_by_name_although_the_named_settings_differ(name: str, setting: str) -> None:
+    """The name "second" stands for another value in B, which is reported."""
+    first = runs_of(("jpaxos",), clients=(1, 100)).assign(**{name: "first", setting: 3.0})
     a, b = (
-        pd.concat([fast, fast.assign(**{name: "slow"}, egress_mbit_s=egress)])
-        for egress in (100.0, 10.0)
+        pd.concat([first, first.assign(**{name: "second", setting: value})]) for value in (2.0, 1.0)
     )
     assert list(compare(a, b)["verdict"]) == ["within"] * 4
     (reported,) = changes(a, b).to_dict("records")
-    assert (reported["what"], reported["a"], reported["b"]) == ("egress_mbit_s", "100", "10")
+    assert (reported["what"], reported["a"], reported["b"]) == (setting, "2", "1")
 
 
 def test_two_sets_with_one_protocol_each_compare_the_protocols() -> None:
@@ -101,93 +100,28 @@ def test_two_sets_with_one_protocol_each_compare_the_protocols() -> None:
 def test_a_change_is_relative_to_the_first_value(
     before: float, after: float, change: float
 ) -> None:
-    assert relative_change(before, after) == pytest.approx(change)
+    row = point_of(one_point([before]), one_point([after]))
+    assert row["throughput_rps_change"] == pytest.approx(change)
 
 
 @pytest.mark.parametrize(("before", "after"), [(math.nan, 1.0), (1.0, math.nan), (0.0, math.nan)])
 def test_a_missing_measurement_has_no_change(before: float, after: float) -> None:
-    assert math.isnan(relative_change(before, after))
+    assert pd.isna(point_of(one_point([before]), one_point([after]))["throughput_rps_change"])
 
 
-def test_the_interval_of_two_repeats_each_matches_the_textbook() -> None:
-    """With equal scatter, Welch's test has 2 degrees of freedom, for which t is 4.303."""
-    low, high = interval(np.exp([0.0, 0.02]), np.exp([0.1, 0.12]))
-    half = 4.303 * math.sqrt(2 * 0.0002 / 2)
-    assert (low, high) == pytest.approx((math.expm1(0.1 - half), math.expm1(0.1 + half)))
+@pytest.mark.parametrize("columns", [{}, {"precision": 5.0}])
+def test_a_change_and_its_interval_are_the_ratio_of_the_comparison_table(columns: dict) -> None:
+    a, b = one_point([99.0, 100.0, 101.0], **columns), one_point([80.0, 84.0], **columns)
+    (before,), (after,) = (points_in(aggregate_repeats(runs)) for runs in (a, b))
+    row = point_of(a, b)
+    found = [row[f"throughput_rps_change{end}"] for end in ("", "_low", "_high")]
+    assert found == pytest.approx([times - 1 for times in ratio(after, before, "throughput_rps")])
 
 
-@pytest.mark.parametrize(
-    ("a", "b"), [([1.0], [1.0, 2.0]), ([1.0, 2.0], []), ([0.0, 1.0], [1.0, 2.0])]
-)
-def test_single_repeats_and_zeros_have_no_interval(a: list[float], b: list[float]) -> None:
-    assert all(map(math.isnan, interval(np.array(a), np.array(b))))
-
-
-def test_identical_repeats_have_an_interval_as_wide_as_the_resolution() -> None:
-    same = np.full(3, 5.0)
-    assert interval(same, same) == (0.0, 0.0)
-    assert interval(same, same, resolution=0.02) == pytest.approx((-0.0198, 0.0202), abs=1e-4)
-
-
-positive = st.lists(st.floats(1.0, 1.5), min_size=2, max_size=6).map(np.array)
-
-
-@given(positive, positive)
-def test_swapping_the_sets_inverts_the_interval(
-    a: NDArray[np.float64], b: NDArray[np.float64]
-) -> None:
-    low, high = interval(a, b)
-    back_low, back_high = interval(b, a)
-    assert (1 + low) * (1 + back_high) == pytest.approx(1)
-    assert (1 + high) * (1 + back_low) == pytest.approx(1)
-
-
-@given(positive, positive, st.floats(0.01, 100.0))
-def test_the_unit_of_a_measure_does_not_matter(
-    a: NDArray[np.float64], b: NDArray[np.float64], factor: float
-) -> None:
-    assert interval(factor * a, factor * b) == pytest.approx(interval(a, b), rel=1e-6, abs=1e-9)
-
-
-@pytest.mark.sampled(every=3)
-@pytest.mark.parametrize("repeats", [(2, 2), (3, 3), (2, 5), (5, 5)])
-@pytest.mark.parametrize("scatters", [(0.03, 0.03), (0.03, 0.15)])
-def test_the_interval_contains_the_true_ratio_in_about_95_percent_of_cases(
-    repeats: tuple[int, int], scatters: tuple[float, float]
-) -> None:
-    random = np.random.default_rng(1)
-    draws = [
-        [random.normal(1, scatter, count) for scatter, count in zip(scatters, repeats, strict=True)]
-        for _ in range(2000)
-    ]
-    contained = [low <= 0 <= high for low, high in (interval(a, b) for a, b in draws)]
-    assert 0.9 <= np.mean(contained) <= 0.99
-
-
-def test_repeats_that_end_when_they_scatter_little_need_a_wider_interval() -> None:
-    """Otherwise one interval in nine would miss the true change, which is 0."""
-    random = np.random.default_rng(1)
-
-    def exact_within_5_percent() -> NDArray[np.float64]:
-        values, count = random.normal(1, 0.05, 30), REPEATS_MIN
-        while count < 30 and values[:count].std(ddof=1) * intervals_per_deviation(count) > 0.05:
-            count += 1
-        return values[:count]
-
-    pairs = [(exact_within_5_percent(), exact_within_5_percent()) for _ in range(500)]
-
-    def contained(widening: float) -> float:
-        intervals = [interval(*pair, widening=widening) for pair in pairs]
-        return float(np.mean([low <= 0 <= high for low, high in intervals]))
-
-    assert contained(1.0) < 0.9
-    assert contained(WIDENING) >= 0.95
-
-
-def test_a_precision_makes_intervals_wider() -> None:
-    a, b = one_point([99.0, 100.0, 101.0]), one_point([92.0, 94.0, 96.0])
-    assert point_of(a, b)["verdict"] == "worse"
-    assert point_of(a.assign(precision=5.0), b)["verdict"] == "unclear"
+@pytest.mark.parametrize(("after", "verdict"), [(94.0, "worse"), (95.0, "within")])
+def test_without_randomness_the_change_alone_decides(after: float, verdict: str) -> None:
+    a, b = (one_point([rps], backend="simulation", service="null") for rps in (100.0, after))
+    assert point_of(a, b)["verdict"] == verdict
 
 
 def test_the_interval_always_includes_the_change_of_the_medians() -> None:
@@ -214,7 +148,8 @@ def test_a_difference_of_one_histogram_bucket_is_unclear() -> None:
         ([100, 101, 99], [96, 97, 95], "within"),
         ([100, 101, 99], [120, 121, 119], "better"),
         ([100, 150, 50], [80, 130, 30], "unclear"),
-        ([100], [94], "worse"),  # Without an interval the change alone decides.
+        ([100], [80], "unclear"),
+        ([100], [50], "worse"),
         ([100], [95], "within"),
         ([100, 101, 99], [0, 0, 0], "worse"),
         ([0], [100], "better"),
@@ -229,7 +164,7 @@ def test_the_throughput_verdict_depends_on_threshold_and_interval(
 
 def test_a_higher_99th_percentile_is_worse_whatever_the_throughput() -> None:
     a = one_point([100.0] * 3, latency_ms_p99=10.0)
-    b = one_point([200.0] * 3, latency_ms_p99=11.0)
+    b = one_point([200.0] * 3, latency_ms_p99=11.5)
     row = point_of(a, b)
     assert row["throughput_rps_verdict"] == "better"
     assert row["latency_ms_p99_verdict"] == row["verdict"] == "worse"
@@ -258,6 +193,7 @@ def test_invalid_runs_do_not_count() -> None:
 
 def test_points_are_sorted_by_verdict_worst_first() -> None:
     a = runs_of(("jpaxos",), clients=(1, 2, 3, 4, 5), repeats=1)
+    a = a.assign(backend="simulation", service="null")
     b = a[a["clients"] != 5].assign(throughput_rps=a["throughput_rps"] * [1.0, 0.8, 1.2, 0.5, 1.0])
     points = compare(a, b)
     assert list(points["clients"]) == [4, 2, 1, 3, 5]

@@ -82,10 +82,9 @@ def test_it_fails_if_the_99th_percentile_rises(tmp_path: Path) -> None:
     assert compared(tmp_path, RUNS, RUNS.assign(latency_ms_p99=99.0)).exit_code == 1
 
 
-def test_single_repeats_have_no_interval_and_are_judged_by_their_change(tmp_path: Path) -> None:
+def test_single_repeats_are_enough_to_show_that_the_throughput_has_halved(tmp_path: Path) -> None:
     single = RUNS[RUNS["repeat"] == 0]
     result = compared(tmp_path, RUNS, slower(single, 0.5))
-    assert "none, repeats 3, 1" in result.stdout
     assert result.exit_code == 1
 
 
