@@ -21,6 +21,7 @@ from experiments.reproduction.claim import (
     format_rate,
     format_ratio,
     grade,
+    grade_minimum,
     if_exact,
 )
 from experiments.reproduction.groups import NOTES
@@ -35,6 +36,8 @@ from experiments.reproduction.readings import (
     why_bounded,
 )
 from experiments.results.estimates.bounds import Bounded
+from experiments.results.estimates.intervals import ratio
+from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import cell, points_in
 from experiments.results.storage.claim_evidence import Evidence, Mark, Series
 
@@ -129,8 +132,9 @@ def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
 
 
 def _judge_different_workloads(points: Points) -> Finding:
-    jpaxos_rps = measured(points, "srds12_clients", "jpaxos", clients=1000)["throughput_rps"].max()
-    spaxos_rps = measured(points, "srds12_clients", "spaxos", clients=1000)["throughput_rps"].max()
+    jpaxos = fastest(measured(points, "srds12_clients", "jpaxos", clients=1000))
+    spaxos = fastest(measured(points, "srds12_clients", "spaxos", clients=1000))
+    times = Bounded.of(ratio(spaxos, jpaxos, THROUGHPUT))
     series = []
     for protocol, label in COMPARED.items():
         rows = points["srds12_clients"]
@@ -143,12 +147,10 @@ def _judge_different_workloads(points: Points) -> Finding:
         mark=Mark("equal clients", "x", 1000),
         is_x_log=True,
     )
-    jpaxos_text, spaxos_text = format_rate(Bounded(jpaxos_rps)), format_rate(Bounded(spaxos_rps))
+    jpaxos_text, spaxos_text = (format_rate(Bounded(each[THROUGHPUT])) for each in (jpaxos, spaxos))
     return Finding(
         ours=f"{jpaxos_text} and {spaxos_text} from 1,000 clients",
-        verdict=grade(
-            reproduced=spaxos_rps >= 1.5 * jpaxos_rps, trend=spaxos_rps >= 1.1 * jpaxos_rps
-        ),
+        verdict=grade_minimum(times, reproduced_from=1.5, trend_from=1.1),
         reason="These are the rates at which closed-loop clients sent to JPaxos and to S-Paxos.",
         evidence=evidence,
     )

@@ -28,6 +28,7 @@ from experiments.reproduction.readings import (
     NotMeasuredError,
     Points,
     fastest,
+    growth_by,
     measured,
     peak_of,
     peaks_by,
@@ -37,6 +38,7 @@ from experiments.reproduction.readings import (
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.bottlenecks.limits import Cause, Limit, Place, cause_of
 from experiments.results.estimates.bounds import Bounded
+from experiments.results.estimates.estimate import judge
 from experiments.results.estimates.intervals import interval, ratio
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
@@ -110,7 +112,8 @@ def judge_growth(points: Points, suite: str) -> Finding:
     spaxos = measured(points, suite, "spaxos")
     peaks = peaks_by("replicas", spaxos)
     claimed_peaks = [peak for replicas, peak in peaks.items() if replicas <= CLAIMED_TO_GROW_UP_TO]
-    growth = claimed_peaks[-1].over(claimed_peaks[0])
+    most_hosts = max(replicas for replicas in peaks if replicas <= CLAIMED_TO_GROW_UP_TO)
+    growth = growth_by("replicas", spaxos)[most_hosts]
     verdict = grade_minimum(growth, reproduced_from=1.5, trend_from=1.1)
     rates = [peak.value for peak in claimed_peaks]
     never_falls = rates == sorted(rates)
@@ -121,7 +124,6 @@ def judge_growth(points: Points, suite: str) -> Finding:
         jpaxos = measured(points, suite, "jpaxos")
         series.append(Series.of("JPaxos", "jpaxos", peaks_by("replicas", jpaxos)))
     mark = Mark("claimed: grows until here", "x", 7, CLAIMED_TO_GROW_UP_TO)
-    most_hosts = max(replicas for replicas in peaks if replicas <= CLAIMED_TO_GROW_UP_TO)
     return Finding(
         ours=f"{format_ratio(growth)} from {min(peaks)} to {most_hosts} hosts",
         verdict=verdict,
@@ -238,16 +240,19 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     """Judge with how many clients JPaxos reaches its peak, whether or not it declines beyond."""
     rows = measured(points, suite, "jpaxos")
     at_peak = measured(points, suite_of_peaks, "jpaxos", replicas=rows["replicas"].iloc[0])
-    rates = {row["clients"]: interval(row, THROUGHPUT) for row in _fastest_by_clients(rows)}
+    by_clients = _fastest_by_clients(rows)
+    rates = {row["clients"]: interval(row, THROUGHPUT) for row in by_clients}
     most_clients = max(rates)
-    highest_rate = max(rates.values())
+    highest = fastest(rows)
+    highest_rate = interval(highest, THROUGHPUT)
+    remaining_share = ratio(by_clients[-1], highest, THROUGHPUT)
     peak = peak_of(at_peak)
     beyond = ""
     caveat = sentences(why_bounded("replicas", at_peak), _NO_DECLINE)
-    if rates[most_clients].high < SATURATED_SHARE * highest_rate.low:
+    if remaining_share.value < 1 and judge(remaining_share, 1 - SATURATED_SHARE) == "ahead":
         # A curve that declines has passed its own peak, whatever other batches would reach.
         beyond = f"As in the source, it then declines: {most_clients:,} clients get "
-        beyond += f"{rates[most_clients].value / highest_rate.value:.0%} of that peak."
+        beyond += f"{remaining_share.value:.0%} of that peak."
         caveat = ""
         if highest_rate.value < SATURATED_SHARE * peak.value:
             caveat = f"With other batches, JPaxos reaches {format_rate(peak)}."
@@ -309,12 +314,11 @@ def _clients_at_saturation(shares_of_peak: "pd.Series[float]") -> int:
 def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
     """Judge whether more replicas lower the peak of JPaxos slightly."""
     jpaxos = measured(points, suite, "jpaxos")
-    peaks = peaks_by("replicas", jpaxos)
-    fewest_hosts = min(peaks)
-    most_hosts = max(peaks)
-    baseline = peaks[fewest_hosts]
-    changes = {hosts: peak.over(baseline).as_percent_more() for hosts, peak in peaks.items()}
-    changes[fewest_hosts] = changes[fewest_hosts]._replace(ends=None)  # It is 0 by definition.
+    changes = {
+        hosts: growth.as_percent_more() for hosts, growth in growth_by("replicas", jpaxos).items()
+    }
+    fewest_hosts = min(changes)
+    most_hosts = max(changes)
     change = changes[most_hosts]
     verdict = agreed(
         grade(reproduced=-20 <= percent < -RESOLUTION_PERCENT, trend=-30 <= percent <= 1)

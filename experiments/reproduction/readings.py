@@ -1,7 +1,8 @@
 """Reads peaks and their ratios from the points of suites.
 
 A throughput that the clients, a window or the batches have limited is only a lower bound of the
-peak, and stays a bound in every ratio.
+peak, and stays a bound in every ratio. The points, the ratios and their intervals come from the
+functions that fill the comparison table.
 """
 
 from collections.abc import Mapping
@@ -12,7 +13,7 @@ import pandas as pd
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.estimates.bounds import Bounded
-from experiments.results.estimates.gains import Peak
+from experiments.results.estimates.gains import Peak, best_of, gain_over
 from experiments.results.estimates.points import POINT, aggregate_repeats
 from experiments.results.rows import Point, cell, points_in
 from experiments.results.storage import presentations
@@ -56,8 +57,9 @@ def measured(points: Points, suite: str, protocol: str, **settings: object) -> p
 
 
 def fastest(rows: pd.DataFrame) -> Point:
-    """Return the point with the highest throughput."""
-    return max(points_in(rows), key=lambda row: row["throughput_rps"])
+    """Return the point with the highest throughput, on any number of hosts."""
+    by_hosts = (best_of(points_in(part)) for _, part in rows.groupby("replicas"))
+    return max(by_hosts, key=lambda point: point["throughput_rps"])
 
 
 def peak_of(rows: pd.DataFrame) -> Bounded:
@@ -68,7 +70,8 @@ def peak_of(rows: pd.DataFrame) -> Bounded:
 
 def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Bounded:
     """Return the highest throughput of some points divided by that of a baseline."""
-    return peak_of(rows).over(peak_of(baseline))
+    gain = gain_over(fastest(rows), fastest(baseline))
+    return Bounded.of(gain.times, gain.bound)
 
 
 def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Bounded]:
@@ -86,6 +89,13 @@ def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any,
     if parts.keys() != of_baseline.keys():
         raise NotMeasuredError(f"The protocols were measured with different values of {key}.")
     return {value: ratio_of_peaks(part, of_baseline[value]) for value, part in parts.items()}
+
+
+def growth_by(key: str, rows: pd.DataFrame) -> dict[Any, Bounded]:
+    """Return the peak for each value of a setting, relative to that for its lowest value."""
+    (lowest, baseline), *others = rows.groupby(key)
+    ratios = {value: ratio_of_peaks(part, baseline) for value, part in others}
+    return {lowest: Bounded(1.0), **ratios}
 
 
 def cpu_times_us(point: Point) -> tuple[float, ...]:

@@ -44,10 +44,13 @@ def peaks(client_us: float = 9.0, execution_us: float = 1.0) -> pd.DataFrame:
 
 
 def with_interval(rows: pd.DataFrame, share: float) -> pd.DataFrame:
-    """Return points whose throughputs vary by a share in either direction."""
+    """Return points whose throughputs are known to a precision, which is this share."""
     rates = rows["throughput_rps"]
     return rows.assign(
-        throughput_rps_low=rates * (1 - share), throughput_rps_high=rates * (1 + share)
+        repeats=3,
+        precision=100 * share,
+        throughput_rps_low=rates * (1 - share),
+        throughput_rps_high=rates * (1 + share),
     )
 
 
