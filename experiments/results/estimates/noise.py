@@ -56,7 +56,8 @@ _EVIDENCE = (
     *("throughput_error_share", "burst_share", "completed"),
     *("latency_ms_p50", "latency_ms_p99"),
 )
-_COLUMNS = {*_SETTINGS, "revision", "leader_changes"}
+RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
+"""The columns that a table of runs needs for `priors`."""
 
 
 class Noise(NamedTuple):
@@ -102,7 +103,7 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     All are 0 if nothing in a run is random. No machine disturbs a simulation, so one without faults
     shows the noise of its throughput and of its typical latency itself.
     """
-    if not _COLUMNS.issubset(runs.columns):
+    if not set(RANDOMNESS) <= set(runs.columns):
         return {}
     is_noisy = were_random(runs)
     shows_noise = is_noisy & (runs["backend"] == "simulation") & (runs["faults"] == "")

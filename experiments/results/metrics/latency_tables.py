@@ -15,6 +15,7 @@ import pandas as pd
 from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
 from experiments.results.estimates import variants
+from experiments.results.estimates.noise import RANDOMNESS
 from experiments.results.estimates.points import POINT, medians, varying_settings
 from experiments.results.metrics.measurement_window import (
     BINS_PER_S,
@@ -120,6 +121,7 @@ def latency_by_region(
     settings = list(dict.fromkeys(settings))
     # With these columns, `medians` marks latencies that have no steady value or are only bounds.
     caveats = ["overloaded", "lower_bound_percentile"]
+    caveats += [key for key in RANDOMNESS if key in runs and key not in settings]  # For the noise.
     rows = []
     for run in runs_in(runs[runs["regions"] != ""]):
         regions = parse(run["regions"])

@@ -297,7 +297,10 @@ def test_a_map_names_each_region_and_its_fastest_protocol_with_the_most_hosts() 
 )
 def test_a_map_awards_a_tie_to_no_protocol(median_ms: float, low_ms: float) -> None:
     of_raft = REGIONS.loc[[2]].assign(
-        protocol="raft", latency_ms_p50=median_ms, latency_ms_p50_low=low_ms
+        protocol="raft",
+        latency_ms_p50=median_ms,
+        latency_ms_p50_low=low_ms,
+        latency_ms_p50_high=median_ms + 2,
     )
     figure = latency_map(pd.concat([REGIONS, of_raft], ignore_index=True))
     (tokyo,) = (note.text for note in figure.layout.annotations if "Tokyo" in note.text)

@@ -29,6 +29,7 @@ from experiments.results.metrics.measurement_window import in_window
 from experiments.results.metrics.run_metrics import run_metrics
 from experiments.results.storage.store import LATENCY_COLUMNS, TIMELINE_COLUMNS
 from experiments.suite.run_config import RunConfig
+from tests.dashboards.result_set import runs_of
 
 CONFIG = RunConfig(warmup_s=0.2, duration_s=0.3)
 """Its window is the bins 2, 3 and 4."""
@@ -748,6 +749,16 @@ def test_latency_by_region_has_the_intervals_of_a_precision() -> None:
     )
     (region,) = latency_by_region(runs, timeline, latency).to_dict("records")
     assert region["latency_ms_p50_high"] > 1.1, "not only the range of both"
+
+
+def test_latency_by_region_of_a_simulation_without_randomness_has_no_noise() -> None:
+    runs = runs_of(("jpaxos",), clients=(1,), repeats=1).assign(
+        backend="simulation", service="null", regions="paris tokyo 220", run_id="a"
+    )
+    timeline = _timeline([0, 0, 1]).assign(run_id="a")
+    latency = _latency((0, 2, MILLISECOND, 1)).assign(run_id="a")
+    found = latency_by_region(runs.assign(warmup_s=0.2, duration_s=0.3), timeline, latency)
+    assert found["noise_share"].tolist() == [0.0]
 
 
 def test_programs_of_the_release_get_half_an_interval() -> None:
