@@ -110,11 +110,11 @@ def link(text: str, href: str, *, loads: bool = False) -> Any:
     return prefix.link(text, href, refresh=loads, className="link")
 
 
-def report_link(name: str) -> Any:
+def report_link(name: str, class_name: str = "link") -> Any:
     """Return a link to the offline report of a result folder, or of a reproduction."""
     # The root has the name ".", which browsers remove from the end of an address.
     path = "" if name == "." else quote(name)
-    return link("Report", f"/report/{path}", loads=True)
+    return prefix.link("Report", f"/report/{path}", refresh=True, className=class_name)
 
 
 def note(text: Any, **props: Any) -> Any:

@@ -1,8 +1,8 @@
 """Renders the HTML report of a reproduction.
 
 An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites that it is drawn
-from. `render` collects these and the `Score` of each claim for the HTML template. The dashboard
-uses the other public functions, too.
+from. The report begins with its `Opening`: the main figure and the table of claims. All else is
+folded. The dashboard shows the same opening.
 
 A reproduction is a folder with one result folder per suite, and these files:
 
@@ -15,37 +15,39 @@ import shlex
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import findings
 from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
-from dashboards.report import html, provenance, side_by_side, suite_report
+from dashboards.report import claim_table, html, provenance
+from dashboards.report.claim_table import Side, Table
 from dashboards.report.failures import Failure, attempt
 from dashboards.report.run_table import environment
+from dashboards.style import theme
 from dashboards.style.phrases import span
-from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
+from experiments.analysis.result_checks import (
+    RuleSummary,
+    at_percentile,
+    check_results,
+    group_by_rule,
+)
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
-from experiments.reproduction.groups import PAPER, REAL_HOSTS, RELATED, tested
+from experiments.reproduction.groups import PAPER, REAL_HOSTS, RELATED
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
-from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
+from experiments.reproduction.real_hosts.words import hardware_in_words
 from experiments.results.estimates import points
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import store
 from experiments.results.storage.reproduction_files import (
     MESSAGES,
-    VERDICT_COLOURS,
     Score,
     known_options,
-    read_scores,
     runs_of_suite,
 )
 from experiments.results.storage.store import RUNS_FILE, read_table
@@ -58,6 +60,41 @@ _ONE_REQUEST_LESSON = "1"
 
 _PROTOCOLS_OF_PAPER = ("multipaxos", "jpaxos", "spaxos")
 """The protocols that the S-Paxos paper and the claims about its messages compare."""
+
+
+_AXIS_TITLE = {"title": {"font": {"size": 12}, "standoff": 8}}
+_BESIDE_EACH_OTHER = {
+    "height": 320,
+    "margin": {"l": 8, "r": 16, "t": 28 + theme.TITLE_PIXELS, "b": 8},
+    "legend": theme.LEGEND_BELOW | {"font": {"size": 12}},
+    "xaxis": _AXIS_TITLE,
+    "yaxis": _AXIS_TITLE,
+}
+"""The layout of main figures with one panel. It leaves room for the table on the first screen."""
+
+
+class MainFigure(NamedTuple):
+    """A figure above the table of claims."""
+
+    title: str
+    drawn: go.Figure | Failure
+    source: Figure | None = None
+    """None if it is drawn from the scorecard."""
+
+
+class Opening(NamedTuple):
+    """The result of a reproduction, as both the report and the dashboard show it."""
+
+    title: str
+    tags: list[tuple[str, str]]
+    """Where it ran, and the counts of the main table. Each has its colour."""
+    figures: list[MainFigure]
+    tables: list[Table]
+    """The first is the main one. The others are folded."""
+    outdated: str
+    hardware: list[str]
+    """Sentences about real hosts; none if they are modelled."""
+    warnings: list[RuleSummary]
 
 
 def available_figures(folder: Path) -> list[Figure]:
@@ -108,73 +145,60 @@ def evaluation_of(folder: Path) -> Evaluation:
     return EVALUATIONS.get(name, EVALUATIONS[DEFAULT])
 
 
+def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()) -> Opening:
+    """Return what the report and the dashboard show first. Raises ResultsError.
+
+    `others` are further reproductions, of which one may stand beside this one.
+    """
+    side = Side.read(folder)
+    other = claim_table.other_side(side, others)
+    warnings_by_claim = {}
+    summaries = []
+    if suites := _suites(figures):
+        runs = _runs(folder, suites)
+        warnings = _warnings(runs)
+        warnings_by_claim = claim_table.warnings_by_claim(runs, warnings)
+        summaries = group_by_rule(warnings, runs)
+    tables = claim_table.tables(side, other, warnings_by_claim)
+    tags = [(side.place, "gray")]
+    if is_quick(folder):
+        tags.append(("quick: fewer and shorter runs", "gray"))
+    if tables:
+        tags += tables[0].counts
+    hardware = hardware_of(folder)
+    return Opening(
+        title=evaluation_of(folder).title,
+        tags=tags,
+        figures=_main_figures(folder, figures, claim_table.draw_main_claim(side, other)),
+        tables=tables,
+        outdated=_outdated_note(side.scores),
+        hardware=hardware_in_words(hardware) if hardware else [],
+        warnings=summaries,
+    )
+
+
 def render(folder: Path, figures: Sequence[Figure]) -> str:
     """Return the report as HTML. Raises ResultsError if results are missing or unreadable."""
-    suites = list(dict.fromkeys(suite for figure in figures for suite in figure.suites))
-    evaluation = evaluation_of(folder)
-    fastest = ""
-    if "family" in suites:  # The suite of this name compares all protocols.
-        fastest = findings.fastest(aggregate_repeats(store.runs(folder / "family")))
-    scores = read_scores(folder)
-    # The template shows a main finding only if its variable `found` is set.
-    main_finding = _main_finding(folder / suites[0]) if suites else {"found": None}
-    sections = [_figure_section(folder, figure) for figure in figures]
-    # The main finding is about the first suite, and so about the first figure that has suites.
-    main_figure = next((section for section in sections if section["suites"]), None)
+    first = opening(folder, figures)
+    suites = _suites(figures)
     return html.render(
         "reproduction.html",
-        title=f"Paxoscope: {evaluation.title}",
-        is_quick=is_quick(folder),
-        **main_finding,
-        summary=summary(scores),
-        about=evaluation.about,
-        real_hosts=_real_hosts_section(folder),
-        sides=_sides_section(scores),
-        fastest=fastest,
-        verdicts=VERDICT_COLOURS,
-        groups=in_groups(scores),
-        outdated=outdated_note(scores),
+        title=f"Paxoscope: {first.title}",
+        opening=first,
+        about=evaluation_of(folder).about,
+        about_claims=claim_table.ABOUT,
         draw_evidence=draw_evidence,
-        main_figure=main_figure,
-        figures=[section for section in sections if section is not main_figure],
+        peak_table=peak_table,
+        peaks=peak_table.peak_rows(summarise(folder).points) if first.hardware else [],
+        figures=[_figure_section(folder, figure) for figure in figures],
         provenance=_provenance(_runs(folder, suites), figures) if suites else None,
         commands=provenance.commands(folder),
         suites=suites,
     )
 
 
-def _real_hosts_section(folder: Path) -> Mapping[str, Any] | None:
-    """Return the values for the hardware and the peaks of a measurement, if it is one."""
-    if hardware_of(folder) is None:
-        return None
-    measurement = summarise(folder)
-    return {
-        "facts": hardware_in_words(measurement.hardware),
-        "table": peak_table,
-        "rows": peak_table.peak_rows(measurement.points),
-    }
-
-
-def _sides_section(scores: Sequence[Score]) -> Mapping[str, Any] | None:
-    """Return the values for the shipped measurement beside the modelled claims, if any."""
-    if not any(pair.modelled for pair in side_by_side.pairs(scores)):
-        return None
-    shipped = side_by_side.shipped_side()
-    pairs = side_by_side.pairs([*shipped.scores, *scores])
-    return {
-        "title": side_by_side.TITLE,
-        "origin": shipped.origin,
-        "hosts": hosts_in_words(shipped.hardware),
-        "pairs": pairs,
-        "remark_on": side_by_side.remark_on,
-        "evidence": side_by_side.evidence_of(pairs[0]),
-    }
-
-
-def _main_finding(folder: Path) -> Mapping[str, Any]:
-    """Return the values with which the template shows the main finding of a suite's folder."""
-    runs = runs_of_suite(folder)
-    return suite_report.summary(folder, runs, aggregate_repeats(runs))
+def _suites(figures: Sequence[Figure]) -> list[str]:
+    return list(dict.fromkeys(suite for figure in figures for suite in figure.suites))
 
 
 def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
@@ -191,7 +215,6 @@ def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, A
         "profiles": profiles,
         "limits": provenance.limits(runs, profiles),
         "excluded": provenance.excluded_runs(runs, figures),
-        "warnings": group_by_rule(_warnings(runs), runs),
         "durations": provenance.durations(runs),
         "environment": environment(runs),
     }
@@ -215,21 +238,12 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def published_claims(scores: Sequence[Score]) -> list[Score]:
-    """Return the scores of the claims that papers make and that were tested, the main claim first.
-
-    Claims from other sources, and our own checks, are left out.
-    """
+    """Return the scores of the claims that papers make, the main claim first."""
     grouped = in_groups(scores)
-    of_papers = (grouped.get(group, []) for group in (REAL_HOSTS, PAPER, RELATED))
-    return tested([score for group_scores in of_papers for score in group_scores])
+    return [score for group in (REAL_HOSTS, PAPER, RELATED) for score in grouped.get(group, [])]
 
 
-def summary(scores: Sequence[Score]) -> str:
-    """Return how many of the tested claims of papers are reproduced."""
-    return f"Published claims: {PAPER.tally(published_claims(scores))}"
-
-
-def outdated_note(scores: Sequence[Score]) -> str:
+def _outdated_note(scores: Sequence[Score]) -> str:
     """Return a remark if some verdicts are from a release that did not search for peaks, or "".
 
     Scores from those releases are recognised by their lack of `evidence`.
@@ -256,6 +270,28 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
     # The folder of the first suite is enough. A figure of several suites is drawn from the points
     # of `runs` alone, and reads no further tables from a folder.
     return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
+
+
+def _main_figures(
+    folder: Path, figures: Sequence[Figure], of_claim: tuple[str, go.Figure] | None
+) -> list[MainFigure]:
+    """Return the first figure with valid runs, and that of the main claim if it fits beside."""
+    main_figures = []
+    for figure in (figure for figure in figures if figure.suites):
+        drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
+        if drawn is None:
+            continue
+        main_figures.append(MainFigure(figure.title, drawn, figure))
+        if isinstance(drawn, go.Figure):
+            drawn.update_layout(title=None)
+            if "xaxis2" in drawn.layout:  # Several panels need the whole width.
+                return main_figures
+            drawn.update_layout(_BESIDE_EACH_OTHER)
+        break
+    if of_claim:
+        title, drawn = of_claim
+        main_figures.append(MainFigure(title, drawn.update_layout(_BESIDE_EACH_OTHER)))
+    return main_figures
 
 
 def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:

@@ -4,7 +4,10 @@ from pathlib import Path
 
 from dashboards.style import theme
 
-_RULES = Path(__file__).with_suffix(".css").read_text(encoding="utf-8")
+_RULES = "".join(
+    Path(__file__).with_name(name).read_text(encoding="utf-8")
+    for name in ("look.css", "claims.css")
+)
 
 
 def style_sheet() -> str:

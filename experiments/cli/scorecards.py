@@ -14,7 +14,8 @@ from experiments.advice.answer import Advice
 from experiments.cli import advise
 from experiments.cli.run import conclude, write_report
 from experiments.reproduction.claims import in_groups
-from experiments.reproduction.groups import Group
+from experiments.reproduction.groups import Group, remark_on
+from experiments.reproduction.place import place_of_reproduction
 from experiments.reproduction.reproduce import Reproduction
 from experiments.results.estimates.estimate import format_significant
 from experiments.results.model.model_errors import (
@@ -98,32 +99,35 @@ def _faults_table(validation: Validation) -> Table:
 
 
 def show_reproduction(ended: Reproduction, console: Terminal) -> None:
-    """Print the verdicts on each group of claims, and write the report."""
-    for group, scores in in_groups(ended.scores).items():
-        console.print(_group_table(group, scores))
-        for score in scores:
-            if score["verdict"] in ("not measured", "not testable"):
-                console.print(Text(f"{score['claim']}: {score['reason']}"))
-            elif caveat := score.get("caveat"):
-                console.print(Text(f"{score['ours']}: {caveat}"))
-        for source in group.sources:
-            console.print(Text(f"source: {source.title}, {source.url}", "dim"), soft_wrap=True)
-        console.print()
-    console.print("The report has the reason and the figure for each verdict.")
+    """Write the report, and print the verdicts. Those of the main group of claims come last."""
+    groups = list(in_groups(ended.scores).items())
+    for group, scores in groups[1:]:
+        _print_claims(group, scores, console)
+        console.print(Text(f"{group.tally(scores)}\n", "bold"))
     write_report(ended.folder)
+    for group, scores in groups[:1]:
+        console.print()
+        _print_claims(group, scores, console)
+        place = place_of_reproduction(ended.folder)
+        conclude(console, f"{group.tally(scores)} ({place})", ())
 
 
-def _group_table(group: Group, scores: Sequence[Score]) -> Table:
-    """Return a table of claims: what their source says, what we measure, and the verdict."""
-    headings = ("claim", group.claimant.lower(), "here")
+def _print_claims(group: Group, scores: Sequence[Score], console: Terminal) -> None:
+    """Print what a source claims, our value and the verdict. Caveats are numbered footnotes."""
+    headings = ("claim", group.claimant.lower(), "ours")
     columns = [Column(heading, overflow="fold") for heading in headings]
-    title = f"{group.title}: {group.tally(scores)}"
-    table = titled_table(title, *columns, Column("verdict", no_wrap=True))
+    table = titled_table(group.title, *columns, Column("verdict", no_wrap=True))
+    marks: dict[str, str] = {}
     for score in scores:
+        ours = score["ours"]
+        if remark := remark_on(score):
+            ours += " " + marks.setdefault(remark, f"\N{DAGGER}{len(marks) + 1}")
         style = VERDICT_COLOURS[score["verdict"]].replace("gray", "dim")
         verdict = Text(group.word_for(score["verdict"]), style)
-        table.add_row(Text(score["claim"]), Text(score["paper"]), Text(score["ours"]), verdict)
-    return table
+        table.add_row(Text(score["claim"]), Text(score["paper"]), Text(ours), verdict)
+    console.print(table)
+    for remark, mark in marks.items():
+        console.print(Text(f"{mark} {remark}", "dim"))
 
 
 def _peaks_table(*first_headers: str) -> Table:

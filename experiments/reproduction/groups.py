@@ -2,12 +2,9 @@
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import NamedTuple, get_args
 
 from experiments.results.storage.reproduction_files import Score, Verdict
-
-TESTED: tuple[Verdict, ...] = ("reproduced", "trend", "not reproduced")
-"""The verdicts on claims that were measured and decided, and are not built into the model."""
 
 
 class Source(NamedTuple):
@@ -33,20 +30,26 @@ class Group(NamedTuple):
         """Return a verdict in the words of this group: an objection is confirmed, for example."""
         return verdict.replace("reproduced", self.success)
 
+    def counts(self, scores: Sequence[Score]) -> dict[Verdict, str]:
+        """Return how many claims have each verdict, in words. The first names the total, too."""
+        verdicts = Counter(score["verdict"] for score in scores)
+        reproduced = verdicts.pop("reproduced", 0)
+        texts: dict[Verdict, str] = {"reproduced": f"{reproduced} of {len(scores)} {self.success}"}
+        for verdict in sorted(verdicts, key=get_args(Verdict).index):
+            word = "as a trend" if verdict == "trend" else self.word_for(verdict)
+            texts[verdict] = f"{verdicts[verdict]} {word}"
+        return texts
+
     def tally(self, scores: Sequence[Score]) -> str:
-        """Return how many claims have each verdict, such as "4 of 7 reproduced, 3 as a trend"."""
-        verdicts = Counter(score["verdict"] for score in tested(scores))
-        if not verdicts:
-            return "none tested"
-        text = f"{verdicts['reproduced']} of {verdicts.total()} {self.success}"
-        if verdicts["trend"]:
-            text += f", {verdicts['trend']} as a trend"
-        return text
+        """Return the `counts` in one line, such as "4 of 9 reproduced, 3 as a trend, 2 fitted"."""
+        return ", ".join(self.counts(scores).values())
 
 
-def tested(scores: Sequence[Score]) -> list[Score]:
-    """Return the scores whose verdict is among `TESTED`."""
-    return [score for score in scores if score["verdict"] in TESTED]
+def remark_on(score: Score) -> str:
+    """Return what must be read with a verdict: why the claim was not tested, or its caveat."""
+    if score["verdict"] in ("not measured", "not testable"):
+        return score["reason"]
+    return score.get("caveat", "")
 
 
 _PAPER = Source("the S-Paxos paper (SRDS 2012)", "https://infoscience.epfl.ch/record/179912")
@@ -72,7 +75,7 @@ _AT_SECOND_HAND = (
 
 REAL_HOSTS = Group(
     title="What the paper claims, on real hosts",
-    about=f"{_AT_SECOND_HAND} A claim that these hosts cannot test is not counted.",
+    about=_AT_SECOND_HAND,
     sources=(_PAPER, _NOTES, _README, _EXCERPT),
     claimant="Paper",
     success="reproduced",
@@ -80,7 +83,7 @@ REAL_HOSTS = Group(
 PAPER = Group(
     title="What the paper claims",
     about=f"{_AT_SECOND_HAND} The hosts have the profile srds12. Fitted and assumed results are no "
-    "evidence, and are not counted.",
+    "evidence.",
     sources=(_PAPER, _NOTES, _README, _EXCERPT),
     claimant="Paper",
     success="reproduced",

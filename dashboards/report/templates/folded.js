@@ -21,11 +21,9 @@
 
     function reveal(hash) {
         const target = document.getElementById(decodeURIComponent(hash.slice(1)));
-        const section = target?.closest("details");
-        if (section) {
-            open(section);
-            target.scrollIntoView();
-        }
+        const around = [...document.querySelectorAll("details")].filter((section) => section.contains(target));
+        around.forEach(open);
+        target?.scrollIntoView();
     }
 
     addEventListener("toggle", ({ target }) => target.open && open(target), { capture: true });

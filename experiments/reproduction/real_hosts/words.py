@@ -1,28 +1,22 @@
 """Describes the hardware of a measurement, for the terminal, the report and the dashboard."""
 
 from actors.plugins.spelling import counted
+from experiments.reproduction.place import place_of_hardware
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
 from experiments.results.word_lists import listed
 
 
 def hosts_in_words(hardware: Hardware) -> str:
-    """Return the hosts in a few words, such as "7 hosts with 0.16 cores each, on a test bed"."""
-    cores = f"{hardware.host_cores:g} cores" if hardware.has_quota else "one core"
-    place = {
-        Setup.CLUSTER: "on a Ray cluster",
-        Setup.PINNED_CORES: "on one machine",
-        Setup.TEST_BED: "on a test bed",
-    }[hardware.setup]
-    return f"up to {hardware.hosts_max} hosts with {cores} each, {place}"
+    """Return the hosts in a few words, such as "up to 7 hosts on 12 machines"."""
+    return f"up to {hardware.hosts_max} hosts {place_of_hardware(hardware)}"
 
 
 def hardware_in_words(hardware: Hardware) -> list[str]:
     """Return what a reader must know about the hosts of a measurement, a sentence for each fact."""
-    machines = counted(hardware.machines, "machine")
     cores = counted(hardware.cores, "physical core")
     client_actors = counted(hardware.client_actors(hardware.hosts_max), "process", "processes")
     return [
-        f"Measured on {hosts_in_words(hardware)}: {machines} with {cores} in all "
+        f"Measured with {hosts_in_words(hardware)}, with {cores} in all "
         f"({listed(hardware.cpu_models)}).",
         _cpu_in_words(hardware),
         _links_in_words(hardware),

@@ -2,6 +2,7 @@ import json
 import re
 from html import unescape
 from pathlib import Path
+from typing import get_args
 
 import pandas as pd
 import pytest
@@ -9,9 +10,12 @@ from playwright.sync_api import Browser, expect
 
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.report import folder_report, plotly_script, reproduction_report
+from dashboards.report.claim_table import shipped_side
 from experiments.checking import message_counts
+from experiments.reproduction import of_paper
 from experiments.reproduction.figures import FIGURES
 from experiments.reproduction.groups import PAPER
+from experiments.results.storage.reproduction_files import Verdict, write_scores
 from experiments.results.storage.store import ResultsError
 from experiments.suite import Suite
 from tests.dashboards.report.test_suite_report import WARNINGS_HEADING, Page, write_results
@@ -80,46 +84,59 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
     return html.replace(plotly_script.text(), "")
 
 
-SUMMARY = "What the paper claims: 2 of 4 reproduced, 1 as a trend"
-
-
-def test_the_main_figure_and_the_contents_come_first_and_the_rest_is_folded(page: str) -> None:
+def test_the_main_figure_and_one_table_come_first_and_the_rest_is_folded(page: str) -> None:
     main, other = (FIGURES[each].title for each in SHARED_FIGURES)
-    folded = [SUMMARY, "The main finding in detail", other, *PROVENANCE]
-    assert Page(page).headings == [main, "Contents", *folded]
-    unfolded = re.sub(r"<details.*?</details>", "", page, flags=re.DOTALL)
-    assert Page(unfolded).headings == [main, "Contents"]
-    assert unfolded.count("plotly-graph-div") == 1
+    assert re.findall(r"<h3>(.*?)</h3>", page) == [main, other, *PROVENANCE]
+    first_screen = page[page.index("<main>") : page.index('id="scorecard"')]
+    assert first_screen.count("plotly-graph-div") == 1
+    assert main in first_screen
+    assert "<details open" not in page
 
 
-def test_the_contents_lead_to_each_claim_and_each_folded_section(page: str) -> None:
-    contents = page[page.index("<nav") : page.index("</nav>")]
-    targets = re.findall(r'<(?:details|article class="claim") id="([^"]+)"', page)
-    assert sorted(re.findall(r'href="#([^"]+)"', contents)) == sorted(targets)
+def test_the_score_counts_every_row(folder: Path) -> None:
+    verdicts = get_args(Verdict)
+    scores = [{**SCORES[0], "id": verdict, "verdict": verdict} for verdict in verdicts]
+    (folder / "scorecard.json").write_text(json.dumps(scores))
+    (table,) = reproduction_report.opening(folder, []).tables
+    numbers = [re.findall(r"\d+", text) for text, _ in table.counts]
+    assert sum(int(each[0]) for each in numbers) == int(numbers[0][1]) == len(verdicts)
+    assert len(table.rows) == len(verdicts)
 
 
 @pytest.mark.long
-def test_a_link_opens_its_section_with_figures_of_the_full_width(
+def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
     browser: Browser, folder: Path
 ) -> None:
-    write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=1))
-    figures = [FIGURES["throughput_by_clients"], FIGURES["latency_by_clients"]]
-    report = folder / "report.html"
-    report.write_text(reproduction_report.render(folder, figures), "utf-8")
-    with browser.new_page(viewport={"width": 1000, "height": 800}) as tab:
-        tab.goto(report.as_uri())
-        drawing = tab.locator("#latency_by_clients .main-svg").first
+    write_scores(folder, shipped_side().scores)
+    write_suite(folder, "real_replicas", runs_of(clients=(100,), repeats=1))
+    with browser.new_page(viewport={"width": 1440, "height": 900}) as tab:
+        tab.goto(folder_report.write(folder).as_uri())
+        figures = tab.locator(".main-figures .main-svg:first-child")
+        expect(figures).to_have_count(2)
+        rows = tab.locator("#scorecard summary.row")
+        expect(rows).to_have_count(len(of_paper.CLAIMS))
+        for part in [*figures.all(), *rows.all()]:
+            expect(part).to_be_in_viewport(ratio=0.99)
+        expect(tab.locator(".reasons:visible")).to_have_count(0)
+
+
+@pytest.mark.long
+def test_a_link_opens_the_sections_around_its_target_and_draws_their_figures(
+    browser: Browser, folder: Path
+) -> None:
+    write_scores(folder, shipped_side().scores)
+    with browser.new_page() as tab:
+        address = folder_report.write(folder).as_uri()
+        tab.goto(address)
+        drawing = tab.locator("#real-model .main-svg").first
         expect(drawing).to_have_count(0)
-        tab.get_by_role("link", name=figures[1].title).click()
+        tab.goto(f"{address}#real-model")
         expect(drawing).to_be_in_viewport()
-        expect(drawing).to_have_attribute("width", "936")
-        tab.get_by_role("link", name="The main finding in detail").click()
-        one_of_two = tab.locator("#finding .main-svg").first
-        expect(one_of_two).to_have_attribute("width", "456")
 
 
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
-    assert re.findall(r'class="verdict (\w+)">([\w ]+)<', page[page.index("</nav>") :]) == [
+    table = page[page.index('id="scorecard"') :]
+    assert re.findall(r'class="verdict (\w+)">([\w ]+)<', table) == [
         *(("green", "reproduced"), ("yellow", "trend"), ("red", "not reproduced")),
         ("green", "reproduced"),
     ]
@@ -179,7 +196,7 @@ def test_a_figure_that_fails_is_named_and_the_others_are_shown(
     broken = CATALOGUE["latency_by_clients"].plot
     monkeypatch.setattr(broken, "_draw", lambda *_, **__: 1 / 0)
     html = render(folder, "latency_by_clients", "latency_by_throughput")
-    assert html.count("ZeroDivisionError") == 1
+    assert html[html.index('id="scorecard"') :].count("ZeroDivisionError") == 1
     assert "plotly-graph-div" in html[html.index('id="latency_by_throughput"') :]
 
 
@@ -191,7 +208,7 @@ def test_faults_are_shown_over_time(folder: Path) -> None:
     for figure_id in of_faults:
         write_suite(folder, FIGURES[figure_id].suites[0], runs, **tables)
     html = render(folder, *of_faults)
-    assert html.count("plotly-graph-div") == 3
+    assert html[html.index('id="scorecard"') :].count("plotly-graph-div") == 3
     assert html.count("host 0 (leader) killed") >= 3
 
 
@@ -204,7 +221,7 @@ def test_a_figure_of_two_suites_is_drawn_from_both(folder: Path) -> None:
     assert (
         "<code>srds12_batch_window_jpaxos</code>, <code>srds12_batch_window_spaxos</code>" in html
     )
-    assert html[: html.index("<nav")].count("plotly-graph-div") == 1
+    assert html[: html.index('id="scorecard"')].count("plotly-graph-div") == 1
 
 
 @pytest.mark.long
@@ -215,7 +232,7 @@ def test_messages_have_a_table_with_formulas_and_a_play_of_a_request(folder: Pat
     assert {*re.findall(r"<tr><td>([^<]+)", html)} == {"MultiPaxos", "JPaxos", "S-Paxos"}
     assert html.count('<span class="verdict green">equal</span>') == html.count("<tr><td>")
     assert '"protocol": "spaxos"' in html[html.index('id="recorded"') :]
-    assert Page(html).headings[1:] == [SUMMARY, FIGURES["messages"].title, "Repeating the runs"]
+    assert re.findall(r"<h3>(.*?)</h3>", html) == [FIGURES["messages"].title, PROVENANCE[-1]]
     (folder / "kind.json").write_text('{"evaluation": "family"}')
     assert render(folder, "messages").count('<span class="verdict green">equal</span>') == 56
 

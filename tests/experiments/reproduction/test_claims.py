@@ -71,7 +71,7 @@ def test_our_checks_and_the_objections_do_not_count_for_the_paper(scores: list[S
     assert {"formulas", "equal-latency"} <= ids[NOTES]
     assert grouped[PAPER][0]["id"] == "spaxos-ratio"
     assert len(ids[PAPER]) == 9
-    assert " of 7 " in PAPER.tally(grouped[PAPER]), "the fitted and the assumed one do not count"
+    assert " of 9 " in PAPER.tally(grouped[PAPER])
 
 
 def test_a_ratio_of_the_family_is_a_bound_unless_both_sides_are_peaks() -> None:

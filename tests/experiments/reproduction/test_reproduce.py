@@ -11,7 +11,9 @@ from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
 from experiments.errors import RunFailed
+from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import SUITES
+from experiments.reproduction.groups import PAPER
 from experiments.results.estimates.peaks import TRIAL
 from experiments.results.storage import environment
 from experiments.results.storage.reproduction_files import read_scores
@@ -87,6 +89,15 @@ def reproduced(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
         yield stage
 
 
+def test_the_output_ends_with_the_score_of_the_paper_and_has_no_web_address(
+    reproduced: Stage,
+) -> None:
+    output = reproduced.run(*QUICK_CLIENTS, "--backend", "ray").stdout
+    tally = PAPER.tally(in_groups(read_scores(reproduced.folder))[PAPER])
+    assert output.splitlines()[-1] == f"{tally} (on Ray, with modelled hosts)"
+    assert "https:" not in output
+
+
 def test_the_runs_of_a_figure_are_made_and_reported(reproduced: Stage) -> None:
     assert {config.clients for config in reproduced.ran} == {3, 100, 300, 1000, 4000}
     assert "Throughput against clients" in (reproduced.folder / "report.html").read_text()
@@ -110,7 +121,7 @@ def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
     assert {config.protocol for config in stage.ran} > {"jpaxos", "spaxos", "pigpaxos", "mandator"}
     ids = {row["id"] for row in json.loads((stage.folder / "scorecard.json").read_text())}
     assert {"pigpaxos-ratio", "compartmentalized-ratio", "mandator-messages"} <= ids
-    assert "the fastest protocol" in (stage.folder / "report.html").read_text()
+    assert 'id="pigpaxos-ratio"' in (stage.folder / "report.html").read_text()
     assert "of another kind" in stage.run("--quick").stderr
 
 
@@ -151,7 +162,7 @@ def test_other_figures_are_added_to_the_report_and_the_scorecard(reproduced: Sta
     assert ids.index("jpaxos-followers") < ids.index("formulas")
     html = (reproduced.folder / "report.html").read_text()
     titles = ["Throughput against clients", "Messages per request", "Throughput and latency by"]
-    places = [html.index(f"<h2>{title}") for title in titles]
+    places = [html.index(f"<h3>{title}") for title in titles]
     assert places == sorted(places), "figures of other evaluations come last"
 
 

@@ -1,19 +1,18 @@
-"""The page with the claims of the paper. Each has a card with its verdict and a figure."""
+"""The page with the claims of the paper. Each has a row, which unfolds to its reasons."""
 
 import json
 from collections.abc import Iterator, Sequence
+from itertools import permutations
 from pathlib import Path
-from typing import Any
 
 import msgspec
 import pytest
 from playwright.sync_api import Browser, expect
 
-from dashboards.app.pages import findings, paper, paper_sides
+from dashboards.app.pages import paper
 from dashboards.app.result_index import ResultIndex
-from dashboards.report.side_by_side import shipped_side
-from experiments.reproduction.claims import CLAIMS, Points, find_claim
-from experiments.reproduction.figures import FIGURES
+from dashboards.report.claim_table import shipped_side
+from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
 from experiments.results.storage.reproduction_files import write_scores
 from tests.dashboards.app.browsing import Site, open_site
@@ -62,16 +61,12 @@ def reproduced(browser: Browser, tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
-def test_a_figure_that_stands_in_for_that_of_a_claim_is_drawn_from_suites() -> None:
-    assert all(FIGURES[claim.figure].suites for claim in CLAIMS if claim.figure)
-
-
 def test_claims_are_shown_in_their_groups_and_markup_is_escaped(tmp_path: Path) -> None:
     write_reproduction(tmp_path)
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
     in_order = [
-        *(f"{PAPER.title}: 0 of 2", "Heidi Howard", "Claim <b>spaxos-ratio</b>"),
-        *(f"{MODEL.title}: 1 of 1", "Claim <b>littles-law</b>", MODEL.claimant),
+        *("0 of 4", PAPER.claimant, "Claim <b>spaxos-ratio</b>", "Heidi Howard"),
+        *(MODEL.title, "1 of 1", MODEL.claimant, "Claim <b>littles-law</b>"),
     ]
     places = [text.index(part) for part in in_order]
     assert places == sorted(places)
@@ -85,24 +80,17 @@ def test_only_the_scorecard_of_an_earlier_release_is_called_out_of_date(tmp_path
     assert "out of date" not in texts(paper.layout(ResultIndex(tmp_path), ""))
 
 
-@pytest.mark.long
-def test_the_first_page_counts_only_the_claims_of_the_paper(tmp_path: Path) -> None:
-    write_reproduction(tmp_path)
-    text = texts(findings.layout(ResultIndex(tmp_path), ""))
-    assert all(fact in text for fact in ("0 of 2", "Claim <b>spaxos-ratio</b>", "71"))
-
-
-@pytest.mark.long
-def test_a_verdict_is_never_shown_without_its_caveat(tmp_path: Path) -> None:
+def test_a_number_with_a_caveat_is_marked(tmp_path: Path) -> None:
     ratio = score("spaxos-ratio", by_replicas())
     write_scores(write_reproduction(tmp_path), [ratio])
-    for page in (paper, findings):
-        assert ratio["caveat"] in texts(page.layout(ResultIndex(tmp_path), ""))
+    text = texts(paper.layout(ResultIndex(tmp_path), ""))
+    assert f"{ratio['ours']}\N{NO-BREAK SPACE}\N{DAGGER}" in text
+    assert f"\N{DAGGER} {ratio['caveat']}" in text
 
 
-def test_a_card_draws_the_numbers_that_its_claim_was_judged_by(tmp_path: Path) -> None:
+def test_a_row_draws_the_numbers_that_its_claim_was_judged_by(tmp_path: Path) -> None:
     write_scores(write_reproduction(tmp_path), [score("spaxos-ratio", by_replicas())])
-    (drawn,) = graphs(paper._figure(ResultIndex(tmp_path), "rep", "spaxos-ratio")).values()
+    (drawn,) = graphs(paper._figure_of_claim(ResultIndex(tmp_path), "rep", "spaxos-ratio")).values()
     assert drawn.data[0].y[-1] == pytest.approx(5.4)
     assert drawn.layout.shapes[0].y0 == 5
 
@@ -119,11 +107,16 @@ def test_without_a_reproduction_the_page_shows_how_to_run_one(tmp_path: Path) ->
     assert "paxoscope reproduce --quick" in texts(paper.layout(ResultIndex(tmp_path), ""))
 
 
-def test_each_card_draws_its_figure(reproduced: Site) -> None:
+def test_a_row_unfolds_to_its_reasons_and_its_figure(reproduced: Site) -> None:
+    ratio = score("spaxos-ratio", by_replicas())
+    write_scores(reproduced.results.root / "rep", [ratio])
     page = reproduced.open("/paper", folder="rep")
-    claims = page.locator("#claims")
-    claims.get_by_label("jpaxos-peak", exact=True).first.scroll_into_view_if_needed()
-    expect(claims.locator(".js-plotly-plot .gtitle")).to_have_count(2)  # Two claims have results.
+    expect(page.locator(".main-figures .js-plotly-plot").first).to_be_visible()
+    expect(page.get_by_text(ratio["reason"])).to_be_hidden()
+    expect(page.locator(".reasons .js-plotly-plot")).to_have_count(0)
+    page.locator("summary.row").click()
+    expect(page.get_by_text(ratio["reason"])).to_be_visible()
+    expect(page.locator(".reasons .js-plotly-plot")).to_be_visible()
     page.get_by_role("combobox", name="Reproduction").click()
     page.get_by_role("option", name="worse").click()
     expect(page.get_by_text("not a scorecard")).to_be_visible()
@@ -134,19 +127,19 @@ def test_the_code_of_a_figure_draws_the_same_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     write_reproduction(tmp_path)
-    results = ResultIndex(tmp_path)
-    shown = paper._figure(results, "rep", "jpaxos-peak")
+    shown = paper.layout(ResultIndex(tmp_path), "")
     (drawn,), (again,) = (graphs(shown).values(), drawn_by_code(shown, monkeypatch).values())
     assert drawn.data == again.data
 
 
-def test_a_figure_without_valid_runs_says_so(tmp_path: Path) -> None:
+def test_suites_that_are_invalid_or_damaged_do_not_hide_the_verdicts(tmp_path: Path) -> None:
     folder = write_reproduction(tmp_path)
     runs = runs_of(("jpaxos",), clients=(1,), repeats=1)
-    write_suite(folder, "srds12_unloaded", failed(runs, 0, outcome="no quorum"))
-    results = ResultIndex(tmp_path)
-    shown = paper._figure_of_suites(results, "rep", "latency", FIGURES["latency_without_load"])
-    assert "No run of this figure is valid" in texts(shown)
+    write_suite(folder, "srds12_replicas", failed(runs, 0, outcome="no quorum"))
+    (folder / "srds12_clients" / "runs.parquet").write_text("damaged")
+    shown = paper.layout(ResultIndex(tmp_path), "")
+    assert not graphs(shown)
+    assert "Claim <b>spaxos-ratio</b>" in texts(shown)
 
 
 @pytest.mark.long
@@ -156,7 +149,8 @@ def test_a_claim_shows_the_warnings_about_its_runs(tmp_path: Path) -> None:
     is_alone = (runs["protocol"] == "jpaxos") & (runs["clients"] == 10)
     folder = write_reproduction(tmp_path)
     write_suite(folder, "srds12_clients", runs[~is_alone | (runs["repeat"] == 0)])
-    assert len(paper._warnings(ResultIndex(tmp_path), "rep", find_claim("jpaxos-followers")))
+    (folder / "scorecard.json").write_text(json.dumps([{**SCORES[0], "id": "jpaxos-followers"}]))
+    assert "71\N{NO-BREAK SPACE}\N{DAGGER}" in texts(paper.layout(ResultIndex(tmp_path), ""))
 
 
 def _write_scores(folder: Path, claim_id: str, points: Points, **options: object) -> None:
@@ -165,27 +159,25 @@ def _write_scores(folder: Path, claim_id: str, points: Points, **options: object
     (folder / "kind.json").write_text(json.dumps(options))
 
 
-def _sides(root: Path, name: str) -> Any:
-    (section,) = paper_sides.section(ResultIndex(root), name)
-    return section
-
-
-def test_a_modelled_reproduction_stands_beside_the_shipped_measurement(tmp_path: Path) -> None:
+def test_a_modelled_reproduction_quotes_the_shipped_measurement(tmp_path: Path) -> None:
     _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
-    assert text.index(shipped_side().scores[0]["ours"]) < text.index("5.4 times")
+    assert text.index("simulated") < text.index("5.4 times")
+    assert text.index("5.4 times") < text.index(shipped_side().scores[0]["ours"])
 
 
-def test_a_measurement_and_a_modelled_reproduction_are_shown_side_by_side(tmp_path: Path) -> None:
+def test_a_measurement_and_a_modelled_reproduction_quote_each_other(tmp_path: Path) -> None:
     options = {"evaluation": "measured", "hardware": msgspec.to_builtins(cluster())}
     _write_scores(tmp_path / "measured", "real-spaxos-ratio", all_points(), **options)
-    assert "paxoscope reproduce --quick" in texts(_sides(tmp_path, "measured"))
-    assert "Z80" in texts(paper.layout(ResultIndex(tmp_path), ""))
+    alone = texts(paper.layout(ResultIndex(tmp_path), ""))
+    assert "Z80" in alone
+    assert "simulated" not in alone
 
     _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
-    for name in ("measured", "modelled"):
-        section = _sides(tmp_path, name)
-        assert texts(section).index("4.4 times") < texts(section).index("5.4 times")
-        (drawn,) = graphs(section).values()
-        lines = {line.name: max(line.y) for line in drawn.data}
-        assert lines == pytest.approx({"measured": 4.375, "modelled": 5.4})
+    peaks = {"measured": ("on 12 machines", 4.375), "modelled": ("simulated", 5.4)}
+    for name, other in permutations(peaks):
+        (drawn,) = graphs(paper.layout(ResultIndex(tmp_path), f"folder={name}")).values()
+        for line, side in zip(drawn.data, (name, other), strict=True):
+            place, ratio = peaks[side]
+            assert line.name.startswith(place)
+            assert max(line.y) == pytest.approx(ratio)

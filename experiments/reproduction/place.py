@@ -1,0 +1,26 @@
+"""Says where the runs that judge the claims of a reproduction took place."""
+
+from pathlib import Path
+
+from experiments.reproduction.real_hosts.hardware import Hardware
+from experiments.reproduction.real_hosts.stored import hardware_of
+from experiments.results.storage.reproduction_files import known_options
+
+
+def place_of_reproduction(folder: Path) -> str:
+    """Return a place such as "simulated". Raises ResultsError."""
+    if hardware := hardware_of(folder):
+        return place_of_hardware(hardware)
+    if known_options(folder).get("backend") == "ray":
+        return "on Ray, with modelled hosts"
+    return "simulated"
+
+
+def place_of_hardware(hardware: Hardware) -> str:
+    """Return the place of real hosts, such as "on 12 machines", with their quota."""
+    place = "on Ray, on one machine"
+    if hardware.machines > 1:
+        place = f"on {hardware.machines} machines"
+    if hardware.has_quota:
+        return f"{place}, {hardware.host_cores:g} cores a host"
+    return place
