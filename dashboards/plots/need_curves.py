@@ -28,7 +28,7 @@ def _has_curve(design: Design) -> bool:
 
 @theme.plot(
     "Latency against load",
-    "Each marker is a simulation with all hosts, and a hollow one is a simulation while hosts are "
+    "Each marker is a simulation with all hosts, and a ringed one is a simulation while hosts are "
     "down. A line that turns upwards ends at the peak of its design. "
     "A design meets your need if it is not overloaded, and if its markers at your load are below "
     "the star.",
@@ -80,7 +80,7 @@ def _add_design(figure: go.Figure, decision: Decision, assessment: Assessment) -
             legendgroup=name,
             showlegend=False,
             mode="markers",
-            marker=marker | {"symbol": f"{marker['symbol']}-open", "size": 11},
+            marker=marker | {"size": 11, "line": {"width": 3, "color": theme.MUTED}},
             hovertemplate="%{y:,.3r} ms while hosts are down",
         )
 

@@ -43,9 +43,7 @@ def event_markers(events: Sequence[Event], top: float) -> go.Scatter:
         cliponaxis=False,
         marker={
             "color": theme.MUTED,
-            "symbol": [
-                "triangle-down" if event.is_fault else "triangle-down-open" for event in events
-            ],
+            "symbol": ["triangle-down" if event.is_fault else "triangle-up" for event in events],
             "size": 9,
         },
         hovertext=[theme.hover(event.text, {"Time": f"{event.time_s:.2f} s"}) for event in events],
