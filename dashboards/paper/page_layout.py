@@ -10,7 +10,7 @@ too many columns is transposed, or else continues in further rows. Sizes are in 
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Any, NamedTuple
 
 import plotly.graph_objects as go
@@ -208,27 +208,25 @@ class _Grid:
 
     def _margin_left_of(self, column: Sequence[Panel]) -> float:
         number = column[0].column
-        labelled = [panel for panel in column if self._shows_labels(panel, "y")]
-        labels = [text for panel in labelled for text in self._y[panel.row, number].labels]
-        if not labels:
-            return _PANEL_GAP if number else 2 * _GAP
-        titles = (height_of(title, TEXT) + _GAP for title, _ in self._y_titles[number])
-        widest = max(width_of(text, SMALL_TEXT) for text in labels)
-        return self._indent(number) + max(titles, default=_GAP) + widest + _TICK
+        indent = _TICK if number else _GAP / 2  # A neighbour's last x label needs some space.
+        titled = (
+            height_of(title, TEXT) + self._labels_width(sharing)
+            for title, sharing in self._y_titles[number]
+        )
+        widest = max([self._labels_width(column), *titled])
+        return max(indent + widest, _PANEL_GAP if number else _TICK)
 
-    def _indent(self, number: int) -> float:
-        """Return the space left of a column's y titles. A neighbour's last x label needs some."""
-        return _TICK + _GAP / 2 if number and self._y_titles[number] else _GAP / 2
+    def _labels_width(self, panels: Sequence[Panel]) -> float:
+        labelled = [panel for panel in panels if self._shows_labels(panel, "y")]
+        labels = [text for panel in labelled for text in self._y[panel.row, panel.column].labels]
+        return max((width_of(text, SMALL_TEXT) + _TICK + _GAP for text in labels), default=0)
 
     def _add_y_titles(self) -> None:
-        for number, titles in enumerate(self._y_titles):
-            for title, sharing in titles:
-                first, last = sharing[0], sharing[-1]
-                left = self._left(first) - self._margins[number] + self._indent(number)
-                middle = (
-                    self._tops[first.row] + self._tops[last.row] + self._heights[last.row]
-                ) / 2
-                self._texts.append(_Text(title, left, middle, TEXT, "left", angle=-90))
+        for title, sharing in chain(*self._y_titles):
+            first, last = sharing[0].row, sharing[-1].row
+            right = self._left(sharing[0]) - self._labels_width(sharing)
+            middle = (self._tops[first] + self._tops[last] + self._heights[last]) / 2
+            self._texts.append(_Text(title, right, middle, TEXT, "right", angle=-90))
 
     def _add_row(self, row: Sequence[Panel], start: float) -> float:
         """Place a row with its texts, from `start` downwards. Return where it ends."""

@@ -172,9 +172,9 @@ def test_the_most_runs_with_faults_fit_on_a_page(page: Page) -> None:
 
 @pytest.mark.long
 def test_long_headings_of_runs_with_faults_leave_the_titles_of_columns_free(page: Page) -> None:
-    runs, *tables = results_with_faults(*list(SCENARIOS)[:4])
+    runs, timeline, latency, events = results_with_faults(*list(SCENARIOS)[:4])
     longer = runs.assign(suspect_timeout_ms=300.0 + runs.index)
-    drawn = images.for_paper(runs_with_faults(longer, *tables), 8.4)
+    drawn = images.for_paper(runs_with_faults(longer, timeline, latency, events), 8.4)
     assert_is_legible(page, drawn)
     assert not images.height_problem(drawn)
 
