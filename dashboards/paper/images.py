@@ -4,6 +4,7 @@
 `save` then has Kaleido render it in Chrome or Chromium. Sizes are in CSS pixels, 96 to an inch.
 """
 
+import logging
 import re
 import shutil
 from collections.abc import Mapping
@@ -15,9 +16,11 @@ import kaleido
 import plotly.graph_objects as go
 from choreographer.browsers.chromium import Chromium
 
+from dashboards.paper.fonts import without_font
 from dashboards.paper.page_layout import arrange
 from dashboards.paper.print_style import SMALL_TEXT, TEXT, style
 from dashboards.style import theme
+from dashboards.style.markup import shorten
 from experiments.errors import InputError
 from experiments.results.storage.atomic_files import replace_file
 
@@ -47,6 +50,8 @@ _CM_PER_UNIT = {"": 1.0, "cm": 1.0, "mm": 0.1, "in": 2.54, "pt": 2.54 / 72.27}
 _WIDTH_RANGE_CM = (5.0, 50.0)
 _PIXELS_PER_CM = 96 / 2.54
 
+_log = logging.getLogger(__name__)
+
 
 def parse_width(text: str) -> float:
     """Return a width such as "8.4cm", "84mm", "3.3in" or "240pt" in cm; raises InputError."""
@@ -65,11 +70,13 @@ def parse_width(text: str) -> float:
 def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_DPI) -> None:
     """Draw each figure for a column of this width, into its file. A PNG has `dpi` dots per inch.
 
-    Raises InputError if the browser is missing or fails, or if a file has none of the `FORMATS`.
+    Logs a warning if no font has some of their characters. Raises InputError if the browser is
+    missing or fails, or if a file has none of the `FORMATS`.
     """
     for path in figures:
         if path.suffix.lower() not in FORMATS:
             raise InputError(f"{path}: must end with .pdf, .svg or .png")
+    printed = {path: for_paper(figure, width_cm) for path, figure in figures.items()}
     page = kaleido.PageGenerator(mathjax=False)  # MathJax would come from the network.
     page.header += STYLE
     kaleido_options = {"path": _find_browser(), "page_generator": page, "n": 1}
@@ -78,10 +85,7 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
             path: Path(folder, f"{number}{path.suffix.lower()}")
             for number, path in enumerate(figures)
         }
-        jobs = [
-            _kaleido_job(for_paper(figures[path], width_cm), file, dpi)
-            for path, file in temporary_files.items()
-        ]
+        jobs = [_kaleido_job(printed[path], file, dpi) for path, file in temporary_files.items()]
         try:
             kaleido.write_fig_from_object_sync(jobs, cancel_on_error=True, kopts=kaleido_options)
         except Exception as error:  # The errors of Kaleido and its browser share no other class.
@@ -89,6 +93,12 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
             raise InputError(f"the browser could not draw the image ({reason})") from error
         for path, file in temporary_files.items():
             replace_file(path, file.read_bytes())
+    if missing := without_font(printed.values()):
+        _log.warning(
+            "warning: no installed font has the characters %s, so they are drawn as boxes; "
+            "install a font that has them, such as one of the Noto fonts",
+            shorten(missing),
+        )
 
 
 def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
