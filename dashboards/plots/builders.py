@@ -82,6 +82,9 @@ class Axis:
         axis["tickangle"] = 0  # Pages leave out level ticks that would overprint.
         distinct = np.unique(positive if is_log else values)
         if is_setting and are_apart(np.log(distinct) if is_log else distinct):
+            if is_log and len(distinct) < theme.LOG_TICKS_MIN and theme.spans_widely(distinct):
+                power_between = 10 ** np.round(np.log10(distinct).mean())
+                distinct = np.insert(distinct, 1, power_between)
             axis |= {"tickvals": distinct.tolist(), "ticktext": [f"{v:,.12g}" for v in distinct]}
             axis.pop("rangemode", None)  # The axis need not start at zero.
         return axis

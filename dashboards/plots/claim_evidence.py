@@ -42,7 +42,7 @@ def draw_evidence(evidence: Evidence) -> go.Figure:
     if any(bound != "exact" for series in evidence.series for bound in series.bounds):
         figure.add_trace(legend_entry("not at a peak", marker={"symbol": "circle-open"}))
     _add_mark(figure, evidence)
-    return figure
+    return figure.update_layout(xaxis_title_font_size=12, yaxis_title_font_size=12)
 
 
 def _line(series: Series, rank: int) -> go.Scatter:
@@ -105,9 +105,9 @@ def _x_axis(evidence: Evidence) -> dict[str, Any]:
         return {**theme.CATEGORY_AXIS, "title": {"text": title}}
     x_values = {x for series in evidence.series for x in series.x}
     numbers = sorted(x for x in x_values if not isinstance(x, str))
-    axis = theme.linear_axis(title)
     if evidence.is_x_log:
-        return axis | {"type": "log", "dtick": 1}
+        return theme.log_axis(title, numbers)
+    axis = theme.linear_axis(title)
     if _have_room_for_labels(numbers):
         axis |= {"tickvals": numbers, "rangemode": "normal"}
     return axis
@@ -125,10 +125,9 @@ def _y_axis(evidence: Evidence) -> dict[str, Any]:
     title = figure_text(evidence.y_title)
     values = [value for series in evidence.series for value in series.y]
     ticks = theme.SI_TICKS if max(values, default=0) >= 10_000 else theme.PLAIN_TICKS
-    axis = theme.linear_axis(title, ticks)
     if evidence.is_y_log:
-        axis = theme.log_axis(title, [value for value in values if value > 0], ticks)
-    return axis | {"title": {"text": title, "font": {"size": 12}}}
+        return theme.log_axis(title, [value for value in values if value > 0], ticks)
+    return theme.linear_axis(title, ticks)
 
 
 def _add_mark(figure: go.Figure, evidence: Evidence) -> None:

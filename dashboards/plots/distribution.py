@@ -6,6 +6,7 @@ for each bucket, with its `count` and the cumulative `share` of the requests.
 """
 
 from collections.abc import Sequence
+from itertools import chain
 from typing import Any
 
 import numpy as np
@@ -73,26 +74,28 @@ def latency_cdf(
     """Plot the CDF and the CCDF of the latency at the highest load. All runs must be valid."""
     layout = place_at_highest_load(runs, view)
     latency = latency[latency["run_id"].isin(layout.points["run_id"])]
+    pairs = [
+        [_share_lines(curve, _pool_repeats(curve, timeline, latency)) for curve in panel.curves]
+        for panel in layout.panels
+    ]
+    shown_ms = [latency_ms for cdf, _ in chain(*pairs) for latency_ms in cdf["x"]]
+    x = theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS)
+    tail_axis = _tail_axis([tail for _, tail in chain(*pairs)])
     subplots = []
-    for panel in layout.panels:
-        pairs = [
-            _share_lines(curve, _pool_repeats(curve, timeline, latency)) for curve in panel.curves
-        ]
-        cdfs, tails = [cdf for cdf, _ in pairs], [tail for _, tail in pairs]
-        shown_ms = [latency_ms for cdf in cdfs for latency_ms in cdf["x"]]
-        x = theme.padded_log_axis("Latency (ms)", shown_ms, theme.PLAIN_TICKS)
-        scale = f"{panel.row} {panel.column}"
+    for panel, own in zip(layout.panels, pairs, strict=True):
+        cdfs, tails = [cdf for cdf, _ in own], [tail for _, tail in own]
         left = 2 * panel.column
         subplots += [
-            Subplot(panel.row, left, panel.labels, cdfs, x, _CDF_AXIS, scale),
-            Subplot(panel.row, left + 1, panel.labels, tails, x, _tail_axis(tails), scale),
+            Subplot(panel.row, left, panel.labels, cdfs, x, _CDF_AXIS, "latency"),
+            Subplot(panel.row, left + 1, panel.labels, tails, x, tail_axis, "latency"),
         ]
     figure = draw_grid(latency_cdf.title, layout, subplots, notes=load_notes(layout))
     return with_drawn_runs(figure, layout)
 
 
 def _tail_axis(tails: Sequence[Json]) -> Json:
-    lowest_share = min([0.1, *(share for tail in tails for share in tail["y"])])
+    # It reaches at least 1%, so that it has three ticks.
+    lowest_share = min([0.01, *(share for tail in tails for share in tail["y"])])
     exponents = [np.floor(np.log10(lowest_share)), 0.05]  # It ends a little above 100%.
     scale = {"type": "log", "dtick": 1, "tickformat": ".4~%", "range": exponents}
     return {"title": {"text": "CCDF"}, **scale}
@@ -131,8 +134,8 @@ def _share_lines(curve: Curve, histograms: pd.DataFrame) -> tuple[Json, Json]:
 _LABELLED_SHARES = (0.5, 0.9, 0.99, 0.999, 0.9999)
 """The percentiles on the axis. A share is drawn at its rarity, 1 / (1 - share): 100 for 99%."""
 
-_RARITY_MAX = 10 / (1 - _LABELLED_SHARES[-1])
-"""Where the slowest request is drawn, beyond the end of the axis. Its rarity is infinite."""
+_RARITY_MAX = 1.2 / (1 - _LABELLED_SHARES[-1])
+"""The end of the axis. The line ends there, although the slowest request has an infinite rarity."""
 
 
 @theme.plot(
@@ -156,7 +159,7 @@ def latency_distribution(
         type="log",
         tickvals=[1 / (1 - share) for share in _LABELLED_SHARES],
         ticktext=[f"{100 * share:g}" for share in _LABELLED_SHARES],
-        range=[0, np.log10(1.2 / (1 - _LABELLED_SHARES[-1]))],
+        range=[0, np.log10(_RARITY_MAX)],
         col=1,
     )
     latency_axis = theme.padded_log_axis("Latency (ms)", buckets["latency_ms"], theme.PLAIN_TICKS)
@@ -169,6 +172,7 @@ def latency_distribution(
 def _percentile_curve(buckets: pd.DataFrame, line: dict[str, Any]) -> list[go.Scatter]:
     """Return the latency by share of requests, dotted if fewer than `FEW_REQUESTS` took longer."""
     steps = _cumulative_steps(buckets)
+    steps = steps[steps["share"].shift(fill_value=0.0) < 1 - 1 / _RARITY_MAX]
     rarity = 1 / np.maximum(1 - steps["share"], 1 / _RARITY_MAX)
     # Each part reaches one step into the other, so that the line has no gap.
     is_few = steps["beyond"] < FEW_REQUESTS

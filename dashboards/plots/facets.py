@@ -3,7 +3,6 @@
 A figure of several measures repeats its panels for each, in the direction that it names.
 """
 
-import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -25,6 +24,7 @@ from dashboards.plots.marker_labels import label_markers, labels_note
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.results.comparison.variation import LOADS
 from experiments.results.estimates.estimate import AT_LEAST, Estimate
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, cell
@@ -38,14 +38,6 @@ _CAPACITY_TIMES_MAX = 5
 """A limit is left out if it is more than this many times the highest throughput of its panel."""
 
 _BOUND_MEANING = f"{AT_LEAST} marks a lower bound: requests were still waiting when the load ended."
-
-_READABLE_SHARE = 1 / 3
-"""Panels share an axis if the values of each reach over at least this much of it."""
-_READABLE_DECADES = 2
-"""They also share a logarithmic axis that spans no more powers of ten than this."""
-
-_LOG_SPAN = 30
-"""The axis of a setting is logarithmic if its values differ by this factor."""
 
 _COVERING_SHARE = 0.02
 """A marker covers another if both of their values differ by less than this."""
@@ -106,22 +98,16 @@ def lines(
     `marks` has an entry of the legend and a sentence for each kind of mark that `draw` may add. A
     trace names its kind in `meta`, and only the kinds that were drawn are explained.
     """
-    x = _with_scale(x or setting_axis(layout), layout.view.log_x)
-    measures = [each._replace(y=_with_scale(each.y, layout.view.log_y)) for each in measures]
+    x = _x_with_scale(layout, x or setting_axis(layout))
+    measures = [each._replace(y=_y_with_scale(layout, each)) for each in measures]
     cells = _cells(layout, measures, measures_in)
     is_against_setting = x.column == layout.x
     has_names = is_against_setting and not layout.is_x_numeric
     ticks = _ticks(layout, cells) if has_names else {}
 
     y_axes = _y_axes(cells, lambda each: _y_values(each, has_capacity=has_capacity))
-    if has_names:
-        x_axes = [(_axis_of_names(layout, ticks), "x")] * len(cells)
-    elif is_against_setting:
-        x_axes = [(x.fitted(_numbers(layout.points, [x.column]), is_setting=True), "x")] * len(
-            cells
-        )
-    else:
-        x_axes = _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
+    steps = _even_steps(layout) if is_against_setting and not has_names else {}
+    x_axes = _x_axes(layout, x, cells, ticks or steps)
 
     subplots = []
     has_distant_limits = False
@@ -143,6 +129,9 @@ def lines(
             for curve, traces in zip(curves, drawn, strict=True):
                 _separate_markers(curve, traces, ticks)
         traces = sorted((trace for traces in drawn for trace in traces), key=_is_opaque)
+        for trace in traces:
+            trace["x"] = [steps[value] for value in trace["x"]] if steps else trace["x"]
+            _leave_out_zeros(trace, x_axis, y_axis)
         place = each.row, each.column, each.labels
         subplots.append(Subplot(*place, traces, x_axis, y_axis, x_scale, y_scale))
 
@@ -216,17 +205,16 @@ def bars(
 
 def setting_axis(layout: Layout) -> Axis:
     """Return the axis of the setting `layout.x`."""
-    if layout.x == "request_bytes":
-        return Axis.of(layout.x, f"{size_name(layout.points)} (bytes)")
+    title = f"{size_name(layout.points)} (bytes)" if layout.x == "request_bytes" else ""
     if not layout.is_x_numeric:
-        return Axis(layout.x, layout.x) if layout.x == "folder" else Axis.of(layout.x)
+        return Axis(layout.x, layout.x) if layout.x == "folder" else Axis.of(layout.x, title)
     values = np.unique(layout.points[layout.x].to_numpy(float))
     if values[0] <= 0:
-        return Axis.of(layout.x)
+        return replace(Axis.of(layout.x, title), is_log=False)
     # Values that grow by factors, such as 1, 2, 4, 8 and 16, crowd the start of a linear axis.
     is_crowded = not are_apart(values) or _least_gap(np.log(values)) >= 2 * _least_gap(values)
     grows_by_factors = are_apart(np.log(values)) and is_crowded
-    return Axis.of(layout.x, is_log=grows_by_factors or values[-1] >= _LOG_SPAN * values[0])
+    return Axis.of(layout.x, title, is_log=grows_by_factors or theme.spans_widely(values))
 
 
 def _least_gap(places: Any) -> float:
@@ -261,8 +249,38 @@ def _cells(layout: Layout, measures: Sequence[Shown], direction: Direction) -> l
     return sorted(cells, key=lambda each: (each.row, each.column))
 
 
-def _with_scale(axis: Axis, is_log: bool | None) -> Axis:
-    return axis if is_log is None else replace(axis, is_log=is_log)
+def _x_with_scale(layout: Layout, x: Axis) -> Axis:
+    """Return the x axis with the scale that the view asks for, or else that its values need."""
+    if layout.view.log_x is not None:
+        return replace(x, is_log=layout.view.log_x)
+    is_wide = x.column != layout.x and theme.spans_widely(_telling_values(layout, x.column))
+    return replace(x, is_log=x.is_log or is_wide)
+
+
+def _y_with_scale(layout: Layout, shown: Shown) -> Axis:
+    """Return the axis of a measure, with the scale that the view asks for."""
+    return shown.y if layout.view.log_y is None else replace(shown.y, is_log=layout.view.log_y)
+
+
+def _telling_values(layout: Layout, column: str) -> Any:
+    """Return the values of a measure that decide its scale.
+
+    Along the load, every throughput rises from almost nothing. So only its highest value counts.
+    """
+    if column != THROUGHPUT or layout.x not in LOADS:
+        return _numbers(layout.points, [column])
+    return np.array([c.rows[column].max() for panel in layout.panels for c in panel.curves], float)
+
+
+def _even_steps(layout: Layout) -> dict[float, str]:
+    """Return the tick of each value of `layout.x` if they get equal distances, or else none.
+
+    That is for 0 beside values that need a logarithmic axis, because no scale shows them all.
+    """
+    values = np.unique(_numbers(layout.points, [layout.x]))
+    if layout.view.log_x is None and values[0] == 0 and theme.spans_widely(values[1:]):
+        return {value: f"{value:,.12g}" for value in values}
+    return {}
 
 
 def _numbers(points: pd.DataFrame, columns: Iterable[str]) -> Any:
@@ -288,6 +306,22 @@ def _by_capacity(panel: Panel) -> tuple[list[Curve], list[Curve]]:
         if len(limits := _numbers(curve.rows, ["capacity_rps"])):
             (near if limits.max() <= _CAPACITY_TIMES_MAX * highest_rps else distant).append(curve)
     return near, distant
+
+
+def _x_axes(
+    layout: Layout, x: Axis, cells: Sequence[_Cell], ticks: Mapping[Any, str]
+) -> list[tuple[Json, str]]:
+    """Return the x axis of each cell, and the name of its scale. `ticks` get equal distances."""
+    if x.column != layout.x:
+        return _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
+    if not layout.is_x_numeric:
+        axis = _axis_of_names(layout, ticks)
+    elif ticks:
+        ends = {"range": [-0.25, len(ticks) - 0.75], "title": {"text": x.title}}
+        axis = theme.categories(pd.Series(list(ticks.values()))) | ends
+    else:
+        axis = x.fitted(_numbers(layout.points, [x.column]), is_setting=True)
+    return [(axis, "x")] * len(cells)
 
 
 def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[tuple[Json, str]]:
@@ -329,15 +363,8 @@ def _scales(axis: Axis, cells: Sequence[_Cell], values: Sequence[Any]) -> list[t
 
 def can_share(values: Sequence[Any], *, is_log: bool = False) -> bool:
     """Return whether panels with these arrays of values all stay readable on one axis."""
-    positive = [numbers[numbers > 0] for numbers in values if (numbers > 0).any()]
-    if not positive:
-        return True
-    highest = max(numbers.max() for numbers in positive)
-    if not is_log:
-        return bool(min(numbers.max() for numbers in positive) >= _READABLE_SHARE * highest)
-    decades = math.log10(highest / min(numbers.min() for numbers in positive))
-    narrowest = min(math.log10(numbers.max() / numbers.min()) for numbers in positive)
-    return decades <= _READABLE_DECADES or narrowest >= _READABLE_SHARE * decades
+    highest = [numbers[numbers > 0].max() for numbers in values if (numbers > 0).any()]
+    return is_log or not theme.spans_widely(highest)
 
 
 def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
@@ -397,6 +424,13 @@ def _uncover(traces: Sequence[Json]) -> None:
                 marker["size"] = min(
                     max(marker["size"], trace["marker"]["size"] + 4), _MARKER_SIZE_MAX
                 )
+
+
+def _leave_out_zeros(trace: Json, x_axis: Json, y_axis: Json) -> None:
+    """Remove the values that a logarithmic axis has no place for. A line would run off to them."""
+    for letter, axis in (("x", x_axis), ("y", y_axis)):
+        if axis.get("type") == "log":
+            trace[letter] = [value if value > 0 else np.nan for value in trace[letter]]
 
 
 def _is_opaque(trace: Json) -> bool:

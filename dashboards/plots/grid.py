@@ -16,6 +16,7 @@ import textwrap
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
+from unicodedata import east_asian_width
 
 import plotly.graph_objects as go
 
@@ -81,7 +82,7 @@ def draw_grid(
     heading_height = _LINE * max(map(len, headings))
     axes = _axes(subplots)
     lines = [line for line in (layout.note, *notes, _scales_note(subplots)) if line]
-    note_lines = [part for line in lines for part in textwrap.wrap(line, _LINE_LENGTH)]
+    note_lines = [part for line in lines for part in _lines(line, _LINE_LENGTH)]
 
     panel_height = panel_height or _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)
     upper_axes = [x for (x, _), each in zip(axes, subplots, strict=True) if each.row < rows - 1]
@@ -152,13 +153,20 @@ def wrapped(text: str, length: int) -> str:
 
 
 def _lines(text: str, length: int) -> list[str]:
+    if _length(text) > len(text):  # Such scripts have no spaces, and break anywhere.
+        return textwrap.wrap(text, max(length * len(text) // _length(text), 1))
     return textwrap.wrap(text, length, break_long_words=False, break_on_hyphens=False)
+
+
+def _length(text: str) -> int:
+    """Return the length of a text. A Chinese, Japanese or Korean character counts twice."""
+    return sum(2 if east_asian_width(character) in ("W", "F") else 1 for character in text)
 
 
 def _heading(labels: Sequence[str], length: int) -> list[str]:
     """Return the lines of a panel's title. If it needs several, each label begins a new one."""
     in_one_line = ", ".join(labels)
-    if len(in_one_line) <= length:
+    if _length(in_one_line) <= length:
         return [in_one_line] if labels else []
     return [line for label in labels for line in _lines(label, length)]
 

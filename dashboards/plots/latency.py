@@ -310,11 +310,11 @@ def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
         for index, measure in enumerate(measures):
             traces = [_trials_line(curve, measure) for curve in panel.curves]
             time_axis = theme.linear_axis(MEASURES[measure].title, theme.PLAIN_TICKS)
-            if view.log_x:
-                time_axis = theme.log_axis(
-                    MEASURES[measure].title, np.concatenate(times[measure]), theme.PLAIN_TICKS
-                )
-            scale = measure if can_share(times[measure]) else ""
+            all_times = np.concatenate(times[measure])
+            is_log = theme.spans_widely(all_times) if view.log_x is None else view.log_x
+            if is_log:
+                time_axis = theme.log_axis(MEASURES[measure].title, all_times, theme.PLAIN_TICKS)
+            scale = measure if can_share(times[measure], is_log=is_log) else ""
             place = panel.row, panel.column * len(measures) + index, panel.labels
             subplots.append(Subplot(*place, traces, time_axis, share_axis, scale, "share"))
     return draw_grid(waits_after_faults.title, layout, subplots)
@@ -418,9 +418,9 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
     "Fastest protocol by region",
     "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
     f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. "
-    "Filled marks are regions with a host.",
+    "Squares are regions with a host.",
     caption="The protocol with the lowest median latency in each region with clients. Protocols "
-    f"tie if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. Filled circles "
+    f"tie if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. Squares "
     "mark regions with a host. {numbers}",
     suits=has_map,
 )
@@ -453,8 +453,7 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         marker={
             "color": colours,
             "size": 12,
-            "symbol": ["circle" if cell(point, "has_host") else "circle-open" for point in winners],
-            "line": {"color": colours, "width": 2},
+            "symbol": ["square" if cell(point, "has_host") else "circle" for point in winners],
         },
         hovertext=[world_map.place_name(region) for region in labels],
         hoverinfo="text",

@@ -145,6 +145,12 @@ _GLYPHS = "\u25cf\u25a0\u25c6\u25b2\u271a\u2716\u2605\u2b1f"
 """The characters that look like the `_SYMBOLS`."""
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 
+LOG_SPAN = 20
+"""Values that differ by a larger factor get a logarithmic axis."""
+
+LOG_TICKS_MIN = 3
+"""With fewer labels, a reader could take a logarithmic axis for a linear one."""
+
 _SPAN_OF_CLOSE_TICKS = 2000
 """A logarithmic axis that spans a larger factor has labels only at powers of ten."""
 
@@ -344,17 +350,24 @@ def linear_axis(title: str, ticks: str = SI_TICKS) -> dict[str, Any]:
     return {"title": {"text": title}, "rangemode": "tozero", "tickformat": ticks}
 
 
+def spans_widely(values: ArrayLike) -> bool:
+    """Return whether values need a logarithmic axis, and all have a place on one."""
+    numbers = np.asarray(values, np.float64)
+    numbers = numbers[np.isfinite(numbers)]
+    return bool(numbers.size and 0 < LOG_SPAN * numbers.min() < numbers.max())
+
+
 def log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dict[str, Any]:
     """Return a logarithmic axis for `values`; `title` ends with the unit in parentheses.
 
     It has labels at 1, 2, 5, 10 and so on, or only at powers of ten if its range is wide. If
-    the range has fewer than two of these, Plotly chooses closer ones.
+    the range has fewer than three of these, Plotly chooses closer ones.
     """
     numbers = np.asarray(values, np.float64)
     numbers = numbers[np.isfinite(numbers)]
     span = numbers.max() / numbers.min() if numbers.size else 1.0
     dtick: str | int | None
-    if span > 1 and _count_labels_within(numbers) < 2:
+    if span > 1 and _count_labels_within(numbers) < LOG_TICKS_MIN:
         dtick = None
     elif span <= _SPAN_OF_CLOSE_TICKS:
         dtick = "D2"  # Plotly's name for labels at 1, 2 and 5.
@@ -383,6 +396,7 @@ def padded_log_axis(title: str, values: ArrayLike, ticks: str = SI_TICKS) -> dic
     last = min(max(first + 1, above_highest), len(_LABELLED_VALUES) - 1)
     ends = _LABELLED_VALUES[[first, last]]
     axis["range"] = np.log10(ends).tolist()
+    axis["dtick"] = axis["dtick"] or "D2"  # The wider range has enough labels, or gets them below.
     if last == first + 1:  # The axis would have only two labels.
         low, high = ends
         axis["tickvals"] = _round_values_between(low, high)

@@ -22,10 +22,13 @@ def two_cases(factor: float) -> pd.DataFrame:
     return pd.concat([points.assign(case="a"), points.assign(case="b", **scaled)])
 
 
-def test_panels_share_an_axis_only_if_all_stay_readable() -> None:
-    alike = throughput_by_clients(two_cases(0.5)).layout.yaxis2
-    assert (alike.matches, alike.showticklabels) == ("y", False)
-    unlike = throughput_by_clients(two_cases(0.05))
+def test_panels_share_an_axis() -> None:
+    axis = throughput_by_clients(two_cases(0.2)).layout.yaxis2
+    assert (axis.matches, axis.showticklabels) == ("y", False)
+
+
+def test_panels_that_a_linear_axis_would_flatten_have_their_own_and_say_so() -> None:
+    unlike = throughput_by_clients(two_cases(0.01), View(log_y=False))
     assert (unlike.layout.yaxis2.matches, unlike.layout.yaxis2.showticklabels) == (None, None)
     assert facts_of(unlike)["notes"]
 
@@ -73,3 +76,8 @@ def test_values_that_crowd_a_linear_axis_get_a_logarithmic_one(
     one = aggregate_repeats(runs_of(clients=(10,), repeats=1))
     points = pd.concat([one.assign(window=each) for each in windows], ignore_index=True)
     assert custom(points, x="window").layout.xaxis.type == kind
+
+
+def test_two_values_far_apart_get_a_third_tick_that_shows_the_logarithmic_scale() -> None:
+    points = aggregate_repeats(runs_of(clients=(1, 200), repeats=1))
+    assert throughput_by_clients(points).layout.xaxis.tickvals == (1, 10, 200)

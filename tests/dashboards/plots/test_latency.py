@@ -101,7 +101,7 @@ def test_the_line_is_dotted_where_fewer_than_10_requests_remain() -> None:
     # 15 requests are slower than the second bucket, and 5 are slower than the third.
     assert (solid.line.dash, dotted.line.dash) == ("solid", "dot")
     assert solid.x == pytest.approx((1.0, 10.0, 1000 / 15, 200.0))
-    assert dotted.x == pytest.approx((1000 / 15, 200.0, 1e5))
+    assert dotted.x == pytest.approx((1000 / 15, 200.0, 12_000))
 
 
 def test_the_histogram_counts_every_request_of_the_window() -> None:
@@ -124,7 +124,7 @@ def test_the_percentile_axis_ends_at_four_nines_and_others_have_units() -> None:
 def test_equal_latencies_are_drawn_as_a_line_and_a_mark() -> None:
     rows = pd.DataFrame({"client_actor": 0, "bin": [25], "bucket": [100], "count": [900]})
     solid, _, histogram = latency_distribution(RUN, rows, FOUND.timeline).data
-    assert solid.x == pytest.approx((1.0, 1e5))
+    assert solid.x == pytest.approx((1.0, 12_000))
     assert solid.y[0] == solid.y[1]
     assert histogram.mode == "markers"
 
@@ -286,7 +286,7 @@ def test_a_map_names_each_region_and_its_fastest_protocol_with_the_most_hosts() 
     ]
     _, marks = figure.data
     assert marks.marker.color == (theme.colour("spaxos"), theme.colour("jpaxos"))
-    assert marks.marker.symbol == ("circle", "circle-open")
+    assert marks.marker.symbol == ("square", "circle")
     assert marks.x[0] < 0 < marks.x[1]
     assert {line.x0 for line in figure.layout.shapes} == {*marks.x}
 
