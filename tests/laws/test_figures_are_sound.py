@@ -52,11 +52,14 @@ def test_figures_are_sound_on_a_screen_and_on_paper(
 ) -> None:
     with ThreadPoolExecutor(1) as thread:  # The browser's event loop runs in this one.
         results = thread.submit(drawn_results, draw, tmp_path / "laws").result()
-    assert results.figures
+    figures = {name: results.figure(name) for name in results.figures}
+    assert figures
+    varied = [key for key in AXES if results.runs[key].nunique() > 1]
+    figures["custom"] = results.figure("custom", x=draw.choice(varied), y="latency")
     with drawing_page(browser) as page:
         faults = [
             f"{name}, {fault}"
-            for name in results.figures
-            for fault in faults_on_screen_and_paper(page, results.figure(name))
+            for name, figure in figures.items()
+            for fault in faults_on_screen_and_paper(page, figure)
         ]
     assert faults == []
