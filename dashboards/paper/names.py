@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
 from dashboards.paper.print_style import SMALL_TEXT
-from dashboards.paper.text_size import height_of, width_of, wrap
+from dashboards.paper.text_size import height_of, in_one_line, width_of, wrap
 
 _GAP = 3
 _UPRIGHT_LENGTH = 90
@@ -65,7 +65,7 @@ class Names:
         return self._wrapped(_UPRIGHT_LENGTH)
 
     def _wrapped(self, width: float) -> list[str]:
-        return [wrap(name.replace("<br>", " "), width, SMALL_TEXT) for name in self.names]
+        return [wrap(in_one_line(name), width, SMALL_TEXT) for name in self.names]
 
 
 def _widest(texts: Sequence[str]) -> float:

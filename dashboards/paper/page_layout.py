@@ -19,7 +19,7 @@ from dashboards.paper import marker_texts
 from dashboards.paper.head import Head
 from dashboards.paper.names import Names
 from dashboards.paper.panels import Panel, in_columns, panels_of
-from dashboards.paper.print_style import SMALL_TEXT, TEXT
+from dashboards.paper.print_style import SMALL_TEXT, TEXT, scale_markers
 from dashboards.paper.text_size import height_of, width_of, wrap
 from dashboards.paper.ticks import Scale
 
@@ -159,8 +159,8 @@ class _Grid:
         for note, text in (*self._notes(panel, 0), *self._notes(panel, 1)):
             note.text = text
         for trace in traces:
-            if width < _SMALL_PANEL_WIDTH and trace.type == "scatter" and trace.marker.size:
-                trace.marker.size *= _SMALL_MARKER_SCALE
+            if width < _SMALL_PANEL_WIDTH and trace.type == "scatter":
+                scale_markers(trace, _SMALL_MARKER_SCALE)
         if isinstance(x, Names):
             marker_texts.drop_crowded_numbers(traces, width / max(len(x.names), 1))
         elif isinstance(y, Scale) and any(map(marker_texts.has_texts, traces)):

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 
 from dashboards.paper.names import Names
+from dashboards.paper.text_size import in_one_line
 from dashboards.paper.ticks import Scale
 from dashboards.plots.grid import facts_of
 from dashboards.style.markup import figure_text
@@ -131,7 +132,7 @@ def _drawn_texts(figure: go.Figure, subplots: Sequence[Subplot]) -> list[_Texts]
 
 def _title(*axes: Any) -> str:
     """Return the first title that one of the axes has, in one line."""
-    return next((axis.title.text.replace("<br>", " ") for axis in axes if axis.title.text), "")
+    return next((in_one_line(axis.title.text) for axis in axes if axis.title.text), "")
 
 
 def _source(axis: Any) -> str:
@@ -150,7 +151,8 @@ def _scales(subplots: Sequence[Subplot], titles: Sequence[str], letter: str) -> 
         sharing[keys[-1]].append(subplot)
     scales: dict[Hashable, Scale | Names] = {}
     for key, title in dict(zip(keys, titles, strict=True)).items():
-        axis = getattr(sharing[key][0], letter)
+        axes = [getattr(subplot, letter) for subplot in sharing[key]]
+        axis = next((each for each in axes if each.showticklabels is not False), axes[0])
         traces = [trace for subplot in sharing[key] for trace in subplot.traces]
         notes = [note for subplot in sharing[key] for note in subplot.notes]
         if axis.type == "category":

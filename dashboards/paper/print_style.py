@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from itertools import chain, cycle
 from typing import Any
 
+import numpy as np
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import CAPACITY_LABEL
@@ -46,8 +47,9 @@ _LegendEntry = Sequence[Any]
 def style(figure: go.Figure) -> None:
     """Restyle the traces, shapes and notes of a figure."""
     if figure.layout.showlegend is not False:
-        _distinguish_curves(_legend_entries(figure, "scatter"))
-        _distinguish_bars(_legend_entries(figure, "bar"))
+        entries = _legend_entries(figure)
+        _distinguish_curves([entry for entry in entries if not _bars_in(entry)])
+        _distinguish_bars([_shown_by_a_bar(entry) for entry in entries if _bars_in(entry)])
     figure.for_each_trace(_shrink_scatter, {"type": "scatter"})
     for kind in ("scatter", "bar"):
         figure.update_traces(error_x=_ERROR_BARS, error_y=_ERROR_BARS, selector={"type": kind})
@@ -61,13 +63,32 @@ def style(figure: go.Figure) -> None:
         )
 
 
-def _legend_entries(figure: go.Figure, kind: str) -> list[_LegendEntry]:
-    """Return the traces of a type by their entry in the legend. Those without one are left out."""
+def scale_markers(trace: go.Scatter, factor: float) -> None:
+    """Multiply the size of a trace's markers, which may be one for each."""
+    if trace.marker.size is not None:
+        trace.marker.size = np.multiply(trace.marker.size, factor).tolist()
+
+
+def _legend_entries(figure: go.Figure) -> list[_LegendEntry]:
+    """Return the bars and curves by their entry in the legend. Those without one are left out."""
     entries: dict[str, list[Any]] = defaultdict(list)
-    for trace in figure.select_traces({"type": kind}):
-        if kind != "scatter" or _shows_measurements(trace):
+    for trace in figure.data:
+        if trace.type == "bar" or (trace.type == "scatter" and _shows_measurements(trace)):
             entries[trace.legendgroup or trace.name].append(trace)
     return [entry for entry in entries.values() if _is_in_legend(entry)]
+
+
+def _bars_in(entry: _LegendEntry) -> _LegendEntry:
+    return [trace for trace in entry if trace.type == "bar"]
+
+
+def _shown_by_a_bar(entry: _LegendEntry) -> _LegendEntry:
+    """Return the bars of an entry, and let one stand for it in the legend, with its pattern."""
+    bars = _bars_in(entry)
+    if not _is_in_legend(bars):
+        for trace in entry:
+            trace.showlegend = trace is bars[0]
+    return bars
 
 
 def _is_in_legend(traces: Sequence[Any]) -> bool:
@@ -78,14 +99,20 @@ def _shows_measurements(trace: go.Scatter) -> bool:
     """Return whether a trace is part of a curve, and not text, a highlight, an aid or a limit."""
     is_grey = theme.MUTED in {str(trace.marker.color), trace.line.color}
     is_limit = trace.meta == CAPACITY_LABEL
-    return not (trace.mode == "text" or trace.marker.opacity or is_grey or is_limit)
+    is_pale = np.max(trace.marker.opacity or 1) < 1
+    return not (trace.mode == "text" or is_pale or is_grey or is_limit)
+
+
+def _has_markers(trace: go.Scatter) -> bool:
+    """Return whether all points of a trace have markers, and not only those between gaps."""
+    return "markers" in trace.mode and not isinstance(trace.marker.opacity, tuple)
 
 
 def _distinguish_curves(entries: Sequence[_LegendEntry]) -> None:
     """Give each curve with markers its own symbol, and each other curve its own dashes."""
     # In the order of their names, the same curves get the same look in every figure.
     entries = sorted(entries, key=lambda entry: str(entry[0].name))
-    with_markers = [entry for entry in entries if any("markers" in trace.mode for trace in entry)]
+    with_markers = [entry for entry in entries if any(map(_has_markers, entry))]
     for number, entry in enumerate(with_markers):
         for trace in entry:
             _set_symbol(trace, number)
@@ -98,13 +125,14 @@ def _distinguish_curves(entries: Sequence[_LegendEntry]) -> None:
 
 
 def _set_symbol(trace: go.Scatter, curve_number: int) -> None:
-    """Change the shape of the markers of a trace. Those that are hollow stay so."""
+    """Change the shape of the markers of a trace. Hollow ones stay so, and special marks stay."""
     shape = _SHAPES[curve_number % len(_SHAPES)]
 
-    def reshaped(symbol: str | None) -> str:
-        return f"{shape}-open" if str(symbol).endswith("-open") else shape
+    def reshaped(symbol: str) -> str:
+        old_shape = symbol.removesuffix("-open")
+        return symbol.replace(old_shape, shape) if old_shape in theme.SYMBOLS else symbol
 
-    symbols = trace.marker.symbol
+    symbols = trace.marker.symbol or "circle"
     has_symbol_per_point = isinstance(symbols, tuple)
     trace.marker.symbol = [*map(reshaped, symbols)] if has_symbol_per_point else reshaped(symbols)
 
@@ -133,9 +161,8 @@ def _patterns_in(entry: _LegendEntry) -> set[str]:
 
 
 def _shrink_scatter(trace: go.Scatter) -> None:
-    if trace.marker.size is not None:
-        trace.marker.size *= _MARKER_SCALE
-    has_outline = "open" in str(trace.marker.symbol) or trace.marker.line.color == "white"
+    scale_markers(trace, _MARKER_SCALE)
+    has_outline = "open" in str(trace.marker.symbol) or trace.marker.line.width
     trace.marker.line.width = 1 if has_outline else 0
     screen_width = _DEFAULT_LINE_WIDTH if trace.line.width is None else trace.line.width
     trace.line.width = _LINE_SCALE * screen_width

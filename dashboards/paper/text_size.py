@@ -40,6 +40,12 @@ def _character_width(character: str) -> float:
     return 0.7 if character.isupper() else 0.57
 
 
+def in_one_line(text: str) -> str:
+    """Return a text without its line breaks."""
+    joined = re.sub(f"(?<={_SQUARE.pattern})<br>(?={_SQUARE.pattern})", "", text)
+    return joined.replace("<br>", " ")
+
+
 def wrap(text: str, width: float, font: float) -> str:
     """Break a text into lines of at most this width. A word that is wider stays whole."""
     # The best place to break a title such as "Latency (ms)" is before its unit.

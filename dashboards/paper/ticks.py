@@ -87,7 +87,7 @@ class Scale:
     def _candidates(self) -> Iterator[tuple[list[float], list[str]]]:
         """Yield ticks with their labels, from many to few."""
         axis = self.axis
-        if axis.visible is False or (axis.showticklabels, axis.showgrid) == (False, False):
+        if axis.visible is False or axis.showticklabels is False:
             return  # It has no scale on a screen either.
         if axis.ticktext:  # Each value of a setting keeps its tick, even without a label.
             yield list(axis.tickvals), list(axis.ticktext)

@@ -140,9 +140,10 @@ HOST_COLOURS = ("#8A6FC9", "#A6761D", "#1E8A99", "#B8509E", "#5E8C31", "#C0392B"
 COLOURS = (*(shade for _, shade in PROTOCOLS.values() if shade), *_SPARE_COLOURS)
 """All colours that a protocol can have, unless a user chooses another."""
 
-_SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
+SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
+"""The markers of curves. Any other symbol is a special mark, and a hollow one is a bound."""
 _GLYPHS = "\u25cf\u25a0\u25c6\u25b2\u271a\u2716\u2605\u2b1f"
-"""The characters that look like the `_SYMBOLS`."""
+"""The characters that look like the `SYMBOLS`."""
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 
 LOG_SPAN = 20
@@ -426,7 +427,7 @@ def host_line(host: int) -> dict[str, Any]:
 
 def marker(protocol: str, rank: int) -> dict[str, Any]:
     """Return the marker of a protocol with the `rank`-th combination of settings."""
-    return {"color": colour(protocol), "symbol": _SYMBOLS[rank % len(_SYMBOLS)], "size": 8}
+    return {"color": colour(protocol), "symbol": SYMBOLS[rank % len(SYMBOLS)], "size": 8}
 
 
 def glyph(rank: int) -> str:

@@ -13,6 +13,7 @@ from playwright.sync_api import Browser, Page
 from dashboards.paper import images
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
+from dashboards.plots.guides import legend_entry
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_clients, latency_by_throughput, latency_map
 from dashboards.plots.relief import relief
@@ -21,6 +22,7 @@ from dashboards.plots.time_series.events import MAX_RUNS
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
 from dashboards.report import figures as of_folder
+from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.paper.test_grid_layout import grids
@@ -215,6 +217,26 @@ def test_curves_and_bars_differ_without_colours() -> None:
     assert not any("open" in symbol for symbol in symbols), "a hollow marker means a bound"
     bars = images.for_paper(ablation(points[points["clients"] == 10]), 8.4)
     assert len({trace.marker.pattern.shape for trace in bars.select_traces({"type": "bar"})}) == 3
+
+
+def test_special_marks_keep_their_shape_and_bars_show_their_pattern_in_the_legend() -> None:
+    traces = []
+    for name in ("a", "b"):
+        point = {"x": ["x"], "y": [1], "name": name, "legendgroup": name, "showlegend": False}
+        mark = {"symbol": "line-ew", "size": [12], "line": {"width": 2}}
+        entry = legend_entry(name, marker={"color": "red"}).update(legendgroup=name)
+        traces += [go.Bar(point), go.Scatter(point, mode="markers", marker=mark), entry]
+    figure = theme.figure("", traces, xaxis=theme.categories(pd.Series(["x"])))
+    printed = images.for_paper(figure, 8.4)
+    assert len({each.marker.pattern.shape for each in printed.data if each.showlegend}) == 2
+    marks = [each.marker for each in printed.data[1::3]]
+    assert all(mark.symbol == "line-ew" and mark.line.width for mark in marks)
+
+
+def test_a_shared_axis_without_a_grid_keeps_its_labels() -> None:
+    figure = runs_with_faults(*results_with_faults("2 kill host leader"))
+    printed = images.for_paper(figure.update_xaxes(showgrid=False), 8.4)
+    assert printed.layout.xaxis4.ticktext
 
 
 def test_the_figure_for_a_screen_is_unchanged() -> None:
