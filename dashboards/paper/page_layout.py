@@ -25,6 +25,8 @@ from dashboards.paper.ticks import Scale
 
 _GAP, _PANEL_GAP, _TICK = 3, 13, 6
 """The space between texts, between panels, and between a panel and the labels of its axes."""
+_HEADING_LIFT = 4.5
+"""A heading passes above the highest label of a y axis."""
 _PAGE_HEIGHT = 820
 """Panels get lower until the figure fits into this height, which leaves room for a caption."""
 _PANEL_SIZE_MIN = 46
@@ -236,7 +238,7 @@ class _Grid:
         top = start + max(_highest(headings) + notes_height + 2 * _GAP, _PANEL_GAP if number else 0)
         bottom = top + self._heights[number]
         self._tops.append(top)
-        above = top - notes_height - _GAP
+        above = top - notes_height - _HEADING_LIFT
         self._texts += [each._replace(y=above, yanchor="bottom") for each in headings]
         if heading := self._row_headings[number]:
             right, middle = self._right(row[-1]) + _TICK, (top + bottom) / 2
@@ -263,7 +265,7 @@ class _Grid:
     def _labels_height(self, panel: Panel) -> float:
         x = self._x[panel.row, panel.column]
         if not self._shows_labels(panel, "x"):
-            return 0
+            return _GAP  # For its ticks.
         extent = width_of if x.angle else height_of  # A turned label hangs downwards.
         return _TICK + max((extent(text, SMALL_TEXT) for text in x.labels), default=0)
 
