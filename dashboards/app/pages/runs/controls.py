@@ -82,7 +82,7 @@ def layout(results: ResultIndex, state: RunsState) -> list[Any]:
             setattr(control, attribute, setting)
         controls.append(control)
     figure, *of_view = controls
-    report = [report_link(name) for name in state.folders[:1]]
+    report = [report_link(name, "button") for name in state.folders[:1]]
     return [
         dmc.Group([figure, _filter(results, state), *report], className="choice-of-figure"),
         dmc.Group(of_view, className="choice-of-view"),
