@@ -39,6 +39,7 @@ from experiments.analysis.result_checks import (
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.groups import PAPER, REAL_HOSTS, RELATED
+from experiments.reproduction.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
@@ -306,12 +307,13 @@ def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
         plot = CATALOGUE[figure.plot].plot
         drawn = attempt(plot, partial(draw, folder, figure))
         description = plot.describe(drawn) if isinstance(drawn, go.Figure) else ""
+    backends = set(runs["backend"])
     repeats_by_suite = runs.groupby("suite")["repeat"].nunique().tolist()
     return {
         **figure._asdict(),
         "runs": len(runs),
         "repeats": span(repeats_by_suite or [0]),
-        "backends": provenance.backends(runs),
+        "places": [place for backend, place in MODELLED_PLACES.items() if backend in backends],
         "profiles": sorted(set(runs["profile"])),
         "excluded": int((~is_valid).sum()),
         "drawing": drawn,

@@ -6,14 +6,16 @@ from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.reproduction.real_hosts.stored import hardware_of
 from experiments.results.storage.reproduction_files import known_options
 
+MODELLED_PLACES = {"simulation": "simulated", "ray": "on Ray, with modelled hosts"}
+"""Where modelled hosts run, by their `backend`."""
+
 
 def place_of_reproduction(folder: Path) -> str:
     """Return a place such as "simulated". Raises ResultsError."""
     if hardware := hardware_of(folder):
         return place_of_hardware(hardware)
-    if known_options(folder).get("backend") == "ray":
-        return "on Ray, with modelled hosts"
-    return "simulated"
+    backend = str(known_options(folder).get("backend"))
+    return MODELLED_PLACES.get(backend, MODELLED_PLACES["simulation"])
 
 
 def place_of_hardware(hardware: Hardware) -> str:

@@ -154,7 +154,7 @@ def test_links_lead_only_to_the_page_and_to_its_sources_and_nothing_is_loaded(pa
 def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None:
     text = words_of(page)
     assert FIGURES["throughput-clients"].caption in text
-    stands_on = "From srds12_clients: 4 runs (1 per point); virtual time; host profile srds12"
+    stands_on = "From srds12_clients: 4 runs (1 per point); simulated; host profile srds12"
     assert f"{stands_on}; 1 of them do not count." in text
 
 

@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 from itertools import permutations
 from pathlib import Path
+from typing import Literal
 
 import msgspec
 import pytest
@@ -16,6 +17,7 @@ from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
 from experiments.results.storage.reproduction_files import write_scores
 from tests.dashboards.app.browsing import Site, open_site
+from tests.dashboards.app.test_looks import LOWEST_CONTRAST
 from tests.dashboards.report.test_reproduction_report import write_suite
 from tests.dashboards.result_set import failed, runs_of
 from tests.experiments.reproduction.made_up_points import by_replicas, score
@@ -120,6 +122,16 @@ def test_a_row_unfolds_to_its_reasons_and_its_figure(reproduced: Site) -> None:
     page.get_by_role("combobox", name="Reproduction").click()
     page.get_by_role("option", name="worse").click()
     expect(page.get_by_text("not a scorecard")).to_be_visible()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_verdicts_have_enough_contrast(reproduced: Site, scheme: Literal["light", "dark"]) -> None:
+    reproduced.page.emulate_media(color_scheme=scheme)
+    page = reproduced.open("/paper", folder="rep")
+    expect(page.locator("summary.row").first).to_be_visible()
+    contrast, text = page.evaluate(LOWEST_CONTRAST)
+    assert contrast >= 4.5, text
 
 
 @pytest.mark.long
