@@ -185,6 +185,7 @@ class Cluster:
             linearizability_checked=verdict.checked,
             events=sorted(self._events),
             nodes=self._lifecycle.placement.node_count,
+            machines=len({before.machine for before, _ in cpu_of_actors}),
             background_cpu_share=background_cpu_share(cpu_of_actors, cpu_of_driver),
             operations=[results.operations for results in self._results.values()],
             window_start_s=self._postponed_start_s,

@@ -61,6 +61,8 @@ class RunMetrics(NamedTuple):
     events: Sequence[EventRow] = ()
     nodes: int = 0
     """Number of Ray nodes with hosts; 0 in virtual time."""
+    machines: float = math.nan
+    """Number of machines with hosts or clients; nan in virtual time."""
     background_cpu_share: float = math.nan
     """Share of a machine's cores that other work kept busy; nan where not measured."""
     operations: Sequence[OperationLatencies] = ()

@@ -31,7 +31,7 @@ POLL_MS = {"idle": 2000, "running": 1000, "watched": 500, "sensitive": 5000}
 live metrics of a run, and during a run that `is_sensitive`."""
 
 REDRAW_MS = {"usual": 2000, "sensitive": 30_000}
-"""The least time between two updates of the findings, claims or figures on a page."""
+"""The least time between two updates of the results, claims or figures on a page."""
 
 
 def connect(app: Dash, results: ResultIndex) -> None:

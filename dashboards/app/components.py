@@ -7,7 +7,7 @@ Most functions return a component of Dash or of Mantine (`dmc`), a library of wi
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 import dash_mantine_components as dmc
 import pandas as pd
@@ -15,10 +15,11 @@ import plotly.graph_objects as go
 from dash import Dash, Input, Output, dcc, html
 
 from dashboards.app import export, form_links, prefix
-from dashboards.report.failures import Failure
+from dashboards.plots.failures import Failure
 from dashboards.report.html import PLOTLY_CONFIG
 from dashboards.style import theme
 from experiments.analysis.result_checks import RULES, group_by_rule
+from experiments.results.comparison.question import Question
 
 # The export menu replaces Plotly's own button for images.
 _GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}
@@ -38,19 +39,26 @@ def graph(
     The graph has the id {"graph": name}, and a store with the id {"code": name} holds the code.
     Without `figure`, a callback must fill the graph.
     """
-    initial_figure = {} if figure is None else {"figure": figure}
     corner = [*tools, export.menu(name, has_code=bool(code))]
     return dmc.Paper(
         [
             dmc.Group(corner, gap="xs", wrap="nowrap", className="corner"),
-            dcc.Graph(id={"graph": name}, config=_GRAPH_CONFIG, **initial_figure),
-            dcc.Store(id={"code": name}, data=code),
+            *bare_graph(name, figure, code),
         ],
         withBorder=True,
         p="xs",
         mb="xs",
         className="figure",
     )
+
+
+def bare_graph(name: str, figure: go.Figure | None, code: str) -> list[Any]:
+    """Return what a `graph` has without its card and its menu."""
+    initial_figure = {} if figure is None else {"figure": figure}
+    return [
+        dcc.Graph(id={"graph": name}, config=_GRAPH_CONFIG, **initial_figure),
+        dcc.Store(id={"code": name}, data=code),
+    ]
 
 
 def explained_graph(name: str, plot: theme.Plot[...], drawn: go.Figure | Failure, code: str) -> Any:
@@ -112,9 +120,19 @@ def link(text: str, href: str, *, loads: bool = False) -> Any:
 
 def report_link(name: str, class_name: str = "link") -> Any:
     """Return a link to the offline report of a result folder, or of a reproduction."""
+    return prefix.link("Report", report_address(name), refresh=True, className=class_name)
+
+
+def report_address(name: str) -> str:
+    """Return the path of the report of a folder."""
     # The root has the name ".", which browsers remove from the end of an address.
-    path = "" if name == "." else quote(name)
-    return prefix.link("Report", f"/report/{path}", refresh=True, className=class_name)
+    return f"/report/{'' if name == '.' else quote(name)}"
+
+
+def table_address(name: str, ending: str, question: Question) -> str:
+    """Return the path of the comparison table of a folder, as "csv" or as "tex"."""
+    choices = {"folder": name, "subject": question.subject, "measure": question.measure}
+    return f"/table.{ending}?{urlencode(choices)}"
 
 
 def note(text: Any, **props: Any) -> Any:

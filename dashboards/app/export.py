@@ -1,4 +1,4 @@
-"""The menu "Share", which exports a figure as a link, an image, data or Python code.
+"""The menu "Export", which exports a figure as a link, an image, data or Python code.
 
 The JavaScript function `paxoscope.take` handles every click in the browser. Only for CSV does it
 need the server: it puts the figure into the store `export-data`, and `send_csv` converts it.
@@ -10,6 +10,7 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
+from dashboards.app import prefix
 from dashboards.app.figure_table import (  # Released programs import it from here.
     figure_to_table as figure_to_table,  # noqa: PLC0414
 )
@@ -35,15 +36,34 @@ _ITEMS_OF_RUNS = {
 
 
 def menu(name: str, *, has_code: bool) -> Any:
-    """Return the menu "Share" of the graph with the id {"graph": name}."""
-    label = {"aria-label": f"Share the figure {name}"}
-    button = dmc.Button("Share", id={"share": name}, size="compact-xs", variant="default", **label)
+    """Return the menu "Export" of the graph with the id {"graph": name}."""
+    label = {"aria-label": f"Export the figure {name}"}
+    button = dmc.Button("Export", id={"share": name}, size="compact-xs", variant="default", **label)
     offered = _ITEMS_OF_RUNS if name == "runs" else _ITEMS
     items = [
         dmc.MenuItem(text, id={"graph": name, "take": kind})
         for kind, text in offered.items()
         if has_code or kind != "code"
     ]
+    return dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")
+
+
+def page_menu(files: Mapping[str, str], graphs: Mapping[str, str]) -> Any:
+    """Return one menu for a whole page.
+
+    `files` has the path of each download by its text, and `graphs` the title of each by its name.
+    """
+    items = [
+        dmc.MenuItem(text, href=prefix.address(path), refresh=True) for text, path in files.items()
+    ]
+    first = next(iter(graphs), "")
+    if first:
+        items.append(dmc.MenuItem(_ITEMS["link"], id={"graph": first, "take": "link"}))
+    for name, title in graphs.items():
+        items += [dmc.MenuDivider(), dmc.MenuLabel(title)]
+        kinds = [kind for kind in _ITEMS if kind != "link"]
+        items += [dmc.MenuItem(_ITEMS[kind], id={"graph": name, "take": kind}) for kind in kinds]
+    button = dmc.Button("Export", id={"share": first}, variant="default")
     return dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")
 
 

@@ -1,7 +1,7 @@
-"""Links that open the form on the page "Start" with a finished sweep, and the query of that page.
+"""Links that open the page "New sweep" with a finished sweep, and the query of that page.
 
-A page shows `sweep_buttons` beside the results of a folder. `components.warnings_alert` adds the
-`advice_links` to its warnings. Neither starts anything: the form first shows what it will cost.
+A page shows the `change_button` beside the results of a folder, a `change_address` in footnotes,
+and `advice_links` in warnings. None starts anything: the form first shows what it will cost.
 """
 
 from collections.abc import Mapping, Sequence
@@ -25,8 +25,6 @@ from experiments.suite import AUTO
 
 PATH = "/start"
 
-REPEATS_MIN = 3
-"""The fewest repeats that "More repeats" proposes. With fewer, differences may be noise."""
 
 _RESULTS = "paxoscope.results"
 """The key of the `ResultIndex` among the extensions of the Flask application."""
@@ -99,24 +97,29 @@ def connect(app: Dash, results: ResultIndex) -> None:
     app.server.extensions[_RESULTS] = results
 
 
-def sweep_buttons(results: ResultIndex, folder: str) -> list[Any]:
-    """Return the buttons "Run again" and "More repeats" for a finished result folder.
+def change_button(results: ResultIndex, folder: str) -> list[Any]:
+    """Return a list with the button "Change and run", if a folder's sweep can be changed."""
+    if not _can_change(results, folder):
+        return []
+    # The keyboard stops only at the link.
+    button = dmc.Button("Change and run", tabIndex=-1)
+    return [prefix.link(button, FormQuery(folder=folder).address)]
 
-    The list is empty while its sweep is running or unfinished, and if the form cannot be opened.
-    """
-    origin = _origin(results, folder)
+
+def change_address(results: ResultIndex, folder: str, change: Change) -> str:
+    """Return the address of the form with a change of a folder's sweep, or "" if there is none."""
+    return prefix.address(_query(folder, change).address) if _can_change(results, folder) else ""
+
+
+def _can_change(results: ResultIndex, folder: str) -> bool:
+    """Return whether the sweep of a folder has finished, and the form can be opened with it."""
     running = activity.running_commands(results)
     incomplete = [
         *(each.folder for each in running),
         *activity.unfinished_folders(results, running),
     ]
-    if origin is None or any(activity.is_within(folder, other) for other in incomplete):
-        return []
-    repeats = max(REPEATS_MIN, 2 * origin.suite.repeats)
-    return [
-        _button("Run again", FormQuery(folder=folder)),
-        _button("More repeats", _query(folder, {"repeats": repeats})),
-    ]
+    is_complete = not any(activity.is_within(folder, other) for other in incomplete)
+    return is_complete and _origin(results, folder) is not None
 
 
 def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
@@ -170,8 +173,3 @@ def _change_in_words(change: Change) -> str:
         elif value != AUTO:
             parts.append(f"{key} = {with_unit(key, value)}")
     return f"Open the form with {' or '.join(parts)}"
-
-
-def _button(text: str, query: FormQuery) -> Any:
-    # The keyboard stops only at the link.
-    return prefix.link(dmc.Button(text, variant="default", h=32, tabIndex=-1), query.address)

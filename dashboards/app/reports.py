@@ -1,4 +1,4 @@
-"""Adds the routes from which a reader downloads the HTML report of a result folder.
+"""Adds the routes from which a reader downloads the report and the table of a result folder.
 
 The report is rendered for each request. In an address, a folder is named by its path relative to
 the root, which itself has the name ".".
@@ -8,15 +8,19 @@ from io import BytesIO
 from pathlib import Path
 
 from dash import Dash
-from flask import Response, send_file
+from flask import Response, request, send_file
 
+from dashboards.app.figure_table import to_csv
 from dashboards.app.result_index import ResultIndex
+from dashboards.paper.tables import result_table, to_latex
 from dashboards.report import folder_report
+from experiments.errors import InputError
+from experiments.results.comparison.frame import as_frame
 from experiments.results.storage.store import ResultsError
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Serve the reports at the addresses of `components.report_link`."""
+    """Serve the files at `components.report_address` and `components.table_address`."""
 
     def send_report(name: str) -> Response:
         try:
@@ -25,13 +29,25 @@ def connect(app: Dash, results: ResultIndex) -> None:
             page = folder_report.render(folder)
         except ResultsError as error:
             return Response(f"{error}\n", status=404, mimetype="text/plain")
-        file_name = "-".join(["paxoscope", *Path(name).parts])
-        return send_file(
-            BytesIO(page.encode()),
-            mimetype="text/html",
-            as_attachment=True,
-            download_name=f"{file_name}.html",
-        )
+        return _download(page, name, "html")
 
+    def send_table(ending: str) -> Response:
+        name = request.args.get("folder", "")
+        try:
+            choices = request.args.get("subject", ""), request.args.get("measure", "")
+            table = results.study(name).table(*choices)
+        except InputError as error:
+            return Response(f"{error}\n", status=404, mimetype="text/plain")
+        text = to_csv(as_frame(table)) if ending == "csv" else to_latex(result_table(table))
+        return _download(text, name, ending)
+
+    app.server.add_url_rule("/table.<any(csv, tex):ending>", view_func=send_table)
     app.server.add_url_rule("/report/<path:name>", view_func=send_report)
     app.server.add_url_rule("/report/", defaults={"name": "."}, view_func=send_report)
+
+
+def _download(text: str, name: str, ending: str) -> Response:
+    """Return a file that is named after its folder."""
+    file_name = "-".join(["paxoscope", *Path(name).parts])
+    content = BytesIO(text.encode())
+    return send_file(content, as_attachment=True, download_name=f"{file_name}.{ending}")

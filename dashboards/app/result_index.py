@@ -19,7 +19,6 @@ from flask import g, has_app_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
-from dashboards.findings import Findings, find
 from experiments.analysis.result_checks import (
     COLUMNS,
     MIXED_FRAMES,
@@ -28,6 +27,7 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
+from experiments.overview.study import Study
 from experiments.reproduction.figures import FIGURES
 from experiments.results import suite_order
 from experiments.results.comparison.variation import rows_of
@@ -80,8 +80,8 @@ class _CachedFolder:
         return points.set_axis(ids).astype(as_python_strings).copy()
 
     @cached_property
-    def findings(self) -> Findings:
-        return find(self.runs, self.points, self._folder)
+    def study(self) -> Study:
+        return Study(self.runs, self._folder, self.points, self.warnings)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -146,9 +146,9 @@ class ResultIndex:
         """
         return _concat(folder.points for folder in self._read_all(names))
 
-    def findings(self, name: str) -> Findings:
-        """Return the findings of a folder. Raises ResultsError if it cannot be read."""
-        return self._read(name).findings
+    def study(self, name: str) -> Study:
+        """Return the study of a folder. Raises ResultsError if it cannot be read."""
+        return self._read(name).study
 
     def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
         """Return what `compute` returns, cached by `key` until a folder in `names` changes."""

@@ -37,7 +37,8 @@ from dashboards.app import (
 from dashboards.app.access import Access
 from dashboards.app.components import error_alert, skipped_links
 from dashboards.app.following import Change
-from dashboards.app.pages import design, findings, live, paper, playground, run, so_far, start
+from dashboards.app.pages import design, live, paper, playground, run, so_far, start
+from dashboards.app.pages import results as results_page
 from dashboards.app.pages.runs import current_run
 from dashboards.app.pages.runs import page as runs
 from dashboards.app.result_index import ResultIndex
@@ -57,7 +58,7 @@ class Page(NamedTuple):
 
 
 PAGES = {
-    "/": Page("Results", so_far.findings_layout, follows=Change.RUNS, lists_folders=True),
+    "/": Page("Results", so_far.results_layout, follows=Change.RUNS, lists_folders=True),
     start.PATH: Page("New sweep", start.layout),
     "/runs": Page("Runs", runs.layout, lists_folders=True),
     "/run": Page("Run", run.layout, in_navigation=False),
@@ -116,7 +117,7 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     layout.connect(app)
     export.connect(app)
     manual.connect(app)
-    for page in (findings, design, playground, runs, current_run, paper, reports, start, live):
+    for page in (results_page, design, playground, runs, current_run, paper, reports, start, live):
         page.connect(app, results)
     activity_bar.connect(app, results)
     form_links.connect(app, results)

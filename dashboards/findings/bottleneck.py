@@ -11,12 +11,12 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.comparison import limits_of
 from dashboards.style import theme
 from experiments.results.bottlenecks.host_resources import (
     RESOURCE_OF_USAGE,
     has_real_hosts,
     is_real,
+    limits_of,
 )
 from experiments.results.bottlenecks.limit_detection import doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words

@@ -1,22 +1,16 @@
-"""Chooses the headline and the figures for a set of results, from a table of questions.
+"""Chooses the figures that follow the first screen, from a table of questions.
 
-Each figure has a test `suits(points)`, such as whether there were faults. These tests reveal which
-of the `QUESTIONS` a study was meant to answer.
-
-`answer` writes the headline for the first such question. `of_report` collects the figures of all
-such questions, and `of_paper` adapts that list to a paper. Results without a specific question get
-a headline on their throughput, and the `GENERAL` figures.
+Each figure has a test `suits(points)`, such as whether there were faults. `of_report` collects the
+figures of all `QUESTIONS` that suit, and `of_paper` adapts that list to a paper. Results without a
+specific question get the `GENERAL` figures.
 """
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.findings import delays, headline
-from dashboards.findings.designs import compare_designs
-from dashboards.findings.study import Fact, Findings, Study
 from dashboards.plots import latency, open_loop, throughput, tuning
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.designs import designs
@@ -35,66 +29,33 @@ Plots = Sequence[theme.Plot[...]]
 
 
 class Question(NamedTuple):
-    """A question that an experiment can ask, with its answer in words and in figures."""
+    """A question that an experiment can ask, with the figures that answer it."""
 
     text: str
     """The question itself. It documents the table, and is not shown to users."""
-    answer: Callable[[Study], Findings | None] = lambda _: None
-    """Writes the headline, or returns None if it cannot. By default, only figures answer."""
     figures: Plots = ()
     """The main figures. A study asks this question if one of them suits its points."""
     asides: Plots = ()
     """Further figures. A report shows those that suit, even if the question is not asked."""
-    is_always_asked: bool = False
-    """Whether to try `answer` even if no main figure suits."""
-
-
-def _after_faults(study: Study) -> Findings:
-    """Report the faults, and then the points without faults, if there are any."""
-    findings = delays.after_faults(study)
-    fault_free = study.points[study.points["faults"] == ""]
-    if fault_free.empty:
-        return findings
-    runs = study.runs[study.runs["faults"] == ""]
-    other = answer(Study.of(runs, fault_free, study.folder))
-    fact = Fact("Without faults", other.sentence.removesuffix("."), other.reason, {"faults": ""})
-    return findings._replace(facts=[fact, *findings.facts])
-
-
-def _below_the_peak(study: Study) -> Findings | None:
-    """Report the latencies, and then the peaks that offered loads have shown, if any."""
-    findings = delays.below_the_peak(study)
-    if findings is None or not open_loop.has_offered_loads(study.points):
-        return findings
-    if not any(comparison.gain.is_over_a_peak for comparison in study.comparisons):
-        return findings
-    other = headline.of_throughput(study)
-    fact = Fact("Peak throughput", other.sentence.removesuffix("."), other.reason, {})
-    return findings._replace(facts=[*findings.facts, fact])
 
 
 QUESTIONS = (
     Question(
         "Which way to offload a leader is best, and what does it give up?",
-        answer=compare_designs,
         figures=[designs],
     ),
     Question(
         "How long do clients wait after a fault?",
-        answer=_after_faults,
         figures=[latency.waits_after_faults, costs_of_broken_links, runs_with_faults],
     ),
     Question(
         "Which protocol has the lowest latency in each region of the world?",
-        answer=delays.by_region,
         figures=[latency.latency_by_region, latency.latency_map],
     ),
     Question(
         "What is the latency under a load that does not saturate the hosts?",
-        answer=_below_the_peak,
         figures=[open_loop.latency_at_equal_load],
         asides=[latency.delays],
-        is_always_asked=True,  # The answer itself tests whether the load is that low.
     ),
     Question(
         "Do the simulator and real processes reach the computed capacity of the hosts?",
@@ -103,17 +64,14 @@ QUESTIONS = (
     ),
     Question(
         "How much throughput does offloading the leader gain?",
-        answer=headline.of_throughput,
         figures=[relief],
     ),
     Question(
         "Which protocol has the highest throughput in each workload?",
-        answer=headline.of_throughput,
         figures=[throughput.throughput_by_workload],
     ),
     Question(
         "How do throughput and latency depend on the way in which reads are served?",
-        answer=headline.of_throughput,
         figures=[tuning.readers],
         asides=[tuning.reads_and_writes],
     ),
@@ -129,20 +87,6 @@ BY_CLIENTS = (
 
 GENERAL = (*BY_CLIENTS, usage_of_hosts)
 """The figures for results that ask no specific question."""
-
-
-def answer(study: Study) -> Findings:
-    """Return the headline of a study: the answer to the first question that it asks and answers."""
-    for question in QUESTIONS:
-        figures = _suitable_plots(study.points, question.figures)
-        if not figures and not question.is_always_asked:
-            continue
-        findings = question.answer(study)
-        if findings is not None:
-            illustrations = figures or _suitable_plots(study.points, question.asides)
-            plot = illustrations[0] if illustrations else None
-            return findings._replace(plot=findings.plot or plot)
-    return headline.of_throughput(study)
 
 
 def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[...]]:

@@ -1,152 +1,147 @@
-"""Summarises the results of an experiment: one main sentence, its reason, and some facts.
+"""`Findings`: the comparison table of a suite as a few texts, for programs."""
 
-`find` chooses the runs that count, compares their protocols, and lets `questions.answer` write the
-findings. It then adds the conditions of the measurement, and reports outages and invalid runs.
-"""
-
-import math
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.last_suite import accepted_p99_ms, is_of_last_suite
-from dashboards.findings.measured_conditions import conditions_of
-from dashboards.findings.questions import answer
-from dashboards.findings.study import Findings, Study
-from dashboards.findings.words import name_of, with_names
+from dashboards.findings.illustrations import first_figures
+from dashboards.plots import headline as figures
+from dashboards.plots.compared_pair import Comparison, largest_gain
 from dashboards.plots.designs import designs
-from dashboards.plots.tuning import within_bound
 from dashboards.style import theme
-from dashboards.style.phrases import checked_replies
+from dashboards.style.phrases import count
 from experiments.advice.answer import stored_advice
-from experiments.analysis.wording import sentences
-from experiments.results.comparison.variation import matching
-from experiments.results.estimates.points import POINT, is_valid, varying
-from experiments.results.metrics.health import trouble
-from experiments.results.rows import Run, points_in, runs_in
-from experiments.results.storage.tables import OK
-from experiments.results.word_lists import listed
+from experiments.overview import numbers
+from experiments.overview.headline import headline
+from experiments.overview.names import Names
+from experiments.overview.study import Study
+from experiments.results.bottlenecks.limit_words import limit_in_words
+from experiments.results.comparison.table import REGION, ComparisonTable, Row
+from experiments.results.estimates.estimate import leading
+from experiments.results.estimates.points import is_valid
+from experiments.results.estimates.variants import Variant
+from experiments.results.measures import MEASURES, THROUGHPUT
+from experiments.results.rows import Point, runs_in
+from experiments.results.storage.tables import failure_reason
+
+
+class Fact(NamedTuple):
+    """One result beside the main finding: a row of the comparison table."""
+
+    title: str
+    """What the fact is about, or the conditions under which it holds."""
+    value: str
+    """The result itself, as text."""
+    text: str
+    """An explanation of the result."""
+    settings: Mapping[str, Any]
+    """Settings of the runs that show this fact."""
+
+
+class Findings(NamedTuple):
+    """What a set of results shows, in words. Print it to see all its texts."""
+
+    sentence: str
+    """The main finding: the line that answers the sweep, or else its best row."""
+    reason: str = ""
+    """Why the main finding came about, such as the resource that was saturated. May be empty."""
+    facts: Sequence[Fact] = ()
+    """Further results."""
+    plot: theme.Plot[...] | None = None
+    """The function that draws the figure of `sentence`. None selects the figure of throughput."""
+    conditions: str = ""
+    """The conditions under which the runs were made, in words."""
+    comparison: Comparison | None = None
+    """The comparison of protocols that `sentence` reports. Of several, the one with most gain."""
+    regions: pd.DataFrame | None = None
+    """The latency in each region, if `sentence` is about regions."""
+    runs: pd.DataFrame | None = None
+    """The runs that were compared, if the folder also has runs with earlier settings."""
+    points: Sequence[Point] = ()
+    """The points on which `sentence` rests, if it does not rest on all."""
+    varied: Sequence[str] = ()
+    """The settings across which `sentence` sums up, apart from the protocol."""
+
+    def __repr__(self) -> str:
+        """Return the texts, one a line."""
+        facts = [f"- {fact.title}: {fact.value}. {fact.text}".strip() for fact in self.facts]
+        return "\n".join(filter(None, [self.sentence, self.reason, *facts, self.conditions]))
 
 
 def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
-    """Return the findings of one suite. `points` are `points.aggregate_repeats(runs)`.
-
-    `folder` is the result folder, if known. It may also hold runs of earlier versions of the suite.
-    These are left out, unless the remaining runs compare nothing. Latencies by region are read from
-    the folder, if possible.
-    """
-    findings = _findings_of_advice(points, folder)
-    if findings is None and folder:
-        findings = _findings_of_last_suite(runs, points, folder)
-    if findings is None:
-        findings = _summarise(runs, points, folder)
-    return findings
+    """Return the findings of the `Study` of one suite. `points` are those of the runs."""
+    return findings_of(Study(runs, folder, points))
 
 
-def _findings_of_advice(points: pd.DataFrame, folder: Path | None) -> Findings | None:
-    """Return the answer that `paxoscope advise` has stored in a folder, if there is one."""
-    advice = stored_advice(folder)
-    if advice is None:
-        return None
-    plot = designs if designs.suits(points) else None
-    details = " ".join([*advice.reasons, advice.model_errors]).strip()
-    return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
-
-
-def _findings_of_last_suite(
-    runs: pd.DataFrame, points: pd.DataFrame, folder: Path
-) -> Findings | None:
-    """Return the findings of only the settings that were run last, or None if all runs count."""
-    # A suite with a latency bound usually comes from `paxoscope tune`, all of whose runs count.
-    if len(runs) == 0 or accepted_p99_ms(folder) != math.inf:
-        return None
-    last_runs = runs[is_of_last_suite(runs, folder)]
-    if not 0 < len(last_runs) < len(runs):
-        return None
-    findings = _summarise(last_runs, matching(points, last_runs), folder)
-    if not findings.comparison:
-        return None
-    earlier_count = len(runs) - len(last_runs)
-    noun, verb = ("run", "is") if earlier_count == 1 else ("runs", "are")
-    ignored = f" {earlier_count} {noun} with earlier settings {verb} not compared."
-    return findings._replace(runs=last_runs, conditions=findings.conditions + ignored)
-
-
-def _summarise(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None) -> Findings:
-    """Return the findings of exactly these runs."""
-    # The column `outage` says why the service was down in a run. It is empty if the service worked.
-    if points.empty or (runs.loc[is_valid(runs), "outage"] != "").all():
-        return _explain_failure(runs)
-    p99_ms_max = accepted_p99_ms(folder)
-    points = within_bound(points, p99_ms_max)
-    if points.empty:
-        return Findings(f"No settings have a 99th percentile of at most {p99_ms_max:g} ms.")
-    study = Study.of(runs, points, folder)
-    findings = answer(study)
-    conditions = findings.conditions or conditions_of(findings.points or points_in(points))
-    return findings._replace(
-        reason=sentences(_outages_sentence(points), findings.reason, _lost_points_sentence(runs)),
-        conditions=sentences(
-            conditions, _invalid_runs_sentence(runs), _linearizability_sentence(runs)
-        ),
-        comparison=findings.comparison or next(iter(study.comparisons), None),
+def findings_of(study: Study) -> Findings:
+    """Return the findings of a study, or the answer that `paxoscope advise` has stored for it."""
+    if advice := stored_advice(study.folder):
+        plot = designs if len(study.points) and designs.suits(study.points) else None
+        details = " ".join([*advice.reasons, advice.model_errors]).strip()
+        return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
+    if study.points.empty:
+        return _without_points(study)
+    table = study.table()
+    head = headline(study, table)
+    names = Names(table)
+    main, *_ = first_figures(study, table.question)
+    facts = [_fact(table, names, row) for row in table.rows]
+    comparison = largest_gain(table)
+    return Findings(
+        head.answer or _best_row(table, facts),
+        _limits(names, comparison),
+        facts,
+        plot=None if main.plot is figures.throughput else main.plot,
+        conditions=head.conditions,
+        comparison=comparison,
+        regions=study.regions,
+        runs=None if study.runs is study.all_runs else study.runs,
+        points=[row.cell(table.question.measure).point for row in table.rows],
+        varied=[key for key in table.keys if key != REGION],
     )
 
 
-def _outages_sentence(points: pd.DataFrame) -> str:
-    """Return which points were down in a run; "" if none. Of many, only the first is named."""
-    down = [point for point in with_names(points) if point["outage"]]
-    statements = [f"{name_of(point)} was down in a run: {point['outage']}." for point in down]
-    if len(down) > 2:
-        return f"{statements[0]} So were runs of {len(down) - 1} more points."
-    return " ".join(statements)
+def _without_points(study: Study) -> Findings:
+    if is_valid(study.runs).any():
+        return Findings(f"No settings have a 99th percentile of at most {study.p99_ms_max:g} ms.")
+    reasons = dict.fromkeys(map(failure_reason, runs_in(study.runs)))
+    return Findings("No run is valid, so there is nothing to compare.", "\n".join(reasons))
 
 
-def _explain_failure(runs: pd.DataFrame) -> Findings:
-    """Say what went wrong if the service worked in no run. An unsafe run is named first."""
-    no_valid_run = "No run is valid, so there is nothing to compare."
-    if runs.empty:
-        return Findings(no_valid_run)
-    run = max(runs_in(runs), key=_severity)
-    name = theme.protocol_name(run["protocol"])
-    why_down = trouble(run)
-    all_failed = f"The service worked in none of the {len(runs)} runs." if len(runs) > 1 else ""
-    if run["outcome"] == OK and run["safety"] != OK:
-        # The column `safety` reads "not linearizable: VIOLATION. PROOF".
-        violation, _, proof = run["safety"].removeprefix("not linearizable: ").partition(". ")
-        outage = f"{why_down[0].upper()}{why_down[1:]}." if why_down else ""
-        reason = sentences(outage, proof)
-        return Findings(f"{name} was unsafe: {violation}.", reason, conditions=all_failed)
-    if why_down:
-        return Findings(f"{name} was down: {why_down}.", conditions=all_failed)
-    return Findings(no_valid_run, f"{name}: {run['outcome']}.")
+def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
+    measure = table.question.measure
+    phrases = [names.phrase(key, value) for key, value in row.settings.items()]
+    value = f"{numbers.cell_text(row.cell(measure))} {MEASURES[measure].unit}"
+    text = ""
+    if row.baseline and (ratio := table.against_protocol(row)) and ratio.has_number:
+        baseline = names.contender(row.baseline.contender)
+        name = numbers.measure_name(measure)
+        text = f"That is {numbers.ratio_text(ratio)} the {name} of {baseline}."
+    # Runs have the values that a search has chosen, and no region of their own.
+    point: Mapping[str, Any] = row.highest
+    settings = {key: point[key] for key in row.settings if key != REGION}
+    settings["protocol"] = Variant.named(row.protocol).protocol
+    return Fact(", ".join([names.contender(row.contender), *phrases]), value, text, settings)
 
 
-def _severity(run: Run) -> tuple[bool, bool]:
-    """Return a key by which unsafe runs are the highest, and then those that were down."""
-    return run["safety"] not in ("", OK), bool(run["outage"])
+def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
+    measure = table.question.measure
+    points = [row.cell(measure).point for row in table.rows]
+    best, *tied = leading(points, measure)
+    fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
+    others = f", level with {count([len(tied)], 'other row')}" if tied else ""
+    superlative = "highest" if measure == THROUGHPUT else "lowest"
+    return (
+        f"The {superlative} {numbers.measure_name(measure)} is {fact.value}: {fact.title}{others}."
+    )
 
 
-def _invalid_runs_sentence(runs: pd.DataFrame) -> str:
-    """Return how many runs are left out, if any. After faults, these may be the worst ones."""
-    invalid = int((~is_valid(runs)).sum())
-    return f"Invalid runs do not count: {invalid} of {len(runs)}." if invalid else ""
-
-
-def _lost_points_sentence(runs: pd.DataFrame) -> str:
-    """Return which protocols have points without a valid run, about which nothing is claimed."""
-    valid = is_valid(runs)
-    if valid.all():
-        return ""
-    has_valid_run = valid.groupby([runs[key] for key in varying(runs, POINT)]).transform("any")
-    names = listed(map(theme.protocol_name, sorted(set(runs.loc[~has_valid_run, "protocol"]))))
-    return f"This leaves out the points of {names} that have no valid run." if names else ""
-
-
-def _linearizability_sentence(runs: pd.DataFrame) -> str:
-    """Return how many replies were checked for linearizability, if any."""
-    valid = runs[is_valid(runs)]
-    # `linearizability_checked` is the share of a run's `completed` requests that was checked.
-    checked = (valid["linearizability_checked"] * valid["completed"]).sum()
-    share = checked / valid["completed"].sum() if checked > 0 else 0
-    return f"The linearizability check covered {checked_replies(share)}." if share else ""
+def _limits(names: Names, comparison: Comparison | None) -> str:
+    points = (comparison.slower, comparison.faster) if comparison else ()
+    return " ".join(
+        f"{names.phrase('protocol', point['protocol'])} was limited by {limit}."
+        for point in points
+        if (limit := limit_in_words(point))
+    )

@@ -7,18 +7,18 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from dashboards.findings import listed
-from dashboards.findings.measured_conditions import regions_of_clients
+from dashboards.paper.setup_words import regions_of_clients
 from dashboards.paper.wording import for_each, protocol_names
-from dashboards.plots.world_map import place_name
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, percent, span, values
-from dashboards.style.setting_labels import defaults
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
+from experiments.overview.places import place_name
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.metrics.host_usage import has_single_leader
 from experiments.results.rows import runs_in
+from experiments.results.word_lists import listed
+from experiments.suite.defaults import defaults
 from experiments.suite.run_config import DECLARED, Trait, settings_with
 
 _CPU_COSTS = settings_with(Trait.CPU_COST)

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 
 import pandas as pd
 
-from dashboards.findings import listed
 from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style.phrases import checked_replies, kind_of_intervals, values
@@ -27,6 +26,7 @@ from experiments.results.estimates.precision import (
 )
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.rows import runs_in
+from experiments.results.word_lists import listed
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "peak_role")

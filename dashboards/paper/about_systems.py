@@ -9,20 +9,20 @@ from collections.abc import Iterator
 
 import pandas as pd
 
-from dashboards.findings import listed
 from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, protocol_names
-from dashboards.style import theme
 from dashboards.style.phrases import count, values
 from experiments.results.bottlenecks.host_resources import are_real, has_real_hosts, own_capacities
 from experiments.results.rows import runs_in
+from experiments.results.storage.presentations import protocol_name
+from experiments.results.word_lists import listed
 
 
 def versions(runs: pd.DataFrame) -> str:
     """List the real systems among the runs, each with its citation and its versions."""
     versions_by_system = runs[are_real(runs)].groupby("protocol")["system_version"]
     return listed(
-        f"{theme.protocol_name(str(name))}{cite(str(name))} (version {values(system_versions)})"
+        f"{protocol_name(str(name))}{cite(str(name))} (version {values(system_versions)})"
         for name, system_versions in versions_by_system
     )
 

@@ -14,16 +14,17 @@ from pathlib import PurePath
 
 import pandas as pd
 
-from dashboards.findings import listed
 from dashboards.paper.message_sizes import SIZES
 from dashboards.paper.references import cite
 from dashboards.paper.wording import for_each, protocol_names
-from dashboards.style.phrases import READS, count, either, percent, span, values
-from dashboards.style.setting_labels import defaults
+from dashboards.style.phrases import count, either, percent, span, values
+from experiments.overview.setting_words import READS
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.metrics.trace_mix import trace_mix
 from experiments.results.rows import runs_in
 from experiments.results.storage import presentations
+from experiments.results.word_lists import listed
+from experiments.suite.defaults import defaults
 from experiments.suite.run_config import config_of
 
 _MIX = ["kv_get_fraction", "kv_reads", "kv_writes"]

@@ -14,14 +14,15 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.measured_conditions import (
+from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
+from dashboards.paper.about_workload import read_paths_in_words, workload_name
+from dashboards.paper.setup_words import (
     BESIDE_HOST_0,
     has_clients_beside_host_0,
     hosts_of,
     where_clients_were,
 )
-from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
-from dashboards.paper.about_workload import read_paths_in_words, workload_name
+from dashboards.paper.tables import measure_titles
 from dashboards.paper.wording import protocol_names, sentence
 from dashboards.plots.catalogue import entry_of
 from dashboards.plots.curves import at_lowest_load, size_name, varies
@@ -32,38 +33,35 @@ from dashboards.plots.relief import baseline_protocol, low_load_points
 from dashboards.plots.view import View
 from dashboards.style import theme
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
-from dashboards.style.setting_labels import noun
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
+from experiments.overview.footnotes import footnotes
+from experiments.overview.setting_words import noun
+from experiments.overview.study import Study
+from experiments.results.comparison.table import REGION
 from experiments.results.comparison.variation import KEYS
-from experiments.results.estimates.estimate import Estimate
 from experiments.results.estimates.peaks import BELOW, has_peaks
 from experiments.results.estimates.points import aggregate_repeats, is_valid
-from experiments.results.measures import MEAN_LATENCY, WAIT, in_tables
-from experiments.results.rows import points_in, runs_in
+from experiments.results.measures import MEAN_LATENCY, WAIT
+from experiments.results.rows import runs_in
+from experiments.results.storage.presentations import protocol_name
 
 
-def of_table(runs: pd.DataFrame) -> str:
-    """Return the caption of the table of results.
+def of_table(study: Study) -> str:
+    """Return the caption of the table of results, with the meaning of its marks.
 
     The caption is made from the runs. The description of their suite may be wrong, because the
     settings of a suite can be overridden.
     """
-    valid = runs[is_valid(runs)]
-    text = f"Throughput and latency of {protocol_names(valid)}. {_setup_sentence(valid)}"
-    points = aggregate_repeats(valid)
-    if intervals := kind_of_intervals(points):
-        text += f" Each number is the median of the repeats, with {intervals} in parentheses."
-    cells = [
-        Estimate.of(point, measure.column)
-        for point in points_in(points)
-        for measure in in_tables(valid)
-    ]
-    if any(cell.is_lower_bound for cell in cells):
-        text += " A value is only a lower bound if requests were still waiting when the load ended."
-    if any(cell.is_overloaded for cell in cells):
-        text += " An overloaded system has no steady latency, which a dash marks."
-    return text
+    table = study.table()
+    valid = study.runs[is_valid(study.runs)]
+    parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
+    if intervals := kind_of_intervals(table.points):
+        parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
+    if (table.points["overloaded"] > 0).any():
+        parts.append("An overloaded system has no steady latency, which a dash marks.")
+    notes = footnotes(study, table, table.unfolded, list(measure_titles(table)))
+    return " ".join([*parts, *(f"{note.mark} {note.text}" for note in notes)])
 
 
 def of_figure(
@@ -109,7 +107,7 @@ def _axes_sentence(figure: go.Figure) -> str:
         return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
 
     x = names("x_title")
-    relation = f"against {x}" if x else f"by {noun(facts['x'])}"
+    relation = f"against {x}" if x else f"by {noun(facts['x'] or REGION)}"
     return sentence(f"{names('y_title')} {relation}")
 
 
@@ -172,7 +170,7 @@ def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
 
 
 _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
-    "baseline": lambda runs: theme.protocol_name(baseline_protocol(runs)),
+    "baseline": lambda runs: protocol_name(baseline_protocol(runs)),
     "delays": _delays_phrase,
     "drawn_load": _drawn_load_phrase,
     "faults": _faults_sentence,

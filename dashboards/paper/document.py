@@ -9,24 +9,21 @@ import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import accepted_p99_ms, find
+from dashboards.findings.illustrations import Illustration, first_figures
 from dashboards.findings.questions import of_paper
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.plots import headline, throughput
-from dashboards.plots.scatter import custom
-from dashboards.report import figures
-from dashboards.report.failures import Failure
-from dashboards.report.illustrations import figures_of_sweep
+from dashboards.plots.failures import Failure
 from dashboards.style import theme
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.errors import InputError
-from experiments.results.estimates.points import aggregate_repeats
+from experiments.overview.study import Study
+from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.storage import store
 from experiments.results.storage.atomic_files import make_folder, replace_files
 from experiments.results.storage.bundle import PAPER
@@ -36,8 +33,6 @@ LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "refer
 
 _TEXT_WIDTH_MAX_CM = 19
 
-_FILE_NAMES: Mapping[theme.Plot[...], str] = {headline.throughput: "throughput", custom: "latency"}
-"""The figures that a paper takes from the findings of a sweep."""
 
 _THROUGHPUT_BY: Mapping[str, theme.Plot[...]] = {
     "clients": throughput.throughput_by_clients,
@@ -71,56 +66,37 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
 
     Raises InputError if there is no valid run, or no browser to draw with.
     """
-    runs = store.runs(folder)
+    study = Study(store.runs(folder), folder)
+    if not is_valid(study.runs).any():
+        raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     figure_by_name, caption_by_name = {}, {}
-    for name, figure, caption in _figures(folder, runs):
+    for name, figure, caption in _figures(study):
         figure_by_name[name], caption_by_name[name] = figure, caption
     make_folder(out)
     float_by_name = _save_images(figure_by_name, out, width_cm)
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
     texts = {
-        LATEX_FILE: f"{head}\n{_latex_document(folder, runs, caption_by_name, float_by_name)}",
-        MARKDOWN_FILE: _markdown_document(folder, runs, caption_by_name),
-        REFERENCES_FILE: references.bibtex(cited(runs)),
+        LATEX_FILE: f"{head}\n{_latex_document(study, caption_by_name, float_by_name)}",
+        MARKDOWN_FILE: _markdown_document(study, caption_by_name),
+        REFERENCES_FILE: references.bibtex(cited(study.runs)),
     }
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
 
-def _figures(folder: Path, runs: pd.DataFrame) -> Iterator[tuple[str, go.Figure, str]]:
+def _figures(study: Study) -> Iterator[tuple[str, go.Figure, str]]:
     """Yield the name of each figure's file, the figure and its caption."""
-    points = aggregate_repeats(runs)
-    plots = of_paper(points, accepted_p99_ms(folder))
-    if not plots:
-        raise InputError(f"{folder}: no run is valid, so there is nothing to write")
-    findings = find(runs, points, folder)
-    if findings.plot and findings.plot not in plots:
-        plots.insert(0, findings.plot)
-    if findings.varied:
-        of_sweep, further = figures_of_sweep(findings, points, plots)
-        compared = runs if findings.runs is None else findings.runs
-        for each in of_sweep:
-            same = _THROUGHPUT_BY.get(each.options.get("x", ""))
-            if each.plot is findings.plot:
-                yield _usual_figure(each.plot, folder, runs)
-            elif each.plot is headline.throughput and same and same in plots:
-                further = [plot for plot in further if plot is not same]
-                yield _usual_figure(same, folder, runs)
-            elif each.plot in _FILE_NAMES:
-                figure = each.draw(folder, runs, points, findings)
-                if isinstance(figure, Failure):
-                    raise InputError(f"{folder}: {figure.heading}. {figure.reason}")
-                caption = captions.of_figure(each.plot, figure, compared, has_own_axes=True)
-                yield _FILE_NAMES[each.plot], figure, caption
-        plots = further
-    for plot in plots:
-        yield _usual_figure(plot, folder, runs)
-
-
-def _usual_figure(
-    plot: theme.Plot[...], folder: Path, runs: pd.DataFrame
-) -> tuple[str, go.Figure, str]:
-    figure = figures.draw(plot, folder, runs)
-    return plot.__name__, figure, captions.of_figure(plot, figure, runs)
+    question = study.table().question
+    first = [each.plot for each in first_figures(study, question)]
+    further = of_paper(aggregate_repeats(study.runs), study.p99_ms_max)
+    if _THROUGHPUT_BY.get(headline.place(study.points, question).x) in further:
+        first = [plot for plot in first if plot is not headline.throughput]
+    for plot in [*first, *further]:
+        figure = Illustration(plot).draw(study)
+        if isinstance(figure, Failure):
+            raise InputError(f"{study.folder}: {figure.heading}. {figure.reason}")
+        is_along_subject = plot in (headline.throughput, headline.latency)
+        caption = captions.of_figure(plot, figure, study.runs, has_own_axes=is_along_subject)
+        yield plot.__name__, figure, caption
 
 
 def _save_images(
@@ -144,27 +120,27 @@ def _save_images(
 
 
 def _latex_document(
-    folder: Path,
-    runs: pd.DataFrame,
+    study: Study,
     caption_by_name: Mapping[str, str],
     float_by_name: Mapping[str, str],
 ) -> str:
     """Return the methods, the table and the figures as LaTeX."""
-    table = _latex_float("table*", to_latex(result_table(runs)), captions.of_table(runs))
+    table = _latex_float("table*", to_latex(result_table(study.table())), captions.of_table(study))
     figure_blocks = (
         _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
         for name in caption_by_name
     )
-    return "\n".join([f"{methods(runs, LATEX, folder)}\n", table, *figure_blocks])
+    return "\n".join([f"{methods(study.runs, LATEX, study.folder)}\n", table, *figure_blocks])
 
 
-def _markdown_document(folder: Path, runs: pd.DataFrame, caption_by_name: Mapping[str, str]) -> str:
+def _markdown_document(study: Study, caption_by_name: Mapping[str, str]) -> str:
     """Return the methods, the table and the figures as Pandoc's Markdown."""
-    table = f"{to_markdown(result_table(runs))}\n: {markdown_text(captions.of_table(runs))}\n"
+    caption = markdown_text(captions.of_table(study))
+    table = f"{to_markdown(result_table(study.table()))}\n: {caption}\n"
     figure_blocks = (
         f"![{markdown_text(caption_by_name[name])}]({name}.pdf)\n" for name in caption_by_name
     )
-    return "\n".join([f"{methods(runs, MARKDOWN, folder)}\n", table, *figure_blocks])
+    return "\n".join([f"{methods(study.runs, MARKDOWN, study.folder)}\n", table, *figure_blocks])
 
 
 def _results_stamp(folder: Path) -> str:

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards.findings import listed
 from dashboards.paper import (
     about_hosts,
     about_measurement,
@@ -22,12 +21,13 @@ from dashboards.paper import (
 from dashboards.paper.message_sizes import with_message_sizes
 from dashboards.paper.references import Language, cite
 from dashboards.paper.wording import for_each, protocol_names
-from dashboards.style import theme
 from dashboards.style.phrases import count, values
-from dashboards.style.setting_labels import defaults
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.estimates.points import is_valid
 from experiments.results.estimates.variants import has_groups
+from experiments.results.storage.presentations import protocol_name
+from experiments.results.word_lists import listed
+from experiments.suite.defaults import defaults
 from experiments.suite.revisions import RAFT_PROTOCOLS
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
@@ -74,7 +74,7 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
     replicas = count(runs["replicas"], "replica")
     real_systems = about_systems.versions(runs)
     if names:
-        protocols = listed(f"{theme.protocol_name(name)}{cite(name)}" for name in names)
+        protocols = listed(f"{protocol_name(name)}{cite(name)}" for name in names)
         yield f"We measured {protocols} with {replicas}, as implemented in {paxoscope}."
     if real_systems and names:
         yield f"The same clients drove the real {real_systems}."

@@ -12,12 +12,13 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.findings import figures
 from dashboards.paper import captions
+from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name
 from dashboards.plots.grid import facts_of
 from dashboards.plots.scatter import custom, label_by_folder
 from dashboards.plots.view import View
-from dashboards.report import figures
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.suite.overrides import selection
@@ -66,7 +67,8 @@ class Recipe:
         if not (records_its_runs or has_own_caption):
             return plot.caption  # The figure may show only some runs, so no setup can be stated.
         runs = self.runs[View(where=self.options.get("where", {})).is_shown(self.runs)]
-        has_own_axes = plot is custom or "x" in self.options or "percentile" in self.options
+        is_along_subject = plot in (custom, headline.throughput, headline.latency)
+        has_own_axes = is_along_subject or "x" in self.options or "percentile" in self.options
         return captions.of_figure(plot, figure, runs, has_own_axes=has_own_axes)
 
     def command(self, *further: str) -> str:

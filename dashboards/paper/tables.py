@@ -1,58 +1,116 @@
 """Writes tables for papers, with units in the header, aligned numbers, and confidence intervals.
 
-`result_table` makes a DataFrame with a row for each point. Its measured cells are `Estimate`s: the
-median over the runs of the point, with an interval. `to_latex` and `to_markdown` format such a
-table, after each column has become a `_Column` of texts. In these texts, the sign `AT_LEAST` (≥)
-precedes a number that is only a lower bound.
+`result_table` makes a DataFrame of the comparison table, whose measured cells are `Marked`.
+`to_latex` and `to_markdown` format such a table, after each column has become a `_Column` of texts.
 """
 
 import math
 from collections.abc import Iterable, Sequence
 from numbers import Real
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
-from dashboards.plots.curves import size_name
-from dashboards.style import setting_labels, theme
 from dashboards.style.markup import latex_text, markdown_text
-from experiments.results.comparison.variation import SETTINGS, swept_settings
-from experiments.results.estimates.estimate import AT_LEAST, MISSING_VALUE, Estimate
+from experiments.overview import setting_words
+from experiments.overview.names import Names
+from experiments.overview.numbers import measure_heading
+from experiments.results.comparison.cells import TIE, WARNED, Cell, Ratio
+from experiments.results.comparison.table import ComparisonTable
+from experiments.results.comparison.variation import LOADS, is_quantity, swept_settings
+from experiments.results.estimates.estimate import (
+    AT_LEAST,
+    AT_MOST,
+    MISSING_VALUE,
+    Estimate,
+    format_significant,
+)
 from experiments.results.estimates.intervals import Interval
-from experiments.results.estimates.points import is_valid, medians
-from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
-from experiments.results.rows import points_in
-from experiments.results.suite_order import in_order
+from experiments.results.rows import cell, points_in
+from experiments.suite import SHOWN_CHOICES
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
 """Measures for which a paper has no room."""
 
+_RELATIONS = {AT_LEAST: r"\geq ", AT_MOST: r"\leq ", TIE: r"\approx "}
+"""The marks that stand before a number, as siunitx takes them."""
 
-def result_table(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the results of each point: its varied settings, then an `Estimate` of each measure.
+_IN_SIUNITX = str.maketrans({**_RELATIONS, MISSING_VALUE: "{--}"})
+_IN_REMARKS = str.maketrans({"\N{EN DASH}": "--", WARNED: r"\dag{}"})
 
-    Only valid runs count. The titles of the columns contain their units.
+
+class Marked(NamedTuple):
+    """A number with the marks that the comparison table gives it."""
+
+    estimate: Estimate
+    marks: str
+
+    @classmethod
+    def of(cls, number: Cell) -> Self:
+        """Return a measure."""
+        return cls(number.estimate, number.marks)
+
+    @classmethod
+    def of_ratio(cls, ratio: Ratio | None) -> Self | None:
+        """Return a ratio, without its interval."""
+        if ratio is None or not ratio.has_number:
+            return None
+        times = ratio.times.value
+        return cls(Estimate(times, times, times), ratio.marks)
+
+
+def result_table(table: ComparisonTable) -> pd.DataFrame:
+    """Return a row for each point of a comparison table: its settings, measures and ratios.
+
+    The titles of the columns contain their units.
     """
-    valid = with_variants(runs[is_valid(runs)])
-    keys = ["protocol", *swept_settings(valid, (*SETTINGS, "clients"))]
-    measure_titles = _measure_titles(valid)
-    points = in_order(medians(valid, keys, measure_titles), keys)
-    points = points.assign(protocol=points["protocol"].map(theme.protocol_name))
-    estimates = {title: intervals(points, column) for column, title in measure_titles.items()}
-    # If all throughputs reach 1,000 requests/s, show them in thousands, as the first measure.
-    # Smaller ones keep their unit, because 392 requests/s would read 0.392.
-    if points[THROUGHPUT].min() >= 1e3:
-        throughputs = estimates.pop(measure_titles[THROUGHPUT])
-        in_thousands = throughputs.map(lambda estimate: estimate.per(1e3))
-        estimates = {"Throughput (k requests/s)": in_thousands, **estimates}
-    setting_titles = {key: setting_labels.title(key) for key in keys}
-    setting_titles["request_bytes"] = f"{size_name(valid)} (bytes)"
-    return points[keys].rename(columns=setting_titles).assign(**estimates)
+    rows, question = table.unfolded, table.question
+    names = Names(table)
+    columns: dict[str, Sequence[object]] = {
+        "Protocol": [names.contender(row.contender) for row in rows]
+    }
+    chosen = [key for key in swept_settings(table.points) if key in (*LOADS, *SHOWN_CHOICES)]
+    varied = [each for key in table.keys for each in (key, *question.companions(key))]
+    for key in dict.fromkeys([*varied, *question.contender.companions, *chosen]):
+        title, values = _setting_column(key, [cell(row.highest, key) for row in rows], table)
+        columns[title] = values
+    for measure, title in measure_titles(table).items():
+        columns[title] = [Marked.of(row.cell(measure)) for row in rows]
+    # If all throughputs reach 1,000 requests/s, show them in thousands. Smaller ones keep their
+    # unit, because 392 requests/s would read 0.392.
+    if table.points[THROUGHPUT].min() >= 1e3:
+        columns = dict(map(_in_thousands, columns.items()))
+    for base, ratio_of in names.ratios(rows):
+        columns[f"{measure_heading(question.measure)} ratio (to {base})"] = [
+            Marked.of_ratio(ratio_of(row)) for row in rows
+        ]
+    return pd.DataFrame(columns, dtype=object)
 
 
-def _measure_titles(runs: pd.DataFrame) -> dict[str, str]:
-    """Return the title of each measure that the table shows, by the name of its column."""
+def _setting_column(
+    key: str, values: Sequence[Any], table: ComparisonTable
+) -> tuple[str, Sequence[object]]:
+    """Return the title of a setting and its cells: plain numbers if all have a scale, or words."""
+    heading = setting_words.heading(key, table.points["service"])
+    if all(is_quantity(key, value) for value in values):
+        unit = setting_words.unit(key)
+        return f"{heading} ({unit})" if unit else heading, values
+    texts = setting_words.value_texts(key, set(values))
+    return heading, [texts[value] for value in values]
+
+
+def _in_thousands(column: tuple[str, Sequence[Any]]) -> tuple[str, Sequence[object]]:
+    title, cells = column
+    if title != MEASURES[THROUGHPUT].title:
+        return column
+    scaled = [each._replace(estimate=each.estimate.per(1e3)) for each in cells]
+    return "Throughput (k requests/s)", scaled
+
+
+def measure_titles(table: ComparisonTable) -> dict[str, str]:
+    """Return the title of each measure that a paper shows, by the name of its column."""
+    runs, main = table.points, table.question.measure
     hidden = set(_LEFT_OUT)
     # If reads and writes were measured separately, their medians replace that of all requests.
     if has_own_latencies(runs):
@@ -63,7 +121,7 @@ def _measure_titles(runs: pd.DataFrame) -> dict[str, str]:
             prefix = "Latency " if measure.column.startswith("latency") else ""
             titles[measure.column] = prefix + measure.heading
     titles[THROUGHPUT] = MEASURES[THROUGHPUT].title
-    return titles
+    return titles | {main: titles.get(main, MEASURES[main].title)}
 
 
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
@@ -115,37 +173,48 @@ class _Column(NamedTuple):
 
     title: str
     cells: Sequence[str]
-    intervals: Sequence[str]
-    """The interval of each number, in parentheses. Empty texts if there is none."""
+    """A number may follow one of the `_RELATIONS`."""
+    remarks: Sequence[str]
+    """What follows each number: its other marks, and its interval in parentheses."""
     is_number: bool
 
 
 def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
     """Return a column as texts. Numbers get no commas between their thousands."""
-    # An `Interval` is a bare median with its two ends. As an `Estimate`, it can be formatted.
-    cells = [
-        Estimate(*value) if isinstance(value, Interval) else value for value in values.tolist()
-    ]
+    cells = [_as_marked(value) for value in values.tolist()]
     present = [cell for cell in cells if not _is_missing(cell)]
-    is_number = bool(present) and all(isinstance(cell, Estimate | Real) for cell in present)
+    is_number = bool(present) and all(isinstance(cell, Marked | Real) for cell in present)
     texts = ["" if _is_missing(cell) else _format_cell(cell) for cell in cells]
-    interval_texts = [
-        cell.ends.replace(",", "") if isinstance(cell, Estimate) else "" for cell in cells
-    ]
-    return _Column(str(title), texts, interval_texts, is_number)
+    remarks = [_remarks(cell) if isinstance(cell, Marked) else "" for cell in cells]
+    return _Column(str(title), texts, remarks, is_number)
+
+
+def _as_marked(value: object) -> object:
+    """Return an `Estimate` or a bare `Interval` as `Marked`, and anything else as it is."""
+    if isinstance(value, Interval):
+        value = Estimate(*value)
+    if isinstance(value, Estimate):
+        return Marked(value, AT_LEAST if value.is_lower_bound else "")
+    return value
 
 
 def _is_missing(cell: object) -> bool:
-    if isinstance(cell, Estimate):
+    if isinstance(cell, Marked):
         # An overloaded system has no finite latency, but its cell shows a dash and is not empty.
-        return not (cell.is_overloaded or math.isfinite(cell.value))
+        return not (cell.estimate.is_overloaded or math.isfinite(cell.estimate.value))
     return cell is None or (isinstance(cell, float) and not math.isfinite(cell))
 
 
 def _format_cell(cell: object) -> str:
-    if isinstance(cell, Estimate):
-        return cell.number.replace(",", "")
+    if isinstance(cell, Marked):
+        relation = "".join(mark for mark in cell.marks if mark in _RELATIONS)
+        return relation + format_significant(cell.estimate.value).replace(",", "")
     return f"{cell:.10g}" if isinstance(cell, float) else str(cell)
+
+
+def _remarks(cell: Marked) -> str:
+    marks = "".join(mark for mark in cell.marks if mark not in _RELATIONS)
+    return f"{marks} {cell.estimate.ends.replace(',', '')}".strip()
 
 
 # --- Markdown -----------------------------------------------------------------------------------
@@ -157,7 +226,7 @@ def _markdown_column(column: _Column) -> list[str]:
     if column.is_number:
         cells = [
             f"{number} {interval}" if interval else number
-            for number, interval in zip(column.cells, column.intervals, strict=True)
+            for number, interval in zip(column.cells, column.remarks, strict=True)
         ]
     else:
         cells = [markdown_text(cell) for cell in column.cells]
@@ -175,15 +244,15 @@ def _latex_layout(column: _Column) -> str:
     """Return the specifier of a column for `tabular`.
 
     Numbers go into siunitx's column type S, which aligns their decimal points and must be told
-    their digits. Their intervals go into a second column, one space to the right.
+    their digits. Their remarks go into a second column, one space to the right.
     """
     if not column.is_number:
         return "l"
-    numbers = [cell.removeprefix(AT_LEAST).partition(".") for cell in column.cells]
+    numbers = [cell.lstrip("".join(_RELATIONS)).partition(".") for cell in column.cells]
     whole_digits = max(len(whole) for whole, _, _ in numbers)
     decimal_digits = max(len(decimals) for _, _, decimals in numbers)
-    bound_sign = r"\geq" if any(AT_LEAST in cell for cell in column.cells) else ""
-    interval_column = "@{ }l" if any(column.intervals) else ""
+    bound_sign = r"\geq" if any(cell[:1] in _RELATIONS for cell in column.cells) else ""
+    interval_column = "@{ }l" if any(column.remarks) else ""
     return f"S[table-format={bound_sign}{whole_digits}.{decimal_digits}]{interval_column}"
 
 
@@ -197,21 +266,19 @@ def _split_title(column: _Column) -> tuple[str, str]:
 
 def _latex_head(column: _Column, text: str) -> str:
     """Return a cell of the header. Braces keep siunitx from reading its text as a number."""
-    if any(column.intervals):
+    if any(column.remarks):
         return rf"\multicolumn{{2}}{{c}}{{{latex_text(text)}}}"
     return f"{{{latex_text(text)}}}" if column.is_number else latex_text(text)
 
 
 def _latex_cells(column: _Column) -> Iterable[str]:
-    """Return the cells of a column. With intervals, each text spans two columns of the table."""
+    """Return the cells of a column. With remarks, each text spans two columns of the table."""
     if not column.is_number:
         return map(latex_text, column.cells)
-    cells = [
-        cell.replace(AT_LEAST, r"\geq ").replace(MISSING_VALUE, "{--}") for cell in column.cells
-    ]
-    if not any(column.intervals):
+    cells = [cell.translate(_IN_SIUNITX) for cell in column.cells]
+    if not any(column.remarks):
         return cells
-    interval_texts = [interval.replace("\N{EN DASH}", "--") for interval in column.intervals]
+    interval_texts = [remark.translate(_IN_REMARKS) for remark in column.remarks]
     return map(" & ".join, zip(cells, interval_texts, strict=True))
 
 

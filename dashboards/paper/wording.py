@@ -9,13 +9,13 @@ from typing import Any
 
 import pandas as pd
 
-from dashboards.findings import listed
-from dashboards.style import theme
+from experiments.results.storage.presentations import protocol_name
+from experiments.results.word_lists import listed
 
 
 def protocol_names(runs: pd.DataFrame) -> str:
     """Return the names of the protocols of some runs."""
-    return listed(map(theme.protocol_name, sorted(runs["protocol"].unique())))
+    return listed(map(protocol_name, sorted(runs["protocol"].unique())))
 
 
 def sentence(clause: str) -> str:

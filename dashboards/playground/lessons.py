@@ -16,11 +16,6 @@ release must still show the same play, even if the lesson has changed since. `Le
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
-from experiments.teaching.playground import Script
-
-REQUEST_BYTES = Script().request_bytes
-"""Size of the requests of all lessons."""
-
 
 class Lesson(NamedTuple):
     """A question, and a script to begin with."""

@@ -14,6 +14,7 @@ from typing import Any
 from dashboards.playground.lessons import LESSONS, Lesson
 from dashboards.style import theme
 from experiments.results.storage import presentations
+from experiments.results.storage.presentations import protocol_name
 from experiments.teaching.playground import offered, play, read_script
 
 SCRIPTS = resources.files("dashboards.playground") / "scripts"
@@ -60,7 +61,7 @@ def style() -> str:
 def looks(protocols: Iterable[str]) -> list[dict[str, str]]:
     """Return the name, label and colour of protocols."""
     return [
-        {"name": name, "label": theme.protocol_name(name), "colour": theme.colour(name)}
+        {"name": name, "label": protocol_name(name), "colour": theme.colour(name)}
         for name in protocols
     ]
 

@@ -13,7 +13,7 @@ import plotly.graph_objects as go
 from dashboards.plots.curves import number_duplicates
 from dashboards.plots.hover import hover_text, marker_attributes
 from dashboards.style import theme
-from dashboards.style.markup import figure_text, shorten
+from dashboards.style.markup import figure_text, shorten_apart
 from experiments.results.estimates import variants
 from experiments.results.estimates.estimate import Estimate
 from experiments.results.measures import THROUGHPUT
@@ -29,7 +29,7 @@ _GROUP_NAME_MAX = 36
 def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
     """Shorten and escape users' texts for the column `group`. Different texts stay different."""
     distinct = names.unique()
-    labels = [figure_text(shorten(name, _GROUP_NAME_MAX)) or "none" for name in distinct]
+    labels = [figure_text(name) or "none" for name in shorten_apart(distinct, _GROUP_NAME_MAX)]
     return names.map(dict(zip(distinct, number_duplicates(labels), strict=True)))
 
 

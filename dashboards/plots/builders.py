@@ -8,6 +8,7 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from dashboards.style import theme
+from experiments.overview import setting_words
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.suite.run_config import DECLARED
 
@@ -40,6 +41,8 @@ class Axis:
         """Return the axis of a measure or a setting, by default with the title that it declares."""
         if not title:
             title = MEASURES[column].title if column in MEASURES else DECLARED[column].title
+        if title == column:  # The setting declares none.
+            title = setting_words.heading(column)
         ticks = theme.SI_TICKS if column in _WITH_SI_PREFIXES else theme.PLAIN_TICKS
         return cls(column, title, ticks, is_log or column in _LOGARITHMIC)
 

@@ -6,7 +6,6 @@ figure is that of its function. To add a figure, write the function and add an `
 """
 
 import inspect
-import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -14,12 +13,12 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import Findings, accepted_p99_ms, find, read_regions
-from dashboards.findings.usage import read_load
 from dashboards.plots import headline, latency, model_validation, open_loop, throughput, tuning
+from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf, latency_distribution
 from dashboards.plots.grid import facts_of, with_printed_values
+from dashboards.plots.host_load import compared_settings, read_load
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import AUTOMATIC, View, offered_values
@@ -29,10 +28,13 @@ from dashboards.plots.time_series.events import has_faults, select_runs
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.time_series.partitions import costs_of_broken_links
 from dashboards.plots.time_series.run import run_over_time
+from dashboards.plots.time_series.side_by_side import faults_over_time
 from dashboards.plots.transport_cost import cost_per_curve, transport_costs
 from dashboards.style import theme
-from dashboards.style.setting_labels import phrase
 from experiments.errors import InputError
+from experiments.overview.last_suite import accepted_p99_ms
+from experiments.overview.setting_words import phrase
+from experiments.overview.study import Study, read_regions
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.storage import store
@@ -94,6 +96,8 @@ class Entry(NamedTuple):
     """The test of the points that a filter leaves, if the figure needs less than `suits` asks."""
     follows: Sequence[str] = _LINES
     """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
+    of_study: Callable[[Study], Sequence[Any]] | None = None
+    """Returns what `read` does from a `Study` that the caller has already."""
 
     def suits(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
@@ -118,6 +122,18 @@ class Entry(NamedTuple):
         """Whether it has a `Layout`. Of any other figure, a view can only choose the runs."""
         return "view" in inspect.signature(self.plot).parameters
 
+    def draw_study(self, study: Study, view: View = AUTOMATIC, **options: object) -> go.Figure:
+        """Draw the figure from the runs of a study that count, without computing its points again.
+
+        So markers have the index of the study's points. Raises as `draw` does.
+        """
+        assert study.folder is not None
+        if self.of_study is None:
+            return self.draw(study.folder, study.runs, view, **options)
+        if self.takes_view:
+            options["view"] = view
+        return self.plot(*self.of_study(study), **options)
+
     def draw(
         self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
     ) -> go.Figure:
@@ -134,7 +150,7 @@ class Entry(NamedTuple):
                 raise InputError(f"figure {name!r}: {key} must be left out; {advice}")
         if self.takes_view:
             options["view"] = view
-        if not view.where or (self.takes_view and self.takes_points):
+        if not view.where or (self.takes_view and (self.takes_points or self.of_study)):
             return self.plot(*self.read(folder, runs), **options)
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
@@ -248,28 +264,33 @@ def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [_with_faults(runs)]
 
 
-def read_throughput(
-    folder: Path, runs: pd.DataFrame, found: Findings | None = None
-) -> Sequence[Any]:
-    """Return the arguments of `headline.throughput`. `found` saves a call of `find`."""
-    points = aggregate_repeats(runs)
-    comparison = (found or find(runs, points, folder)).comparison
-    is_tuned = comparison and math.isfinite(accepted_p99_ms(folder))
-    return [comparison, None if is_tuned else points]
+def _of_throughput(study: Study) -> Sequence[Any]:
+    return [None, study.points]
 
 
-def read_host_load(
-    folder: Path, runs: pd.DataFrame, found: Findings | None = None
-) -> Sequence[Any]:
-    """Return the arguments of `headline.host_usage`. `found` is as for `read_throughput`."""
-    points = aggregate_repeats(runs)
-    comparison = (found or find(runs, points, folder)).comparison
-    if comparison is None:
+def _of_host_load(study: Study) -> Sequence[Any]:
+    comparison = largest_gain(study.table())
+    if comparison is None or study.folder is None:
         raise InputError("figure 'host_usage': needs two protocols with equal settings")
-    return [read_load(folder, runs, comparison), headline.compared_settings(comparison, points)]
+    load = read_load(study.folder, study.runs, comparison)
+    return [load, compared_settings(comparison, study.points)]
 
 
-def read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def _study_entry(
+    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], **further: Any
+) -> Entry:
+    """Return the entry of a figure that shows only what counts in the comparison table."""
+
+    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+        study = Study(runs, folder)
+        if study.points.empty:
+            raise InputError(f"figure {plot.__name__!r}: no point is within the latency bound")
+        return of_study(study)
+
+    return Entry(plot, read, of_study=of_study, **further)
+
+
+def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
     """Read the latency by region, which is the only argument of the figures of regions."""
     return [read_regions(folder, runs)]
 
@@ -283,9 +304,23 @@ def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
 
 
 _ENTRIES = (
-    # These two illustrate the headline of a folder. It chooses them, so `suits` is always False.
-    Entry(headline.throughput, read=read_throughput),
-    Entry(headline.host_usage, read=read_host_load),
+    # The first screen of a folder chooses among these, so `suits` is always False.
+    _study_entry(headline.throughput, _of_throughput, options=("subject",)),
+    _study_entry(
+        headline.latency,
+        lambda study: [study.points_by_region],
+        options=("subject",),
+        follows=_LATENCY_LINES,
+    ),
+    _study_entry(headline.longest_wait, lambda study: [study.points], options=("subject",)),
+    Entry(
+        faults_over_time,
+        read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
+        shown=_with_faults,
+        suits_filtered=_has_any_fault,
+        follows=("columns",),
+    ),
+    _study_entry(headline.host_usage, _of_host_load),
     _reproduction_entry(tuning.throughput_by_batch_and_window),
     _reproduction_entry(tuning.ablation, _BARS),
     _reproduction_entry(latency.latency_without_load, _BARS),
@@ -312,11 +347,11 @@ _ENTRIES = (
     ),
     Entry(
         latency.latency_by_region,
-        read=read_by_region,
+        read=_read_by_region,
         also_suits=latency.are_in_regions,
         follows=(*_PANELS, "log_y"),
     ),
-    Entry(latency.latency_map, read=read_by_region, shown=latency.with_most_hosts, follows=()),
+    Entry(latency.latency_map, read=_read_by_region, shown=latency.with_most_hosts, follows=()),
     Entry(transport_costs, read=_read_transport_costs),
     Entry(model_validation.capacity_and_throughput),
     Entry(relief, also_suits=has_relief, suits_filtered=has_gains),

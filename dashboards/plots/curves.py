@@ -18,6 +18,7 @@ import pandas as pd
 
 from dashboards.plots.guides import halo
 from dashboards.style import setting_labels, theme
+from experiments.overview import setting_words
 from experiments.results.comparison.variation import (
     SETTINGS,
     named_by_variants,
@@ -186,7 +187,7 @@ def has_few_settings(points: pd.DataFrame) -> bool:
 
 def size_name(points: pd.DataFrame) -> str:
     """Return the title of `request_bytes`: "Request size", "Record size", or one for both."""
-    items = {setting_labels.sized_item([service]) for service in points["service"].unique()}
+    items = {setting_words.sized_item([service]) for service in points["service"].unique()}
     alternatives = " or ".join(sorted(items, reverse=True))
     return f"{alternatives.capitalize()} size"
 

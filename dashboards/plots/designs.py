@@ -22,15 +22,17 @@ from dashboards.plots.latency import delay_measure_for
 from dashboards.plots.layout import place_settings
 from dashboards.plots.relief import in_order
 from dashboards.plots.traces import measured_line
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import name_faults
+from experiments.overview import setting_words
 from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.estimates.peaks import without_lower_loads
 from experiments.results.estimates.variants import Variant, has_groups, variant_of
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
 from experiments.results.rows import Point, points_in
 from experiments.results.storage import presentations
+from experiments.results.storage.presentations import protocol_name
 
 _SETUP = ("replicas", "request_bytes", "arrival_rate_rps", "profile", "disk")
 """The settings that the title of a panel names, unless all panels share them."""
@@ -106,7 +108,7 @@ def design_name(point: Point) -> str:
     """Return the protocol of a point and its way of offloading, as plain text."""
     variant = Variant.named(variant_of(point))
     way = variant.groups_in_words or presentations.find(variant.protocol).offloading
-    return f"{theme.protocol_name(variant.protocol)} ({way or 'one leader'})"
+    return f"{protocol_name(variant.protocol)} ({way or 'one leader'})"
 
 
 class _DesignOrder(NamedTuple):
@@ -244,7 +246,7 @@ def _title(panel: Panel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
         value, *others = points[key].unique().tolist()
         is_own = not others and varies(all_points[key])
         if value and is_own and key != stated.get(panel.condition):
-            phrases.append(setting_labels.phrase(key, value, points["service"]))
+            phrases.append(setting_words.phrase(key, value, points["service"]))
     title = figure_text(shorten(panel.title, _TITLE_CHARACTERS_MAX))
     setup = wrapped(", ".join(phrases), _SETUP_CHARACTERS_MAX)
     return f'{title}<br><span style="font-size: 11px">{setup}</span>' if phrases else title

@@ -99,7 +99,7 @@ def lines(
     trace names its kind in `meta`, and only the kinds that were drawn are explained.
     """
     x = _x_with_scale(layout, x or setting_axis(layout))
-    measures = [each._replace(y=_y_with_scale(layout, each)) for each in measures]
+    measures = [each._replace(y=_y_with_scale(layout, each, measures)) for each in measures]
     cells = _cells(layout, measures, measures_in)
     is_against_setting = x.column == layout.x
     has_names = is_against_setting and not layout.is_x_numeric
@@ -257,9 +257,13 @@ def _x_with_scale(layout: Layout, x: Axis) -> Axis:
     return replace(x, is_log=x.is_log or is_wide)
 
 
-def _y_with_scale(layout: Layout, shown: Shown) -> Axis:
-    """Return the axis of a measure, with the scale that the view asks for."""
-    return shown.y if layout.view.log_y is None else replace(shown.y, is_log=layout.view.log_y)
+def _y_with_scale(layout: Layout, shown: Shown, measures: Sequence[Shown]) -> Axis:
+    """Return the axis of a measure, with one kind of scale for all that have its title."""
+    if layout.view.log_y is not None:
+        return replace(shown.y, is_log=layout.view.log_y)
+    alike = (each for each in measures if each.y.title == shown.y.title)
+    values = [_telling_values(each.layout or layout, each.y.column) for each in alike]
+    return replace(shown.y, is_log=shown.y.is_log or theme.spans_widely(np.concatenate(values)))
 
 
 def _telling_values(layout: Layout, column: str) -> Any:

@@ -12,9 +12,9 @@ import plotly.graph_objects as go
 from dashboards.plots.curves import busiest
 from dashboards.plots.grid import facts_of
 from dashboards.plots.layout import Layout, View, place_settings
-from dashboards.style import setting_labels
 from dashboards.style.markup import plain_text
 from experiments.errors import InputError
+from experiments.overview import setting_words
 from experiments.results.comparison.variation import LOADS
 from experiments.results.rows import Point, cell, records_of
 
@@ -73,7 +73,7 @@ def load_notes(layout: Layout) -> Iterator[str]:
 
 def _load_phrase(run: Point) -> str:
     key = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
-    return setting_labels.phrase(key, cell(run, key))
+    return setting_words.phrase(key, cell(run, key))
 
 
 def _present(runs: pd.DataFrame, key: str, wanted: Sequence[Any]) -> Sequence[Any]:

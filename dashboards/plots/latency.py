@@ -39,6 +39,7 @@ from dashboards.plots.traces import measured_line, step_line
 from dashboards.style import theme
 from experiments.analysis.fault_words import only_slows
 from experiments.errors import InputError
+from experiments.overview.places import PLACES, place_name
 from experiments.results.bottlenecks.limits import measures_latency
 from experiments.results.comparison.variation import LOADS, usual_load
 from experiments.results.estimates.estimate import SAME_SHARE, leading
@@ -354,11 +355,7 @@ def has_regions(points: pd.DataFrame) -> bool:
 def has_map(points: pd.DataFrame) -> bool:
     """Return whether only protocols and hosts vary, and the places of all regions are known."""
     is_repeated = with_variants(points).duplicated(["protocol", "replicas"]).any()
-    return (
-        are_in_regions(points)
-        and not is_repeated
-        and region_names(points) <= world_map.PLACES.keys()
-    )
+    return are_in_regions(points) and not is_repeated and region_names(points) <= PLACES.keys()
 
 
 @theme.plot(
@@ -370,7 +367,7 @@ def has_map(points: pd.DataFrame) -> bool:
 )
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
-    regions = regions.assign(group=group_names(regions["region"].map(world_map.place_name)))
+    regions = regions.assign(group=group_names(regions["region"].map(place_name)))
     layout = place_settings(regions.set_index("run"), view, x="", directions=["rows"])
     x_axis = theme.categories(layout.points["group"])
     y = Axis("latency_ms_p99", "Latency (ms)", theme.PLAIN_TICKS, is_log=bool(view.log_y))
@@ -417,10 +414,10 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 @theme.plot(
     "Fastest protocol by region",
     "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
-    f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. "
+    f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or perhaps by noise. "
     "Squares are regions with a host.",
     caption="The protocol with the lowest median latency in each region with clients. Protocols "
-    f"tie if they differ by less than {SAME_SHARE:.0%} or their intervals overlap. Squares "
+    f"tie if they differ by less than {SAME_SHARE:.0%} or perhaps by noise. Squares "
     "mark regions with a host. {numbers}",
     suits=has_map,
 )
@@ -447,15 +444,15 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         winners.append(best)
     figure = with_printed_values(world_map.labelled_map(latency_map.title, labels), layout.note)
     return figure.add_scatter(
-        x=[world_map.PLACES[region].longitude for region in labels],
-        y=[world_map.PLACES[region].latitude for region in labels],
+        x=[PLACES[region].longitude for region in labels],
+        y=[PLACES[region].latitude for region in labels],
         mode="markers",
         marker={
             "color": colours,
             "size": 12,
             "symbol": ["square" if cell(point, "has_host") else "circle" for point in winners],
         },
-        hovertext=[world_map.place_name(region) for region in labels],
+        hovertext=[place_name(region) for region in labels],
         hoverinfo="text",
         customdata=[cell(point, "run") for point in winners],
     )

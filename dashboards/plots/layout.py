@@ -13,9 +13,8 @@ marker. `dashboards.plots.facets` draws a `Layout`.
 """
 
 import math
-import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Literal, NamedTuple
@@ -25,9 +24,10 @@ import pandas as pd
 
 from dashboards.plots.curves import Curve, at_lowest_load, number_duplicates
 from dashboards.plots.view import View as View  # noqa: PLC0414 # Callers need both names.
-from dashboards.style import setting_labels, theme
-from dashboards.style.markup import figure_text, shorten
+from dashboards.style import theme
+from dashboards.style.markup import figure_text, shorten_apart
 from experiments.errors import InputError
+from experiments.overview import setting_words
 from experiments.results import suite_order
 from experiments.results.comparison.dimensions import (
     Dimension,
@@ -58,7 +58,6 @@ Direction = Literal["columns", "rows"]
 
 Load = Literal["lowest", "highest"]
 
-_SortKey = Callable[[Any], tuple[Any, ...]]
 
 AUTOMATIC = View()
 """The view of a user who has chosen nothing."""
@@ -74,6 +73,7 @@ _COLUMNS_MAX = 5
 _FIRST_IN_PANELS = (*NAMES, "folder", "faults", "request_bytes", "replicas")
 _FIRST_ON_X = (*LOADS, "replicas", "request_bytes", "batch_bytes_max", "window")
 _UNSAID_IN_LEGENDS = ("tuned", "peak_role", "own_files")
+
 _LABEL_LENGTH_MAX = 72
 
 _AT_PEAKS = "at each peak, with the clients and settings that a search found"
@@ -223,7 +223,7 @@ def place_settings(
 def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
     """Return the values of a setting in some runs or points, as `View.where` takes them."""
     values = as_asked(with_variants(table))[key].unique().tolist()
-    return [_spelled(value) for value in sorted(values, key=_order(table, key))]
+    return [_spelled(value) for value in sorted(values, key=suite_order.sort_key(table, key))]
 
 
 class _Sweep:
@@ -234,6 +234,7 @@ class _Sweep:
         self._asked = asked
         self._services = set(asked["service"]) if "service" in asked else set()
         self._columns: dict[str, list[Any]] = {}
+        self._phrases_by_key: dict[str, dict[Any, str]] = {}
         self._labels: dict[str, dict[Any, str]] = {}
 
     def column(self, key: str) -> list[Any]:
@@ -241,8 +242,8 @@ class _Sweep:
             self._columns[key] = self._asked[key].tolist()
         return self._columns[key]
 
-    def order(self, key: str) -> _SortKey:
-        return _order(self._asked, key)
+    def order(self, key: str) -> suite_order.SortKey:
+        return suite_order.sort_key(self._asked, key)
 
     def values(self, key: str, positions: Iterable[int]) -> list[Any]:
         """Return the distinct values of a setting in some rows, in order."""
@@ -285,7 +286,9 @@ class _Sweep:
         keys = []
         for key in self.in_legend:
             value = self.column(key)[position]
-            if value == "" or (key == "case" and repeats_protocol(value, protocol)):
+            pairs = zip(self.column(PROTOCOL), self.column(key), strict=True)
+            is_unset = value == "" and not any(other for each, other in pairs if each == protocol)
+            if is_unset or (key == "case" and repeats_protocol(value, protocol)):
                 continue
             if key == "case" and letters(name) in letters(value):
                 name = ""  # The case names its protocol.
@@ -294,8 +297,14 @@ class _Sweep:
 
     def _words(self, keys: Sequence[str], position: int) -> str:
         said = [key for key in keys if key != "tuned" or len(keys) == 1]
-        phrases = (setting_labels.phrase(k, self.column(k)[position], self._services) for k in said)
-        return ", ".join(shorten(phrase, _LABEL_LENGTH_MAX) for phrase in phrases)
+        return ", ".join(self._phrases(key)[self.column(key)[position]] for key in said)
+
+    def _phrases(self, key: str) -> Mapping[Any, str]:
+        if key not in self._phrases_by_key:
+            phrases = setting_words.phrases(key, set(self.column(key)), self._services)
+            short = shorten_apart(phrases.values(), _LABEL_LENGTH_MAX)
+            self._phrases_by_key[key] = dict(zip(phrases, short, strict=True))
+        return self._phrases_by_key[key]
 
 
 def _loads_of_searches(
@@ -451,17 +460,3 @@ def _styles(sweep: _Sweep, shown: Sequence[int]) -> dict[tuple[Any, ...], tuple[
 def _spelled(value: Any) -> Any:
     """Return a value as `View.where` takes it."""
     return AUTO if value == CHOSEN else value
-
-
-def _order(table: pd.DataFrame, key: str) -> _SortKey:
-    """Return a sort key for the values of a setting. Texts have the order of the table's suite."""
-    listed = suite_order.positions(table, key)
-    return lambda value: (listed.get(value, len(listed)), _in_order(value))
-
-
-def _in_order(value: Any) -> tuple[Any, ...]:
-    """Return a sort key by which "5 ms" comes before "10 ms", and a peak after all other loads."""
-    if isinstance(value, str):
-        parts = re.split(r"(\d+(?:\.\d+)?)", re.sub(r"(?<=\d),(?=\d{3})", "", value))
-        return [float(part) if index % 2 else part for index, part in enumerate(parts)], value
-    return (math.inf if value == CHOSEN else value,)

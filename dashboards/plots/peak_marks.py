@@ -1,21 +1,20 @@
 """Marks the throughputs that are not known to be peaks, in a figure that also has peaks."""
 
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
 
 import plotly.graph_objects as go
 
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve
-from dashboards.plots.facets import Shown, bars, lines
+from dashboards.plots.facets import Shown, lines
+from dashboards.plots.guides import legend_entry
 from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.comparison.variation import LOADS
 from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import Point
 
 _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
 
@@ -30,18 +29,6 @@ def throughput_lines(
     return lines(title, layout, _MEASURES, notes=notes, **options)
 
 
-def throughput_bars(
-    title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
-) -> go.Figure:
-    """Plot the throughput as `bars` does, with an asterisk where it is no known peak."""
-    if layout.view.log_y:  # Bars need a zero.
-        return throughput_lines(title, replace(layout, is_x_numeric=False), notes, **options)
-    if _needs_marks(layout):
-        notes = [*notes, "* Not known to be a peak."]
-        options["number_of"] = _marked_number
-    return bars(title, layout, _MEASURES, notes=notes, **options)
-
-
 def _needs_marks(layout: Layout) -> bool:
     """Return whether only some points are peaks. Along a load, the curves show that themselves."""
     curves = [curve for panel in layout.panels for curve in panel.curves]
@@ -54,9 +41,9 @@ def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     shape = trace["marker"]["symbol"]
     symbols = [shape if is_peak(point) else f"{shape}-open" for point in curve.records]
     outline = {"width": 2, "color": theme.colour(curve.protocol)}
-    return [trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}]
-
-
-def _marked_number(point: Point) -> str:
-    number = theme.format_si(point[THROUGHPUT])
-    return number if is_peak(point) else f"{number}*"
+    marked = trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}
+    if symbols[0] == shape:
+        return [marked]
+    # The legend would show the first marker, and a hollow one never stands for a protocol.
+    entry = legend_entry(curve.name, marker=trace["marker"], line=trace["line"])
+    return [entry.update(legendgroup=curve.name).to_plotly_json(), marked | {"showlegend": False}]

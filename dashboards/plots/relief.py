@@ -25,12 +25,13 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.comparison.variation import KEYS, Variation
 from experiments.results.estimates.estimate import format_ratio, marked
-from experiments.results.estimates.gains import Gain, Peak, compare_peaks
+from experiments.results.estimates.gains import Gain, Peak, best_of, compare_peaks
 from experiments.results.estimates.peaks import as_asked, has_peaks, with_most_clients
 from experiments.results.estimates.variants import has_groups
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
 from experiments.results.storage import presentations
+from experiments.results.storage.presentations import protocol_name
 
 _SHIPPED = presentations.shipped()
 """The descriptions of the protocols that come with Paxoscope, by name."""
@@ -126,9 +127,9 @@ def gains(points: pd.DataFrame) -> pd.DataFrame:
 
 
 def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Peak]:
-    """Return the row with the highest throughput, and its peak. The load of the points ascends."""
-    name = max(curve, key=lambda each: curve[each][THROUGHPUT])
-    return name, Peak.of_curve(curve[name], last=list(curve.values())[-1])
+    """Return the row that stands for the highest throughput, and its peak."""
+    best = best_of(list(curve.values()))
+    return next(name for name, point in curve.items() if point is best), Peak.of(best)
 
 
 def low_load_layout(points: pd.DataFrame) -> Layout:
@@ -162,7 +163,7 @@ def network_name(mbit_s: float) -> str:
 
 def way(protocol: str) -> str:
     """Return the way in which a protocol offloads its leader, such as "relays", as plain text."""
-    return presentations.find(protocol).offloading or theme.protocol_name(protocol)
+    return presentations.find(protocol).offloading or protocol_name(protocol)
 
 
 def in_order(protocols: Iterable[str]) -> list[str]:

@@ -21,9 +21,10 @@ from dashboards.plots.layout import AUTOMATIC, Layout, Panel, View, place_settin
 from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.style import setting_labels, theme
 from dashboards.style.markup import plain_text
-from dashboards.style.phrases import READS
+from experiments.overview import setting_words
+from experiments.overview.setting_words import READS
+from experiments.overview.study import within_bound
 from experiments.results.comparison.variation import LOADS, swept_settings
-from experiments.results.estimates.estimate import is_at_most
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import varying_settings
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
@@ -53,13 +54,6 @@ _FRONTIER_MEANING = (
 def has_many_settings(points: pd.DataFrame) -> bool:
     """Return whether there are more than 12 curves, as after `paxoscope tune`."""
     return not has_few_settings(points)
-
-
-def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
-    """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
-    if p99_ms_max == math.inf:
-        return points
-    return points[[is_at_most(point, _LATENCY, p99_ms_max) for point in points_in(points)]]
 
 
 @theme.plot(
@@ -131,7 +125,7 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
     yield f"Markers differ in: {', '.join(map(setting_labels.noun, tuned))}."
     for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
         for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
-            phrases = (setting_labels.phrase(key, cell(best, key)) for key in tuned)
+            phrases = (setting_words.phrase(key, cell(best, key)) for key in tuned)
             yield f"Best of {plain_text(curve.name)}: {', '.join(phrases)}."
 
 

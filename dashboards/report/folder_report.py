@@ -6,9 +6,8 @@ or otherwise the results of a suite.
 
 from pathlib import Path
 
-import pandas as pd
-
 from dashboards.report import model_reports, reproduction_report, suite_report
+from experiments.overview.study import Study
 from experiments.results.model.model_errors import VALIDATION_FILE
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.calibration_file import CALIBRATION_FILE
@@ -16,14 +15,14 @@ from experiments.results.storage.reproduction_files import SCORECARD
 from experiments.results.storage.store import REPORT_FILE, RUNS_FILE, result_folder
 
 
-def write(folder: Path, warnings: pd.DataFrame | None = None) -> Path:
+def write(folder: Path, study: Study | None = None) -> Path:
     """Write the report of a folder into it, and return its path. Raises ResultsError.
 
-    `warnings` is the result of `check_results` for the runs of a suite, if the caller has it.
+    `study` is that of the runs of a suite, if the caller has it.
     """
     folder = result_folder(folder)
     path = folder / REPORT_FILE
-    replace_file(path, render(folder, warnings).encode())
+    replace_file(path, render(folder, study).encode())
     return path
 
 
@@ -35,7 +34,7 @@ def update(folder: Path) -> None:
         write(folder)
 
 
-def render(folder: Path, warnings: pd.DataFrame | None = None) -> str:
+def render(folder: Path, study: Study | None = None) -> str:
     """Return the report of a folder. Raises ResultsError."""
     if (folder / CALIBRATION_FILE).is_file():
         return model_reports.render_calibration(folder)
@@ -43,4 +42,4 @@ def render(folder: Path, warnings: pd.DataFrame | None = None) -> str:
         return model_reports.render_validation(folder)
     if (folder / SCORECARD).exists():
         return reproduction_report.render(folder, reproduction_report.available_figures(folder))
-    return suite_report.render_folder(folder, warnings)
+    return suite_report.render_folder(folder, study)

@@ -1,14 +1,21 @@
 """Renders the templates of reports as self-contained HTML pages."""
 
+from collections.abc import Callable
+from typing import Any
+
 import plotly.graph_objects as go
 import plotly.io
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
 from dashboards.playground import player
+from dashboards.plots.failures import Failure
 from dashboards.report import plotly_script
-from dashboards.report.failures import Failure
 from dashboards.style import look, theme
+from experiments.analysis.rule import Change
+from experiments.overview.text_table import TextTable
+from experiments.results.comparison.cells import OPEN, WARNED
+from experiments.results.storage.presentations import protocol_name
 
 PLOTLY_CONFIG = {
     "responsive": True,
@@ -25,11 +32,14 @@ def embed_figure(figure: go.Figure) -> Markup:
     """Return a figure as HTML, without its title, because pages have headings."""
     top_margin = figure.layout.margin.t or figure.layout.template.layout.margin.t
     untitled = go.Figure(figure).update_layout(title=None, margin_t=top_margin - theme.TITLE_PIXELS)
-    untitled.update_traces(customdata=None)  # Ids of rows, which only the dashboard needs.
-    html = plotly.io.to_html(
-        untitled, full_html=False, include_plotlyjs=False, config=PLOTLY_CONFIG
-    )
-    return Markup(f'<div class="figure">{html}</div>')  # noqa: S704 - Plotly escapes texts.
+    return Markup('<div class="figure">{}</div>').format(figure_markup(untitled))
+
+
+def figure_markup(figure: go.Figure) -> Markup:
+    """Return a figure as HTML, as it is."""
+    figure.update_traces(customdata=None)  # Ids of rows, which only the dashboard needs.
+    html = plotly.io.to_html(figure, full_html=False, include_plotlyjs=False, config=PLOTLY_CONFIG)
+    return Markup(html)  # noqa: S704 - Plotly escapes texts.
 
 
 _ENVIRONMENT = Environment(
@@ -39,14 +49,17 @@ _ENVIRONMENT = Environment(
     trim_blocks=True,
     lstrip_blocks=True,
 )
-_ENVIRONMENT.filters |= {"label": theme.protocol_name, "by_protocol": theme.split_by_protocol}
+_ENVIRONMENT.filters |= {"label": protocol_name, "by_protocol": theme.split_by_protocol}
+_ENVIRONMENT.filters["colour"] = theme.colour
 _ENVIRONMENT.tests["failure"] = lambda drawn: isinstance(drawn, Failure)
 _ENVIRONMENT.globals |= {
     "embed": embed_figure,
     "look": Markup(look.style_sheet()),  # noqa: S704 - our own style sheet.
+    "result_style": Markup(look.RESULT_RULES),  # noqa: S704 - our own style sheet.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
     "player": lambda: Markup(player.script()),  # noqa: S704 - our own script.
     "player_style": lambda: Markup(player.style()),  # noqa: S704 - our own style sheets.
+    "trailing_marks": OPEN + WARNED,
     "warnings_heading": "Warnings about runs",
 }
 
@@ -54,3 +67,9 @@ _ENVIRONMENT.globals |= {
 def render(template: str, **values: object) -> str:
     """Render a template as HTML. Strings in `values` are escaped."""
     return _ENVIRONMENT.get_template(template).render(values)
+
+
+def render_table(texts: TextTable, address_of: Callable[[Change], str]) -> str:
+    """Return a comparison table as HTML. `address_of` leads to the form for a change, or is ""."""
+    macros: Any = _ENVIRONMENT.get_template("result.html").module
+    return str(macros.table(texts, address_of))

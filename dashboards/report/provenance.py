@@ -11,6 +11,7 @@ import pandas as pd
 
 from dashboards.style import theme
 from dashboards.style.setting_labels import point_name, repeat_name, title
+from experiments.overview.tags import places
 from experiments.reproduction.figures import Figure
 from experiments.results.estimates.points import is_valid
 from experiments.results.rows import Run, runs_in
@@ -18,13 +19,6 @@ from experiments.results.storage.reproduction_files import COMMANDS
 from experiments.results.storage.tables import failure_reason
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.suite.run_config import Trait, settings_with
-
-BACKENDS = {
-    "simulation": "virtual time",
-    "ray": "real time on Ray",
-    "null_actor": "a null actor on Ray",
-}
-"""What readers are told about where a run ran, by the value of `backend`."""
 
 _LIMITS = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "modelled_cores")
 _FITTED_PROFILE = "srds12"
@@ -105,7 +99,8 @@ def excluded_runs(runs: pd.DataFrame, figures: Sequence[Figure]) -> list[Exclude
 
 def _run_name(run: Run) -> str:
     case = f", case {run['case']}" if run["case"] else ""
-    return f"{point_name(run)}{case}, {BACKENDS[run['backend']]}, {repeat_name(run['repeat'])}"
+    where = backends(pd.DataFrame([run]))
+    return f"{point_name(run)}{case}, {where}, {repeat_name(run['repeat'])}"
 
 
 def durations(runs: pd.DataFrame) -> list[tuple[str, str, int, str]]:
@@ -118,8 +113,8 @@ def durations(runs: pd.DataFrame) -> list[tuple[str, str, int, str]]:
 
 
 def backends(runs: pd.DataFrame) -> str:
-    """Return where some runs ran, such as "real time on Ray and virtual time"."""
-    return " and ".join(BACKENDS[backend] for backend in sorted(runs["backend"].unique()))
+    """Return where some runs ran, such as "on 3 machines; simulated"."""
+    return "; ".join(places(runs))
 
 
 def commands(folder: Path) -> str:

@@ -24,9 +24,9 @@ from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
+from dashboards.plots.failures import Failure, attempt
 from dashboards.report import claim_table, html, provenance
 from dashboards.report.claim_table import Side, Table
-from dashboards.report.failures import Failure, attempt
 from dashboards.report.run_table import environment
 from dashboards.style import theme
 from dashboards.style.phrases import span
@@ -36,9 +36,7 @@ from experiments.analysis.result_checks import (
     check_results,
     group_by_rule,
 )
-from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
-from experiments.reproduction.groups import PAPER, REAL_HOSTS, RELATED
 from experiments.reproduction.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
@@ -236,12 +234,6 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 # --- The scorecard ------------------------------------------------------------------------------
-
-
-def published_claims(scores: Sequence[Score]) -> list[Score]:
-    """Return the scores of the claims that papers make, the main claim first."""
-    grouped = in_groups(scores)
-    return [score for group in (REAL_HOSTS, PAPER, RELATED) for score in grouped.get(group, [])]
 
 
 def _outdated_note(scores: Sequence[Score]) -> str:

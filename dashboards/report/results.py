@@ -8,20 +8,24 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards import findings
-from dashboards.findings import Findings
+from dashboards.findings import Findings, figures
+from dashboards.findings.summary import findings_of
 from dashboards.paper import images
 from dashboards.paper.methods import methods
 from dashboards.paper.references import MARKDOWN
 from dashboards.paper.tables import result_table, to_latex
-from dashboards.report import figures, folder_report, html
+from dashboards.report import folder_report, html
+from dashboards.report.first_screen import ROWS_MAX
 from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
     at_percentile,
-    check_results,
     group_by_rule,
 )
 from experiments.errors import InputError
+from experiments.overview.headline import headline
+from experiments.overview.study import Study
+from experiments.overview.text_table import text_table
+from experiments.results.comparison.frame import as_frame
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import (
     POINT,
@@ -38,7 +42,7 @@ _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_r
 class Results:
     """The runs of a result folder, with their tables, their main finding and their figures.
 
-    `paxoscope.run` and `paxoscope.load` return this. A notebook displays the main finding and its
+    `paxoscope.run` and `paxoscope.load` return this. A notebook displays the comparison table and a
     figure. Results count as false if a run failed, violated safety or is missing, so `assert
     results` tests that all went well. The methods raise `ResultsError` if a stored table cannot be
     read.
@@ -92,7 +96,43 @@ class Results:
     @cached_property
     def findings(self) -> Findings:
         """The main finding: its `sentence`, its `reason`, its `conditions`, and further `facts`."""
-        return findings.find(self.runs, self.points, self.folder)
+        return findings_of(self._study)
+
+    def table(self, subject: str = "", measure: str = "", *, by_load: bool = False) -> pd.DataFrame:
+        """Return the comparison table, which the dashboard, the report and the terminal show.
+
+        It has a row for each protocol and combination of settings. Unless the load is the subject,
+        a row has the highest throughput of all loads, and the latency at the lowest load. The
+        columns are:
+
+        - The varied settings, the protocol, and the load of the highest throughput.
+        - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load of the latencies.
+        - `limited_by`: what limited the throughput, such as "uplink of the leader".
+        - `vs_protocol` and `vs_first`: the main measure relative to that of the first protocol, and
+          to that with the first value of the subject. Their `_direction` is "better", "worse",
+          "tie" or "open".
+        - Each measure, such as `throughput_rps`.
+        - For each measure and ratio, its interval in `_low` and `_high`, and its `_marks`.
+        - `warnings`: the names of the warnings that concern a number of the row, and `repeats`.
+
+        Raise `InputError` if no run is valid, or if the subject or the measure does not suit.
+
+        Args:
+            subject: A setting that was varied. By default it is that of the suite, or the first.
+            measure: The main measure, such as "latency_ms_p99". By default it suits the sweep.
+            by_load: Whether each load gets a row of its own.
+
+        Example:
+            >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
+            ...                         clients=30, duration_s=0.2)
+            >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
+            [['jpaxos', ''], ['spaxos', 'better']]
+        """
+        return as_frame(self._study.table(subject, measure), by_load=by_load)
+
+    @cached_property
+    def _study(self) -> Study:
+        return Study(self.runs, self.folder)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -100,7 +140,7 @@ class Results:
 
         The column `severity` says how serious a warning is, and `words` holds its text.
         """
-        return at_percentile(check_results(self.runs))
+        return at_percentile(self._study.all_warnings)
 
     @property
     def figures(self) -> list[str]:
@@ -137,8 +177,9 @@ class Results:
         return path
 
     def latex_table(self) -> str:
-        """Return the points as a table for LaTeX, which needs the packages booktabs and siunitx."""
-        return to_latex(result_table(self._runs_to_describe()))
+        """Return `table(by_load=True)` for LaTeX, which needs the packages booktabs and siunitx."""
+        study = self._study if len(self._study.points) else Study(self._runs_to_describe())
+        return to_latex(result_table(study.table()))
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
@@ -171,7 +212,10 @@ class Results:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
         warnings = group_by_rule(self.warnings, self.runs)
-        text = html.render("notebook.html", found=self.findings, warnings=warnings)
+        table = None if self._study.points.empty else self._study.table()
+        texts = table and text_table(self._study, table, ROWS_MAX)
+        head = headline(self._study, table)
+        text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.
         if Terminal().is_jupyter and self.figures:

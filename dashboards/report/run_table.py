@@ -19,6 +19,7 @@ from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
 from experiments.results.rows import cell, points_in
+from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.store import MACHINE_COLUMNS
 from experiments.results.suite_order import in_order
 from experiments.suite import SHOWN_CHOICES
@@ -54,7 +55,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
     headings = {measure.column: measure.heading for measure in in_tables(runs)}
-    if runs[MEAN_LATENCY].notna().any():  # Findings compare it.
+    if runs[MEAN_LATENCY].notna().any():
         headings = {THROUGHPUT: MEASURES[THROUGHPUT].heading, MEAN_LATENCY: "Mean (ms)"} | headings
     points = _summarise_points(runs, warnings, settings, list(headings))
     rows = points_in(points)
@@ -139,7 +140,7 @@ def _distinct_values(key: str, column: "pd.Series[Any]") -> str:
 def _format_cell(key: str, value: Any) -> str:
     """Return a value in the format of its column."""
     if key == "protocol":
-        return theme.protocol_name(str(value))
+        return protocol_name(str(value))
     if key == "tuned":
         return setting_labels.label(key, value)
     if key == "memory_bytes":

@@ -1,28 +1,28 @@
 """Renders the HTML report of the result folder of a suite.
 
-`render_folder` collects all that the template `suite.html` shows: the main finding, then notes,
-warnings, figures and tables.
+`render_folder` collects all that the template `suite.html` shows: the first screen, then further
+figures, and folded below them the warnings, the runs and the methods.
 """
 
-from collections.abc import Iterator
-from functools import partial
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pandas as pd
 import plotly.graph_objects as go
+from markupsafe import Markup
 
-from dashboards.findings import Findings, accepted_p99_ms, find, listed
-from dashboards.findings.questions import of_report
+from dashboards.findings.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
+from dashboards.findings.illustrations import Illustration, further_figures
+from dashboards.findings.summary import findings_of
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
-from dashboards.paper.tables import intervals, to_latex
+from dashboards.paper.tables import result_table, to_latex
+from dashboards.plots.failures import Failure
+from dashboards.plots.headline import DEFAULT_PERCENTILE
 from dashboards.plots.need_curves import has_need_curves, need_curves
-from dashboards.plots.world_map import place_name
-from dashboards.report import html
-from dashboards.report.failures import Failure, attempt
-from dashboards.report.figures import draw, draw_headline
-from dashboards.report.illustrations import figures_of_sweep
+from dashboards.report import first_screen, html
+from dashboards.report.first_screen import Place
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -33,100 +33,118 @@ from dashboards.style import theme
 from dashboards.style.markup import shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
-from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
-from experiments.results.estimates.points import aggregate_repeats
+from experiments.analysis.result_checks import at_percentile, group_by_rule
+from experiments.overview.headline import Headline, headline
+from experiments.overview.places import place_name
+from experiments.overview.study import Study
+from experiments.overview.tags import Tag
+from experiments.overview.text_table import text_table
+from experiments.results.estimates.points import is_valid
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsError
-from experiments.suite.definition import split_description
+from experiments.results.word_lists import listed
 from experiments.suite.profile_file import Profile, is_own
 
+_ROWS_MAX = 200
+"""The folded table of all runs has the other points."""
 
-def render_folder(folder: Path, warnings: pd.DataFrame | None = None) -> str:
-    """Return the report of a result folder as HTML.
+
+class _Shown(NamedTuple):
+    """A figure of the first screen."""
+
+    figure: Markup
+    is_wide: bool
+    percentiles: Mapping[str, str]
+    """The figure as JSON for each percentile that a reader can choose, if there is a choice."""
+
+
+def render_folder(folder: Path, study: Study | None = None) -> str:
+    """Return the report of a result folder as HTML. `study` is its own, if the caller has it.
 
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
     files, and names the figures that cannot be drawn.
     """
-    runs = store.runs(folder)
-    points = aggregate_repeats(runs)
-    findings = find(runs, points, folder)
-    # The figures of a sweep have panels, which need the width of a section.
-    beside = [] if findings.varied else _headline_figures(folder, runs, findings)
+    study = study or Study(store.runs(folder), folder)
+    runs, warnings = study.all_runs, study.all_warnings
     advice = None  # A recommended design, if the runs were made to choose one.
-    description = ""
     read_error = ""
     try:
         advice = Advice.stored(folder)
-        description = str(store.read_suite(folder).get("description", ""))
+        store.read_suite(folder)
     except ResultsError as error:
         read_error = str(error)
-    figures, failures = _draw_figures(folder, runs, points, findings, advice)
-    subject, introduction = split_description(description)
-    if warnings is None:
-        warnings = check_results(runs)
+    _, introduction = study.description
     # Each design of an advice orders the regions in its own way, and is described by itself.
     notes_on_regions = _notes_on_regions(runs) if advice is None else []
+    summaries = group_by_rule(at_percentile(warnings), runs)
     return html.render(
         "suite.html",
+        **(_of_sweep(study) if advice is None else _of_advice(study, advice)),
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
-        subject=subject,
-        found=findings,
-        headline=beside,
-        introduction=introduction,
-        notes=[*_notes_on_predictions(runs), *notes_on_regions],
+        percentile=DEFAULT_PERCENTILE,
+        notes=[*filter(None, [introduction]), *_notes_on_predictions(runs), *notes_on_regions],
         unread=read_error,
-        failures=failures,
-        warnings=group_by_rule(at_percentile(warnings), runs),
-        figures=figures,
+        errors=[each for each in summaries if each.rule.severity == "error"],
+        warnings=[each for each in summaries if each.rule.severity != "error"],
         advice=advice,
         peaks=peak_table(runs, warnings),
         runs=run_table(runs, warnings),
-        methods="" if points.empty else methods(runs, PLAIN, folder),
-        latex=_latency_in_latex(findings.regions),
+        methods=methods(runs, PLAIN, folder) if is_valid(runs).any() else "",
         settings=constant_settings(runs),
         environment=environment(runs),
     )
 
 
-def summary(folder: Path, runs: pd.DataFrame, points: pd.DataFrame) -> dict[str, Any]:
-    """Return the main finding and its figures, as arguments of the templates' macro `headline`."""
-    findings = find(runs, points, folder)
-    return {"found": findings, "headline": _headline_figures(folder, runs, findings)}
+def _of_sweep(study: Study) -> dict[str, Any]:
+    """Return the first screen and the further figures, as arguments of the template."""
+    if study.points.empty:
+        return _without_table(headline(study, None), [])
+    table = study.table()
+    first = [_draw_first(place, study) for place in first_screen.places(study, table.question)]
+    further = [(each.plot, each.draw(study)) for each in further_figures(study, table)]
+    parts = _without_table(headline(study, table), further)
+    return parts | {
+        "pair": [each for each in first if not isinstance(each, Failure)],
+        "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
+        "table": text_table(study, table, _ROWS_MAX),
+        "latex": to_latex(result_table(table)),
+    }
 
 
-def _headline_figures(
-    folder: Path, runs: pd.DataFrame, findings: Findings
-) -> list[go.Figure | Failure]:
-    """Return the figures that stand beside each other below the headline."""
-    if findings.plot:  # That figure has its own section.
-        return []
-    return [figure for _plot, figure in draw_headline(folder, runs, findings)]
+def _of_advice(study: Study, advice: Advice) -> dict[str, Any]:
+    """Return the answer with its figure. Others would mix runs of different loads and purposes."""
+    figures: list[tuple[theme.Plot[...], go.Figure | Failure]] = []
+    if has_need_curves(advice):
+        figures.append((need_curves, need_curves(advice)))
+    elif plot := findings_of(study).plot:
+        figures.append((plot, Illustration(plot).draw(study)))
+    return _without_table(Headline(advice.sentence, [Tag(advice.hosts)], (), ""), figures)
 
 
-def _draw_figures(
-    folder: Path,
-    runs: pd.DataFrame,
-    points: pd.DataFrame,
-    findings: Findings,
-    advice: Advice | None,
-) -> tuple[list[tuple[theme.Plot[...], go.Figure]], list[Failure]]:
-    """Return the figures of the report with their plots, and those that could not be drawn."""
-    plots = list(of_report(points, accepted_p99_ms(folder)))
-    if advice is not None:  # Other figures would mix runs of different loads and purposes.
-        if has_need_curves(advice):
-            return [(need_curves, need_curves(advice))], []
-        plots = [plot for plot in plots if plot is findings.plot]
-    # The finding may have read the latency by region. Reuse that table unless the finding covers
-    # only some of the runs, which it then has in `runs`.
-    regions = findings.regions if findings.runs is None else None
-    drawn = []
-    if findings.varied and advice is None:
-        of_sweep, plots = figures_of_sweep(findings, points, plots)
-        drawn = [(each.plot, each.draw(folder, runs, points, findings)) for each in of_sweep]
-    drawn += [(plot, attempt(plot, partial(draw, plot, folder, runs, regions))) for plot in plots]
-    failures = [figure for _, figure in drawn if isinstance(figure, Failure)]
-    return [(plot, figure) for plot, figure in drawn if not isinstance(figure, Failure)], failures
+def _without_table(
+    head: Headline, figures: Sequence[tuple[theme.Plot[...], go.Figure | Failure]]
+) -> dict[str, Any]:
+    return {
+        "headline": head,
+        "figures": [(plot, each) for plot, each in figures if not isinstance(each, Failure)],
+        "failures": [each for _, each in figures if isinstance(each, Failure)],
+        **dict.fromkeys(("pair", "table", "latex")),
+    }
+
+
+def _draw_first(place: Place, study: Study) -> _Shown | Failure:
+    figure = first_screen.draw(place.illustration, study)
+    if isinstance(figure, Failure):
+        return figure
+    percentiles = {}
+    for name in first_screen.PERCENTILES if place.has_percentiles else ():
+        other = figure
+        if name != DEFAULT_PERCENTILE:
+            other = first_screen.draw(place.illustration.with_options(percentile=name), study)
+        if not isinstance(other, Failure):
+            percentiles[name] = other.update_traces(customdata=None).to_json()
+    return _Shown(html.figure_markup(figure), place.is_wide, percentiles)
 
 
 def _period(runs: pd.DataFrame) -> str:
@@ -163,16 +181,3 @@ def _notes_on_regions(runs: pd.DataFrame) -> Iterator[str]:
         names = map(place_name, placement(str(setting), replicas, 0).hosts)
         which = f" (regions = {shorten(str(setting))})" if runs["regions"].nunique() > 1 else ""
         yield f"Hosts 0 to {replicas - 1} are in {listed(names)}, in this order{which}."
-
-
-def _latency_in_latex(regions: pd.DataFrame | None) -> str:
-    """Return a LaTeX table with the median latency in each region, or nothing without regions."""
-    if regions is None:
-        return ""
-    rows = regions.to_dict("records")
-    medians = regions.assign(
-        median=intervals(regions, "latency_ms_p50"),
-        column=[f"{theme.protocol_name(row['protocol'])}, n = {row['replicas']}" for row in rows],
-    )
-    table = medians.pivot(index="region", columns="column", values="median")
-    return to_latex(table.rename_axis(columns=None).reset_index())

@@ -9,10 +9,13 @@ _RULES = "".join(
     for name in ("look.css", "claims.css")
 )
 
+RESULT_RULES = Path(__file__).with_name("result.css").read_text(encoding="utf-8")
+"""The rules for the first screen of a sweep, which a notebook needs by themselves."""
+
 
 def style_sheet() -> str:
     """Return the shared rules, with the font and the colours of the light scheme as variables."""
-    return f":root{{--font:{theme.FONT};{colours('light')}}}{_RULES}"
+    return f":root{{--font:{theme.FONT};{colours('light')}}}{_RULES}{RESULT_RULES}"
 
 
 def colours(scheme_name: str) -> str:

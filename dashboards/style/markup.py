@@ -7,8 +7,9 @@ from a figure. `shorten` cuts plain text.
 
 import base64
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from html import escape, unescape
+from itertools import takewhile
 from typing import Any
 from unicodedata import bidirectional, category
 
@@ -33,6 +34,9 @@ _IN_LATEX = str.maketrans(
         ">": r"\textgreater{}",
         "|": r"\textbar{}",
         "\N{GREATER-THAN OR EQUAL TO}": r"$\geq$",
+        "\N{LESS-THAN OR EQUAL TO}": r"$\leq$",
+        "\N{ALMOST EQUAL TO}": r"$\approx$",
+        "\N{DAGGER}": r"\dag{}",
     }
 )
 
@@ -66,6 +70,33 @@ def shorten(text: str, length: int = 28) -> str:
     tail_length = length // 2
     head_length = length - tail_length - 1
     return f"{line[:head_length]}\N{HORIZONTAL ELLIPSIS}{line[-tail_length:]}"
+
+
+def shorten_apart(texts: Iterable[str], length: int) -> list[str]:
+    """Return texts as `shorten` does. Those that would become equal keep where they differ."""
+    lines = [" ".join(text.split()) for text in texts]
+    shortened = []
+    for line in lines:
+        alike = {other for other in lines if shorten(other, length) == shorten(line, length)}
+        if len(alike) == 1:
+            shortened.append(shorten(line, length))
+            continue
+        start = line.rfind(" ", 0, _common_length(alike)) + 1
+        end = len(line) - _common_length(other[::-1] for other in alike)
+        end = f"{line} ".index(" ", max(start, end))
+        parts = (
+            shorten(line[:start], length // 3),
+            line[start:end],
+            shorten(line[end:], length // 3),
+        )
+        shortened.append(" ".join(filter(None, parts)))
+    return shortened
+
+
+def _common_length(texts: Iterable[str]) -> int:
+    """Return the number of characters with which all texts begin."""
+    is_common = (len(set(characters)) == 1 for characters in zip(*texts, strict=False))
+    return sum(takewhile(bool, is_common))
 
 
 def plain_text(markup: str) -> str:

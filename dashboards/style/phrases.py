@@ -15,13 +15,6 @@ from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.results.word_lists import listed
 from experiments.suite.run_config import format_value
 
-READS = {
-    "log": "through the log",
-    "leader": "at the leader under a lease",
-    "any_replica": "at any replica",
-}
-"""Where reads are served, by the value of `reads_from`."""
-
 _VALUES_MAX = 3
 """Up to this many numbers are listed. More are given as a range."""
 

@@ -5,20 +5,19 @@ that Plotly accepts in figures. The other texts are plain.
 """
 
 from collections.abc import Iterable, Mapping
-from functools import cache
-from typing import Any
-
-import msgspec
 
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
-from dashboards.style.phrases import READS, count
+from dashboards.style.phrases import count
+from experiments.overview.setting_words import sized_item
 from experiments.results.estimates.peaks import CHOSEN
 from experiments.results.estimates.variants import variant_of
 from experiments.results.rows import RunOrPoint, cell
+from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
-from experiments.suite import AUTO, Suite
-from experiments.suite.run_config import DECLARED, IMPLIED, NAMES, RunConfig, format_value
+from experiments.suite import AUTO
+from experiments.suite.defaults import defaults
+from experiments.suite.run_config import DECLARED, IMPLIED, format_value
 
 _SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role")]
 
@@ -27,30 +26,6 @@ _SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
 
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
 """The units to show after values. Other settings have their unit at the end of their name."""
-
-_PHRASES = {
-    **dict.fromkeys(("case", "folder", "protocol", "protocol_options", "workload"), "{text}"),
-    "arrival_rate_rps": "{text} requests/s offered",
-    "reads_from": "reads {text}",
-    "request_bytes": "{text}-byte {item}s",
-}
-"""The values of these settings are clear without their names."""
-
-_WORDS_FOR_NONE = {
-    "arrival_rate_rps": "closed loop",
-    "case": "no case",
-    "egress_mbit_s": "unlimited uplink",
-    "faults": "no faults",
-    "ingress_mbit_s": "unlimited downlink",
-    "protocol_options": "default options",
-    "regions": "one region",
-}
-"""What it means if one of these settings is 0 or empty."""
-
-
-def sized_item(services: Iterable[str]) -> str:
-    """Return what `request_bytes` is the size of with these services: a record or a request."""
-    return "record" if set(services) == {"kv"} else "request"
 
 
 def title(key: str) -> str:
@@ -81,26 +56,6 @@ def label(key: str, value: object, services: Iterable[str] = ()) -> str:
     # `CHOSEN` stands for whichever values a search for the peak has chosen.
     text = AUTO if value == CHOSEN else format_html(key, value)
     return f"{name} = {text}"
-
-
-def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
-    """Return a setting with its value as plain text for the title of a panel, such as "3 hosts"."""
-    if key == "tuned":
-        return "tuned for the peak" if value else "as set"
-    if value in (CHOSEN, AUTO) and key != "case":
-        return "at the peak" if key == "clients" else f"{key} = {AUTO}"
-    if not value and key in _WORDS_FOR_NONE:
-        return _WORDS_FOR_NONE[key]
-    if key in ("replicas", "clients"):
-        return count([value], "host" if key == "replicas" else "client")
-    text = " ".join(value.split()) or "none" if isinstance(value, str) else format_value(value)
-    if key == "protocol":
-        text = theme.short_name(value)
-    elif key == "reads_from":
-        text = READS[value]
-    name, unit = _name_and_unit(key)
-    template = _PHRASES.get(key, "{name} = {text} {unit}")
-    return template.format(name=name, text=text, unit=unit, item=sized_item(services)).strip()
 
 
 def noun(key: str) -> str:
@@ -141,7 +96,7 @@ def point_name(run: RunOrPoint) -> str:
         load = label("arrival_rate_rps", run["arrival_rate_rps"])
     else:
         load = count([run["clients"]], "client")
-    return f"{theme.protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
+    return f"{protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
 
 
 def non_default_settings(row: RunOrPoint) -> dict[str, str]:
@@ -166,23 +121,6 @@ def hover_lines(row: RunOrPoint) -> dict[str, str]:
             next_key, next_value = settings[index + 1]
             lines[key] += f", {next_key}: {_short_value(next_value)}"
     return lines
-
-
-@cache
-def defaults(*names: str) -> Mapping[str, Any]:
-    """Return the default of each setting, given the names of a profile, a workload and a disk.
-
-    These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
-    `names` has their values in that order, and the last ones may be left out. In the result, the
-    presets themselves keep their global defaults, so that a chosen preset counts as a change.
-    """
-    chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
-    try:
-        config = next(Suite(name="defaults", base=chosen).points())
-    except (KeyError, ValueError):  # The name is from another version.
-        config = RunConfig()
-    global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}
-    return msgspec.structs.asdict(config) | global_defaults
 
 
 def _short_value(value: object) -> str:

@@ -28,6 +28,7 @@ from experiments.results.estimates.estimate import Estimate
 from experiments.results.estimates.variants import Variant
 from experiments.results.rows import RunOrPoint
 from experiments.results.storage import presentations
+from experiments.results.storage.presentations import protocol_name
 
 P = ParamSpec("P")
 
@@ -142,8 +143,6 @@ COLOURS = (*(shade for _, shade in PROTOCOLS.values() if shade), *_SPARE_COLOURS
 
 SYMBOLS = ("circle", "square", "diamond", "triangle-up", "cross", "x", "star", "pentagon")
 """The markers of curves. Any other symbol is a special mark, and a hollow one is a bound."""
-_GLYPHS = "\u25cf\u25a0\u25c6\u25b2\u271a\u2716\u2605\u2b1f"
-"""The characters that look like the `SYMBOLS`."""
 _DASHES = ("solid", "dash", "dot", "dashdot", "longdash", "longdashdot")
 
 LOG_SPAN = 20
@@ -170,13 +169,6 @@ def label(protocol: str) -> str:
 def short_name(protocol: str) -> str:
     """Return the display name of a protocol or of a `Variant`, shortened, as plain text."""
     return shorten(protocol_name(Variant.named(protocol).protocol)) + _groups_suffix(protocol)
-
-
-def protocol_name(protocol: str) -> str:
-    """Return the display name of a protocol or of a `Variant`, as plain text."""
-    plain = Variant.named(protocol).protocol
-    name = presentations.find(plain).label or plain
-    return name + _groups_suffix(protocol)
 
 
 def _groups_suffix(protocol: str) -> str:
@@ -428,11 +420,6 @@ def host_line(host: int) -> dict[str, Any]:
 def marker(protocol: str, rank: int) -> dict[str, Any]:
     """Return the marker of a protocol with the `rank`-th combination of settings."""
     return {"color": colour(protocol), "symbol": SYMBOLS[rank % len(SYMBOLS)], "size": 8}
-
-
-def glyph(rank: int) -> str:
-    """Return the character that looks like the `marker` of this rank."""
-    return _GLYPHS[rank % len(_GLYPHS)]
 
 
 def hatching(are_hatched: Iterable[bool]) -> dict[str, Any]:

@@ -14,6 +14,11 @@ _HEADING = re.compile(r"^(Args|Returns|Raises|Example):\n", re.MULTILINE)
 _DOCTEST_OPTION = re.compile(r" +# doctest: .*")
 
 
+def has_sections(docstring: str) -> bool:
+    """Return whether a docstring has more than a description."""
+    return _HEADING.search(docstring) is not None
+
+
 def blocks(docstring: str) -> Iterator[str]:
     """Yield the description, and then each section as a table, a paragraph or a block of code."""
     description, *sections = _HEADING.split(docstring)

@@ -6,8 +6,8 @@ import pkgutil
 from collections.abc import Iterator
 
 from dashboards import plots
+from dashboards.findings.figures import BY_NAME_ONLY
 from dashboards.plots.catalogue import CATALOGUE, Entry
-from dashboards.report.figures import BY_NAME_ONLY
 from dashboards.style.theme import Plot
 from docs.generator.markdown import code, facts, prose, table
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
@@ -40,6 +40,8 @@ choices.
   points: of equal ones the first, or the highest load.
 - Where both axes show measures, numbers beside the markers give the load.
 - Panels share an axis if the values of each fill at least a third of it.
+- `throughput`, `latency` and `longest_wait` have the subject on the x axis, or the load if that has
+  more values. With one protocol, the next setting gets shades if it has at most four values.
 - A figure whose *view* is fixed takes only `where`."""
 
 _OWN_TABLES = """\
@@ -51,6 +53,15 @@ Each figure is a function from tables to a Plotly figure, in a module of `dashbo
 - `comparison` comes from `dashboards.findings.find`, `load` from `dashboards.findings.host_load`,
   and `table` from `transport_cost.cost_per_curve`.
 - The other tables come from `paxoscope.measurements`."""
+
+_CHOSEN_BY_TABLE = {
+    "throughput": "to any sweep",
+    "latency": "to any sweep",
+    "longest_wait": "if the longest wait is the main measure",
+    "faults_over_time": "if the longest wait is the main measure, and there are faults",
+    "host_usage": "if two protocols have run with equal settings",
+}
+"""The conditions of the figures that the comparison table chooses, and not their own `suits`."""
 
 
 def page() -> Iterator[str]:
@@ -74,8 +85,8 @@ def _condition(name: str, entry: Entry) -> str:
         return "to any runs, but is drawn only by its name"
     if entry.suits_suite:
         return f"to the suites of its reproduction: {code(*OF_REPRODUCTION[name].suites)}"
-    if entry.plot.__module__.endswith(".headline"):
-        return "if the main finding has no other figure"
+    if name in _CHOSEN_BY_TABLE:
+        return _CHOSEN_BY_TABLE[name]
     assert entry.plot.suits.__doc__, f"the condition of {name} needs a docstring"
     return _summary(entry.plot.suits).replace("Return whether", "if").removesuffix(".")
 

@@ -50,8 +50,21 @@ def _describe(definition: Definition, module: ModuleType) -> Iterator[str]:
     if definition.name in _OTHER_PAGES:
         yield _OTHER_PAGES[definition.name]
     elif isinstance(definition.node, ast.ClassDef):
-        members = filter(_is_for_users, source.members(definition))
-        yield table(("member", "meaning"), ((code(_member(e)), prose(e.doc)) for e in members))
+        yield from _members(definition)
+
+
+def _members(owner: Definition) -> Iterator[str]:
+    """Yield a table of the members of a class. One whose docstring has sections follows in full."""
+    members = list(filter(_is_for_users, source.members(owner)))
+    rows = []
+    for each in members:
+        text = each.doc.partition("\n\n")[0] if docstrings.has_sections(each.doc) else each.doc
+        rows.append((code(_member(each)), prose(text)))
+    yield table(("member", "meaning"), rows)
+    for each in members:
+        if docstrings.has_sections(each.doc):
+            yield f"#### `{owner.name}.{each.name}`"
+            yield from docstrings.blocks(each.doc)
 
 
 def _is_for_users(member: Definition) -> bool:

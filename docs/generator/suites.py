@@ -19,8 +19,8 @@ def page() -> Iterator[str]:
     yield "## Shipped suites"
     yield "`paxoscope run NAME` runs one. `paxoscope list --all` says how long each takes."
     texts = {name: path.read_text(encoding="utf-8") for name, path in shipped_suites().items()}
-    rows = ((f"[`{name}`](#suite-{name})", _subject(text)) for name, text in texts.items())
-    yield table(("suite", "subject"), rows)
+    rows = ((f"[`{name}`](#suite-{name})", _title(text)) for name, text in texts.items())
+    yield table(("suite", "title"), rows)
     for name, text in texts.items():
         yield from (f"### Suite `{name}`", fence("toml", text))
 
@@ -34,5 +34,5 @@ def _keys() -> Iterator[tuple[str, str, str]]:
             yield code(key.name), shown, prose(key.doc)
 
 
-def _subject(text: str) -> str:
+def _title(text: str) -> str:
     return prose(split_description(msgspec.toml.decode(text)["description"])[0])

@@ -19,8 +19,8 @@ from experiments.advice.answer import ADVICE_FILE, Advice, of_designs_alone, wit
 from experiments.advice.plan import Case
 from experiments.advice.question import Question
 from experiments.advice.results import with_result
-from experiments.planning.margins import SPEEDUP_MIN
 from experiments.results.bottlenecks.limits import is_peak
+from experiments.results.estimates.gains import exceeds_capacity
 from experiments.results.rows import Run
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.tables import failure_reason, is_valid
@@ -93,9 +93,8 @@ class _Rounds(SweepObserver):
         self._publish()
 
     def finished(self, run: RunSpec, row: Run) -> None:
-        # A trial of a search is shown meanwhile if it looks like the peak. One that exceeds the
-        # computed capacity has counted a burst of replies.
-        looks_final = is_peak(row) and not row["throughput_rps"] > SPEEDUP_MIN * row["capacity_rps"]
+        # A trial of a search is shown meanwhile if it looks like the peak.
+        looks_final = is_peak(row) and not exceeds_capacity(row)
         if is_valid(row) and (run.config.arrival_rate_rps or looks_final):
             self._add(row)
             self._publish()

@@ -26,11 +26,6 @@ def describe_faults(faults: str) -> str:
     return "; ".join(_describe_events(parse(faults)))
 
 
-def first_verb(faults: str) -> str:
-    """Return what the first event of a schedule does, such as "kill"."""
-    return parse(faults)[0].action.verb
-
-
 def only_slows(faults: str) -> bool:
     """Return whether a schedule delays messages, and stops nothing."""
     try:

@@ -16,15 +16,16 @@ from rich.table import Table
 
 from actors.plugins.spelling import counted
 from experiments.cli import options
+from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED, InputError
+from experiments.overview.study import Study
 from experiments.results.rows import Run, as_run, cell
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import is_valid
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.progress.points_table import points_table
-from experiments.runner.progress.progress_display import ProgressDisplay
+from experiments.runner.progress.progress_display import ProgressDisplay, brief
 from experiments.runner.sweep import run_all
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
@@ -61,8 +62,8 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
             ]
             if json_file is not None and rows:
                 _write_json(json_file, rows)
-    console.print(points_table(suite, {row["run_id"]: row for row in rows}, console.width))
-    console.print(_memory_table(rows))
+        print_result(console, Study(store.runs(results.folder), results.folder))
+    console.print(_usage_table(rows))
     return 0 if all(map(is_valid, rows)) else EXIT_FAILED
 
 
@@ -102,14 +103,14 @@ def _memory_columns(row: Run, folder: Path) -> dict[str, float]:
     return columns
 
 
-def _memory_table(rows: Sequence[Run]) -> Table:
-    title = "Memory of the largest actor, MB: after warm-up -> at the end"
-    table = titled_table(title, "protocol", *numbers("clients", "warm-up s", *ROLES))
+def _usage_table(rows: Sequence[Run]) -> Table:
+    title = "CPU of all hosts, and MB of the largest actor: after warm-up -> at the end"
+    headings = numbers("clients", "CPU µs/req", "warm-up s", *ROLES)
+    table = titled_table(title, "protocol", *headings)
     for row in rows:
+        cells = [row["protocol"], f"{row['clients']:,}", brief(row, "cpu_us_per_request")]
         growths = [_describe_growth(row, role) for role in ROLES]
-        table.add_row(
-            row["protocol"], f"{row['clients']:,}", f"{cell(row, 'settled_s'):g}", *growths
-        )
+        table.add_row(*cells, f"{cell(row, 'settled_s'):g}", *growths)
     return table
 
 

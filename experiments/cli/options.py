@@ -128,6 +128,8 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
         note("--set loads_below_peak is ignored, because no peak is searched")
     elif "loads_below_peak" in settings and all("clients" in given for _, given in suite.asked()):
         note("--set loads_below_peak is ignored, because the suite sets its clients")
+    if suite.subject and suite.subject not in suite.varying_settings:
+        note(f"subject = {suite.subject} is ignored, because the suite has no such axis")
     if parallel and all(point.backend != "simulation" for point in suite.points()):
         note("--parallel is ignored, because no run is simulated. Runs on Ray take turns")
 

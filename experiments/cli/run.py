@@ -1,6 +1,6 @@
 """`paxoscope run` and `paxoscope report`: run a suite, print its results, and write the report.
 
-The output has a table of the points. Then come warnings about doubtful results, and the finding.
+The output has the warnings about doubtful results, and ends with the comparison table.
 """
 
 from collections.abc import Mapping, Sequence
@@ -10,23 +10,24 @@ import pandas as pd
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.analysis.result_checks import Severity, at_percentile, check_results, group_by_rule
+from experiments.analysis.result_checks import Severity, at_percentile, group_by_rule
 from experiments.cli import options
+from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED
-from experiments.results.estimates.points import aggregate_repeats
+from experiments.overview.study import Study
 from experiments.results.storage import store
-from experiments.runner.progress.points_table import points_table
+from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
 from experiments.runner.suite_run import Finished, load_runnable, run_suite
+from experiments.suite import Suite, describe_point, run_of
 from experiments.suite.definition import split_description
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, titled_table, visible
 
-POINTS_MAX = 1000
-"""A sweep with more points prints no table of them."""
-
 PEAKS_MAX = 12
 """The settings of more peaks than this are only in the report."""
+
+_NOTES_WITH_MARKS = ("few-repeats", "client-bound")
 
 _SEVERITY_STYLES: Mapping[Severity, str] = {"error": "bold red", "warning": "yellow", "note": "dim"}
 
@@ -40,7 +41,7 @@ def run(
     parallel: int | None,
     report: bool,
 ) -> int:
-    """Run a suite, and print its points, warnings and main finding; return the exit code."""
+    """Run a suite, and print its warnings and its result; return the exit code."""
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
@@ -48,37 +49,47 @@ def run(
     if introduction:
         console.print(Text(f"{introduction}\n"))
     finished = run_suite(suite, out, console, address=address, parallel=parallel)
-    suite_runs = finished.runs
-    if len(suite_runs) > POINTS_MAX * finished.suite.runs_per_point:
-        console.print("There are too many points for a table. See the report or the dashboard.")
-    else:
-        _print_points(console, finished)
-    # The folder may also hold runs with earlier settings. Warnings and findings need those, too.
-    folder_runs = store.distinct(finished.stored)
-    warnings = check_results(folder_runs)
-    _print_warnings(console, warnings, suite_runs)
+    study = print_outcome(console, finished) if len(finished.stored) else None
     if report:
-        # Plotly is slow to import, and not needed until here.
-        from dashboards.findings import find  # noqa: PLC0415
-
-        finding = find(folder_runs, aggregate_repeats(folder_runs), finished.folder)
-        conclude(console, finding.sentence, [finding.reason, finding.conditions])
-        write_report(finished.folder, warnings)
+        write_report(finished.folder, study)
     return 0 if finished.has_succeeded else EXIT_FAILED
 
 
-def _print_points(console: Terminal, finished: Finished) -> None:
-    """Print the table of points, and the settings that were chosen for peak throughputs."""
-    console.print(points_table(finished.suite, finished.rows, console.width))
-    peaks = list(peak_settings(finished.suite))
+def print_outcome(console: Terminal, finished: Finished) -> Study:
+    """Print the warnings and the result of a suite that has stored runs; return its study."""
+    # The folder may also hold runs with earlier settings, which its report lists, too.
+    study = Study(store.runs(finished.folder), finished.folder)
+    _print_peaks(console, finished.suite)
+    _print_shortfalls(console, finished)
+    _print_warnings(console, study.all_warnings, finished.runs)
+    print_result(console, study)
+    return study
+
+
+def _print_peaks(console: Terminal, suite: Suite) -> None:
+    """Print the settings that were chosen for peak throughputs."""
+    peaks = list(peak_settings(suite))
     if 0 < len(peaks) <= PEAKS_MAX:
-        console.print(Text("\n  ".join(["Settings at the peaks:", *peaks])), soft_wrap=True)
+        console.print(Text("\n  ".join(["Settings at the peaks:", *peaks])), "", soft_wrap=True)
+
+
+def _print_shortfalls(console: Terminal, finished: Finished) -> None:
+    """Print why points are less exact than the precision of their suite asks."""
+    suite = finished.suite
+    if not suite.precision:
+        return
+    plan = PrecisionPlan(suite, finished.rows)
+    for point in suite.points():
+        if shortfall := plan.point_of(run_of(suite, point)).shortfall:
+            line = Text(f"{describe_point(suite, point)}: {shortfall}", "yellow")
+            console.print(line, soft_wrap=True)
 
 
 def _print_warnings(console: Terminal, warnings: pd.DataFrame, runs: pd.DataFrame) -> None:
-    """Print those of the warnings that are about `runs`, if there are any."""
+    """Print the warnings about `runs`, but for notes that the marks of the table stand for."""
     about_runs = warnings[warnings["run_id"].isin(runs["run_id"])]
     relevant = at_percentile(about_runs)  # Drops those about percentiles that are not shown.
+    relevant = relevant[~relevant["rule"].isin(_NOTES_WITH_MARKS)]
     if len(relevant):
         title = "Notes" if (relevant["severity"] == "note").all() else "Warnings"
         console.print(warnings_table(title, relevant, runs), "")
@@ -100,9 +111,9 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
     return table
 
 
-def write_report(folder: Path, warnings: pd.DataFrame | None = None) -> None:
-    """Write the report of a folder, with these `warnings` if they are known; print its path."""
+def write_report(folder: Path, study: Study | None = None) -> None:
+    """Write the report of a folder, from its `study` if that is known; print its path."""
     # Plotly is slow to import, and not needed until here.
     from dashboards.report import folder_report  # noqa: PLC0415
 
-    print(visible(f"report: {folder_report.write(folder, warnings)}"))
+    print(visible(f"report: {folder_report.write(folder, study)}"))

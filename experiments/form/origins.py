@@ -22,7 +22,7 @@ from experiments.suite.self_contained import check_settings
 
 DEFAULTS = Suite(name="defaults")
 
-_UNEDITABLE_KEYS = ("revision", "p99_ms_max")
+_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure")
 """The keys of a suite that have no field. The form keeps their values."""
 
 

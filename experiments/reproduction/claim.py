@@ -46,8 +46,6 @@ class Claim(NamedTuple):
     """The settings of the points that it is judged by; empty for all points of its suites."""
     columns: tuple[str, ...] = ("throughput_rps",)
     """The columns of the table of runs that it is judged by."""
-    figure: str = ""
-    """The id of the evaluation's figure that stands in if a scorecard has no evidence."""
     group: Group = PAPER
     """Who makes the claim."""
     caveat_suites: tuple[str, ...] = ()

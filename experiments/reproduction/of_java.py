@@ -156,7 +156,6 @@ CLAIMS = (
         suites=(_REPLICAS,),
         judge=_judge_ratio,
         group=MEASURED,
-        figure="measured_costs",
     ),
     Claim(
         claim_id="java-grows",
@@ -166,7 +165,6 @@ CLAIMS = (
         judge=_judge_grows,
         group=MEASURED,
         filter={"protocol": "spaxos"},
-        figure="measured_costs",
     ),
     Claim(
         claim_id="java-followers",
@@ -176,7 +174,6 @@ CLAIMS = (
         judge=_judge_followers,
         group=MEASURED,
         filter={"protocol": "jpaxos"},
-        figure="measured_costs",
     ),
     Claim(
         claim_id="java-latency",
@@ -185,6 +182,5 @@ CLAIMS = (
         suites=(_REPLICAS,),
         judge=_judge_latency,
         group=MEASURED,
-        figure="measured_costs",
     ),
 )

@@ -160,7 +160,6 @@ CLAIMS = (
         _judge_model_simulation,
         group=MODEL,
         filter={"backend": "simulation"},
-        figure="capacity_and_throughput",
     ),
     Claim(
         "model-ray",
@@ -169,7 +168,6 @@ CLAIMS = (
         ("ethernet_100mbit",),
         _judge_model_ray,
         group=MODEL,
-        figure="capacity_and_throughput",
     ),
     Claim(
         "littles-law",
@@ -179,6 +177,5 @@ CLAIMS = (
         _judge_littles_law,
         group=MODEL,
         columns=("throughput_rps", "latency_ms_mean"),
-        figure="latency_by_throughput",
     ),
 )

@@ -238,7 +238,6 @@ CLAIMS = (
         judge=_judge_different_workloads,
         group=NOTES,
         filter={"clients": 1000},
-        figure="throughput_by_clients",
     ),
     Claim(
         claim_id="network-load",

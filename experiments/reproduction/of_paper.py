@@ -164,7 +164,6 @@ CLAIMS = (
         suites=(_REPLICAS,),
         judge=_judge_spaxos_ratio,
         group=PAPER,
-        figure="throughput_by_replicas",
         caveat_suites=(_SPLIT,),
     ),
     Claim(
@@ -175,7 +174,6 @@ CLAIMS = (
         judge=partial(rules.judge_growth, suite=_REPLICAS),
         group=PAPER,
         filter={"protocol": "spaxos"},
-        figure="throughput_by_replicas",
     ),
     Claim(
         claim_id="spaxos-peak",
@@ -185,7 +183,6 @@ CLAIMS = (
         judge=_judge_spaxos_peak,
         group=PAPER,
         filter={"protocol": "spaxos"},
-        figure="calibration",
         caveat_suites=(_SPLIT,),
     ),
     Claim(
@@ -196,7 +193,6 @@ CLAIMS = (
         judge=partial(rules.judge_latency, suite=_UNLOADED),
         group=PAPER,
         columns=("latency_ms_mean",),
-        figure="latency_without_load",
     ),
     Claim(
         claim_id="leader-network",
@@ -205,7 +201,6 @@ CLAIMS = (
         suites=(_REQUEST_SIZE,),
         judge=partial(rules.judge_leader_network, suite=_REQUEST_SIZE),
         group=PAPER,
-        figure="throughput_by_request_size",
     ),
     Claim(
         claim_id="jpaxos-saturates",
@@ -215,7 +210,6 @@ CLAIMS = (
         judge=partial(rules.judge_saturation, suite=_CLIENTS, suite_of_peaks=_REPLICAS),
         group=PAPER,
         filter={"protocol": "jpaxos"},
-        figure="throughput_by_clients",
     ),
     Claim(
         claim_id="jpaxos-replicas",
@@ -225,7 +219,6 @@ CLAIMS = (
         judge=partial(rules.judge_jpaxos_replicas, suite=_REPLICAS),
         group=PAPER,
         filter={"protocol": "jpaxos"},
-        figure="throughput_by_replicas",
     ),
     Claim(
         claim_id="jpaxos-peak",
@@ -235,7 +228,6 @@ CLAIMS = (
         judge=_judge_jpaxos_peak,
         group=PAPER,
         filter={"protocol": "jpaxos"},
-        figure="throughput_by_clients",
     ),
     Claim(
         claim_id="jpaxos-followers",
@@ -246,7 +238,6 @@ CLAIMS = (
         group=PAPER,
         filter={"protocol": "jpaxos"},
         columns=("throughput_rps", "cpu_cores_leader_host", "cpu_cores_other_hosts"),
-        figure="usage_of_hosts",
     ),
 )
 """The main claim comes first."""

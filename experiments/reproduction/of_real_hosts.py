@@ -152,7 +152,6 @@ def _on_real_hosts(claim_id: str, judge: Callable[[Points], Finding], *suites: s
         suites=suites,
         judge=judge,
         group=REAL_HOSTS,
-        figure="",
         caveat_suites=(),
     )
 

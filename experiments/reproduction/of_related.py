@@ -101,7 +101,6 @@ CLAIMS = (
         (_SUITE,),
         _judge_pigpaxos_ratio,
         group=RELATED,
-        figure="landscape",
     ),
     Claim(
         "compartmentalized-ratio",
@@ -110,7 +109,6 @@ CLAIMS = (
         (_SUITE,),
         _judge_compartmentalized_ratio,
         group=RELATED,
-        figure="landscape",
     ),
     Claim(
         "mandator-messages",

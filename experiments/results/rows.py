@@ -117,6 +117,7 @@ class Run(RunOrPoint):
     cpu_us_per_request_other_hosts: float
     cpu_cores_busiest_client_actor: float
     linearizability_checked: float
+    machines: float
     background_cpu_share: float
     batch_loss_share: float
     backlog_share: float

@@ -29,6 +29,13 @@ AUTO = "auto"
 """In place of a value: the default, or what the search for the peak chooses."""
 
 
+MAIN_MEASURES = (
+    "throughput_rps", "latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "latency_ms_p999",
+    "latency_ms_mean", "unavailability_s", "cpu_us_per_request",
+)  # fmt: skip
+"""The measures by which the table of a sweep can compare its rows."""
+
+
 def split_description(description: str) -> tuple[str, str]:
     """Return the first line of a suite's description, and its introduction as one paragraph."""
     summary, _, introduction = description.strip().partition("\n")
@@ -42,6 +49,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """It names the result folder. By default it is the name of the file."""
     description: str = ""
     """One line. Further lines are an introduction for readers of its output and its report."""
+    subject: str = ""
+    """The varied setting that its table compares along; by default the first. It changes no run."""
+    measure: str = ""
+    """The measure that its table compares, such as `latency_ms_p99`. It changes no run."""
     repeats: int = 1
     """The number of runs of each point."""
     precision: float = 0.0

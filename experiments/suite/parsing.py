@@ -11,7 +11,7 @@ between its settings, so that no error is found only after the first runs.
 
 import math
 import shlex
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, NamedTuple
 
@@ -23,7 +23,7 @@ from actors.operating_system import expand_home
 from actors.plugins.spelling import did_you_mean, find_name, parse_number
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
-from experiments.suite.definition import AUTO, Suite
+from experiments.suite.definition import AUTO, MAIN_MEASURES, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.revisions import REVISION, unless_stated
 from experiments.suite.run_config import (
@@ -217,9 +217,19 @@ class _TopLevelKey(NamedTuple):
     """The valid values, as an error message names them after "must be"."""
 
 
+def _one_of(names: Iterable[str]) -> Any:
+    """Return the type of a text that is one of some names, or empty."""
+    return Annotated[str, Meta(pattern=f"^({'|'.join(names)})?$")]
+
+
 _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "name": _TopLevelKey(str, "text"),
     "description": _TopLevelKey(str, "text"),
+    "subject": _TopLevelKey(
+        _one_of(key for key in (*KINDS, "case") if key != "protocol"),
+        "the name of a setting other than the protocol, such as replicas",
+    ),
+    "measure": _TopLevelKey(_one_of(MAIN_MEASURES), f"one of {', '.join(MAIN_MEASURES)}"),
     "repeats": _TopLevelKey(Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
     "precision": _TopLevelKey(Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
     "repeats_max": _TopLevelKey(
@@ -236,6 +246,9 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "cases": _TopLevelKey(dict[str, dict[str, Any]], "a table of settings for each name"),
 }
 """The keys at the top of a suite file. `Suite` has their defaults."""
+
+
+_TEXTS = ("name", "description", "subject", "measure")
 
 
 def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
@@ -266,7 +279,7 @@ def check_top_level_value(key: str, value: Any) -> Any:
     try:
         if isinstance(value, str) and accepted.type is bool:
             return msgspec.convert(value.lower(), bool, strict=False)
-        if isinstance(value, str) and accepted.type is not str:
+        if isinstance(value, str) and key not in _TEXTS:
             value = parse_number(value, setting_unit(key))
         return msgspec.convert(value, accepted.type)
     except ValueError as error:

@@ -1,22 +1,24 @@
-"""Whole texts that users read: findings, warnings and methods of the released results.
+"""Whole texts that users read: tables, findings, warnings and methods of the released results.
 
 Only these tests pin the wording. After changing it, run them with `--rewrite` and read the diff.
 """
 
+import io
 import re
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-import pandas as pd
 import pytest
 
-from dashboards.findings import find
+from dashboards.findings.summary import findings_of
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
-from experiments.results.estimates.points import aggregate_repeats
+from experiments.cli.result_table import print_result
+from experiments.overview.study import Study
 from experiments.results.storage import store
+from experiments.terminal import Terminal
 from tests.dashboards.result_set import at_peak, runs_of
 
 RELEASED = Path(__file__).parents[1] / "released"
@@ -24,8 +26,10 @@ RELEASED = Path(__file__).parents[1] / "released"
 Golden = Callable[[str, str], None]
 
 
-def findings_of(runs: pd.DataFrame, folder: Path | None = None) -> str:
-    return repr(find(runs, aggregate_repeats(runs), folder))
+def table_of(study: Study) -> str:
+    screen = io.StringIO()
+    print_result(Terminal(file=screen, width=130), study)
+    return "\n".join(line.rstrip() for line in screen.getvalue().splitlines())
 
 
 def as_file(sections: dict[str, str]) -> str:
@@ -36,13 +40,12 @@ def as_file(sections: dict[str, str]) -> str:
 
 @pytest.mark.parametrize("name", ["results-68e0449e", "results-format-2"])
 def test_released_results_read_as_in_their_golden_file(
-    name: str, golden: Golden, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    name: str, golden: Golden, tmp_path: Path
 ) -> None:
     folder = Path(shutil.copytree(RELEASED / name, tmp_path / name))
-    monkeypatch.chdir(tmp_path)  # Commands in the findings have a relative path.
     runs = store.runs(folder)
     sections = {
-        f"Findings: {case}": findings_of(rows, folder) for case, rows in runs.groupby("case")
+        f"Table: {case}": table_of(Study(rows, folder)) for case, rows in runs.groupby("case")
     }
     sections["Warnings"] = "\n".join(
         f"{each.name}: {each.text}"
@@ -56,4 +59,5 @@ def test_a_comparison_of_peaks_reads_as_in_its_golden_file(golden: Golden) -> No
     """The released results have no peaks."""
     runs = at_peak(runs_of(clients=(3, 1000, 16_000), replicas=(3, 5), repeats=1))
     busiest = runs["protocol"].map({"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"})
-    golden("peaks.txt", as_file({"Findings": findings_of(runs.assign(busiest_resource=busiest))}))
+    study = Study(runs.assign(busiest_resource=busiest))
+    golden("peaks.txt", as_file({"Table": table_of(study), "Findings": repr(findings_of(study))}))

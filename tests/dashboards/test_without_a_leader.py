@@ -7,10 +7,10 @@ import pytest
 
 import paxoscope
 from dashboards.findings import bottleneck
-from dashboards.findings.usage import host_load
 from dashboards.paper import captions
 from dashboards.paper.about_hosts import faults
 from dashboards.plots.headline import host_usage
+from dashboards.plots.host_load import host_load
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.time_series.events import events_in_window
 from dashboards.plots.time_series.progress import fault_events

@@ -30,6 +30,7 @@ from experiments.reproduction.figures import FIGURES
 from experiments.reproduction.groups import REAL_HOSTS
 from experiments.results.model.capacity import capacity
 from experiments.runner.progress.monitor import METRICS
+from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import RunConfig
 from tests.docs.pages import (
     DOCS,
@@ -252,6 +253,11 @@ def test_every_verdict_on_a_point_is_explained() -> None:
     assert names(read("guides/compare.md")) == list(VERDICTS)
 
 
+def test_every_main_measure_is_named() -> None:
+    guide = section(read("guides/suites.md"), "Choose what the table compares")
+    assert [each for each in MAIN_MEASURES if f"`{each}`" not in guide] == []
+
+
 # --- Metrics ------------------------------------------------------------------------------------
 
 
@@ -286,6 +292,7 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
     assert {*names["results"].points["clients"]} == {1, 4, 16, 64}
     assert names["throughput_rps"].max() > 0
     assert names["history"].data
+    assert {*names["tails"]["clients"]} == {1, 4, 16, 64}
     assert {"JPaxos", "S-Paxos"} <= {trace.name for trace in names["figure"].data}
 
 

@@ -16,7 +16,7 @@ DOCSTRINGS = {
     name: source.find(module.__name__, name).doc
     for module in (paxoscope, paxoscope.protocol, paxoscope.system)
     for name in module.__all__
-}
+} | {"Results.table": inspect.getdoc(paxoscope.Results.table) or ""}
 
 FUNCTIONS = {
     name: getattr(module, name)

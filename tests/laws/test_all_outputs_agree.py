@@ -1,4 +1,4 @@
-"""Terminal, report, dashboard, LaTeX, CSV, `compare` and `tune` show the same marked estimate."""
+"""First screen, report, dashboard, LaTeX, CSV, `compare` and `tune` show one marked estimate."""
 
 import io
 import re
@@ -12,25 +12,28 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.report.results import Results
 from dashboards.report.run_table import run_table
 from experiments.analysis.comparison import compare
+from experiments.overview.numbers import rounded
+from experiments.overview.study import Study
+from experiments.overview.text_table import text_table
 from experiments.results.estimates.estimate import AT_LEAST, MISSING_VALUE, format_significant
 from experiments.results.estimates.points import summarise
-from experiments.runner.progress.points_table import points_table
 from experiments.runner.search.tuning import Trial
-from experiments.suite import Suite
 from tests.laws.drawn import Draw, brief, stored
 
 P99 = "latency_ms_p99"
 
 
-def shown(suite: Suite, results: Results) -> dict[str, str]:
+def shown(results: Results) -> dict[str, str]:
     """Return the 99th percentile of a single point in each output, as plain text."""
     runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
-    terminal = points_table(suite, runs.set_index("run_id", drop=False).to_dict("index"), 200)
+    study = Study(runs, results.folder)
+    first_screen = text_table(study, study.table(measure="throughput_rps"), 1)
+    at = [column.measure for column in first_screen.columns].index(P99)
     report = run_table(runs, results.warnings)
     rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)
     csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv"))).iloc[0]
     texts = {
-        "terminal": next(next(iter(e.cells)) for e in terminal.columns if "p99" in e.header),
+        "first screen": first_screen.rows[0].cells[at].text,
         "report": dict(zip(report.heads, report.rows[0], strict=True))["p99 (ms)"],
         "dashboard": rows[0][f"{P99}_text"],
         "its LaTeX": _cell(runs_page.as_text(rows, columns, "tex"), "p99"),
@@ -52,18 +55,19 @@ def _cell(latex: str, title: str) -> str:
 
 def _plain(text: str) -> str:
     median = re.sub(r"[\s,]", "", text.partition("(")[0]).replace(r"\geq", AT_LEAST)
-    return median if re.search(r"\d", median) else MISSING_VALUE
+    number = re.search(r"\d[\d.]*", median)  # The first screen has only three digits.
+    return AT_LEAST * (AT_LEAST in median) + rounded(float(number[0])) if number else MISSING_VALUE
 
 
 @pytest.mark.slow
 def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
     settings = brief(draw) | {"jitter_ms": draw.choice((0, 2))}
-    suite, results = stored(tmp_path / "laws", settings, draw.choice((1, 3)))
+    _, results = stored(tmp_path / "laws", settings, draw.choice((1, 3)))
     if results and results.runs[P99].notna().all():
-        texts = shown(suite, results)
+        texts = shown(results)
         assert len({*texts.values()}) == 1, texts
         (point,) = summarise([results.runs.to_dict("records")])
-        is_known = texts["terminal"][0].isdigit()
+        is_known = texts["first screen"][0].isdigit()
         assert Trial({}, 1.0, point[P99], point).is_within(1e6) == is_known
 
 
@@ -71,11 +75,11 @@ def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
 def test_every_output_marks_a_lower_bound(tmp_path: Path) -> None:
     load = {"network_delay_ms": 5, "clients": 3, "warmup_s": 0.3, "duration_s": 1.5}
     outage = {"faults": "0.3 pause host 0; 0.3 pause host 1", "cooldown_s": 0.3}
-    assert {*shown(*stored(tmp_path / "laws", load | outage)).values()} == {f"{AT_LEAST}1526"}
+    assert {*shown(stored(tmp_path / "laws", load | outage)[1]).values()} == {f"{AT_LEAST}1,530"}
 
 
 @pytest.mark.slow
-def test_the_map_and_the_findings_have_the_same_ties(draw: Draw, tmp_path: Path) -> None:
+def test_the_map_and_the_table_have_the_same_ties(draw: Draw, tmp_path: Path) -> None:
     places = draw.sample(["ireland", "tokyo", "virginia", "oregon"], 3)
     a, b, c = places
     ab, ac, bc = (draw.between(50, 100) for _ in places)
@@ -84,5 +88,5 @@ def test_the_map_and_the_findings_have_the_same_ties(draw: Draw, tmp_path: Path)
     protocols = draw.sample(["raft", "jpaxos", "spaxos", "mencius"], 2)
     _, results = stored(tmp_path, base | {"warmup_s": 1}, axes={"protocol": protocols})
     labels = [each.text for each in results.figure("latency_map").layout.annotations]
-    clear = [fact for fact in results.findings.facts if "lower latency" in fact.value]
-    assert len(clear) == 3 - sum("tie" in text for text in labels)
+    clear = results.table()["vs_protocol_direction"].isin(["better", "worse"])
+    assert clear.sum() == 3 - sum("tie" in text for text in labels)

@@ -1,57 +1,19 @@
 """In a browser, every value of a figure lies within its axes, and no label overlaps or is cut."""
 
-import math
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from pathlib import Path
 
 from playwright.sync_api import Browser
 
-from dashboards.report.results import Results
-from experiments.errors import InputError
 from tests.dashboards.conftest import browser as browser  # noqa: PLC0414 # A fixture.
-from tests.laws.drawn import FAULTS, Draw, Settings, brief, stored
+from tests.laws.drawn import Draw
+from tests.laws.drawn_sweeps import AXES, drawn_results
 from tests.support.figure_faults import drawing_page, faults_on_screen_and_paper
-
-AXES: Settings = {
-    "protocol": ["jpaxos", "spaxos", "raft"],
-    "clients": [1, 3, 12, 40],
-    "replicas": [3, 5, 7],
-    "request_bytes": [0, 100, 4000],
-    "network_delay_ms": [2, 10, 80],
-    "arrival_rate_rps": [10, 100, 1000],
-    "reads_from": ["log", "leader", "any_replica"],
-    "workload": ["ycsb-a", "ycsb-b"],
-    "faults": ["", *FAULTS],
-}
-
-NAMES = ("a", "a follower without a quorum", "東京データセンター三台構成", "<b>R&D</b>, 50%")
-STORE = {"workload": "ycsb-b", "service": "kv", "kv_keys": 10}
-RUNS_MAX = 12
-
-
-def drawn_results(draw: Draw, folder: Path) -> Results:
-    """Simulate a sweep of up to three settings. It may have repeats, and cases with long names."""
-    while True:
-        keys = draw.sample(sorted(AXES), draw.choice((1, 2, 2, 3)))
-        axes = {
-            key: draw.sample(AXES[key], draw.randint(2, min(3, len(AXES[key])))) for key in keys
-        }
-        names = draw.sample(NAMES, draw.choice((0, 0, 2, 3)))
-        cases: Settings = {name: {"window": number} for number, name in enumerate(names, 2)}
-        repeats = draw.choice((1, 1, 2))
-        base = brief(draw) | (STORE if {"reads_from", "workload"} & set(keys) else {})
-        base = {key: value for key, value in base.items() if key not in axes}
-        if repeats * max(len(cases), 1) * math.prod(map(len, axes.values())) <= RUNS_MAX:
-            with suppress(InputError):  # Its settings conflict.
-                return stored(folder, base, repeats, axes=axes, cases=cases)[1]
 
 
 def test_figures_are_sound_on_a_screen_and_on_paper(
     draw: Draw, browser: Browser, tmp_path: Path
 ) -> None:
-    with ThreadPoolExecutor(1) as thread:  # The browser's event loop runs in this one.
-        results = thread.submit(drawn_results, draw, tmp_path / "laws").result()
+    results = drawn_results(draw, tmp_path / "laws")
     figures = {name: results.figure(name) for name in results.figures}
     assert figures
     varied = [key for key in AXES if results.runs[key].nunique() > 1]

@@ -44,6 +44,9 @@ AXES: dict[str, list[Any]] = {
 }
 """No value is a word of another, so a text that names one is about its setting."""
 
+FAULT_NAMES = dict(
+    zip(AXES["faults"], ("no fault", "leader crashes", "follower pauses"), strict=True)
+)
 SET_BY_CASE = {"near": (1.0, 0.1), "far": (9.0, 0.2), "remote": (40.0, 0.3)}
 PROTOCOLS = ["jpaxos", "spaxos", "raft"]
 SWEEPS_PER_SEED = 3
@@ -94,6 +97,7 @@ def drawn_view(draw: Draw, sweep: Sweep) -> View:
 
 def figures_of(points: pd.DataFrame, view: View) -> Iterator[go.Figure]:
     yield headline.throughput(None, points, view)
+    yield headline.latency(points, view)
     yield custom(points, x="throughput_rps", y="latency", view=view)
     for name, entry in CATALOGUE.items():
         # The figure of the best settings says that its markers differ in many, and not how.
@@ -116,7 +120,7 @@ def text_around(figure: go.Figure, trace: Any) -> str:
 
 def named_values(text: str, key: str) -> set[Any]:
     spellings = {value: value if isinstance(value, str) else f"{value:g}" for value in AXES[key]}
-    spellings = {value: word or "no faults" for value, word in spellings.items()}
+    spellings = {value: FAULT_NAMES.get(word, word) for value, word in spellings.items()}
     return {
         value
         for value, word in spellings.items()

@@ -5,9 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.app.pages import findings
+from dashboards.app.pages import results
+from dashboards.app.pages.result_figures import further
 from dashboards.app.result_index import ResultIndex
-from dashboards.report import figures
+from dashboards.findings import figures
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
@@ -85,7 +86,8 @@ def assert_all_are_drawn(folder: Path) -> None:
     runs = store.runs(folder)
     for name in figures.names(folder, runs):
         assert figures.figure(folder, name, runs).data, name
-    assert "cannot be drawn" not in texts(findings.layout(ResultIndex(folder.parent), ""))
+    index = ResultIndex(folder.parent)
+    assert "cannot be drawn" not in texts([results.layout(index, ""), *further(index, folder.name)])
 
 
 @pytest.mark.long

@@ -1,4 +1,4 @@
-"""Change any one setting: no bar, fit, median or headline takes the two runs for repeats."""
+"""Change any one setting: no bar, fit, median or table takes the two runs for repeats."""
 
 import re
 from contextlib import suppress
@@ -16,6 +16,7 @@ from dashboards.report.run_table import run_table
 from experiments.analysis.comparison import compare
 from experiments.calibration import measured
 from experiments.errors import InputError
+from experiments.overview.study import Study
 from experiments.results.estimates.points import aggregate_repeats
 from experiments.suite.run_config import KINDS, THROTTLES, Trait, settings_with
 from tests.laws.drawn import Draw, brief, is_possible, other_value, row, stored
@@ -30,12 +31,12 @@ def pooling(results: Results) -> list[str]:
     tables = {
         "points": results.points,
         "report": run_table(runs, results.warnings).rows,
-        "paper": result_table(runs),
+        "paper": result_table(Study(runs).table()),
+        "comparison": results.table(by_load=True),
         "dashboard": table_rows(ResultIndex(results.folder.parent), [results.folder.name]),
         "compare": compare(runs, runs),
     }
     found = [name for name, table in tables.items() if len(table) < count]
-    found += ["findings"] * ("repeats" in repr(results.findings))
     for name in results.figures:
         figure = results.figure(name)
         bars = (getattr(e, axis, None) for e in figure.data for axis in ("error_x", "error_y"))

@@ -1,6 +1,8 @@
 """Reads texts, links and figures from the components of a page, without a browser."""
 
+import re
 from collections.abc import Iterator
+from html import unescape
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -76,5 +78,7 @@ def _texts(shown: Any) -> Iterator[str]:
         for key in ("title", "label", "aria-label"):
             yield from filter(lambda each: isinstance(each, str), [getattr(shown, key, None)])
         yield from _texts(getattr(shown, "children", None))
+        between_tags = re.split(r"<[^>]*>", getattr(shown, "data-markup", ""))
+        yield from (unescape(each.strip()) for each in between_tags if each.strip())
     elif shown is not None:
         yield str(shown)

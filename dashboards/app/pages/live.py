@@ -1,6 +1,6 @@
 """The page "Live", which watches one running `paxoscope` command.
 
-At the top is a figure of the finished runs, which a callback redraws after each run. Below it,
+At the top is the first screen of its runs, which a callback redraws after each run. Below it,
 `status` shows the current run. Once the command has ended, `status` says how, and comes first.
 
 A command is identified by the `folder` into which it writes. For a single suite, that is the result
@@ -18,12 +18,11 @@ from dash import Dash, Input, Output, State, dcc
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import start_button, still_running_note
-from dashboards.app.components import error_alert, graph, link
+from dashboards.app.components import error_alert, link
 from dashboards.app.following import Change
 from dashboards.app.pages import start
-from dashboards.app.pages.runs import current_run, plot_catalog
-from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.result_screen import Screen
+from dashboards.app.pages.runs import current_run
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 
@@ -47,7 +46,7 @@ def layout(results: ResultIndex, query: str) -> Any:
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Draw the figure again when a run has finished."""
+    """Draw the first screen again when a run has finished."""
 
     @app.callback(
         Output("live-finished", "children"),
@@ -102,32 +101,19 @@ def _running_view(command: RunningCommand) -> Any:
 
 
 def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:
-    """Return links to the results of the current suite of a command, and their figure."""
+    """Return the first screen of the current suite of a command, with links to its results."""
     name = _shown_folder(results, folder)
     if name is None:
         return []
     links = [
-        link("See the findings", f"/?{urlencode({'folder': name})}"),
+        link("See the results", f"/?{urlencode({'folder': name})}"),
         link("See the runs", f"/runs?{urlencode({'folders': name})}"),
     ]
     if folder in results.reproductions():
         links.insert(0, link("See the verdicts", f"/paper?{urlencode({'folder': folder})}"))
-    heading = dmc.Title(f"Finished runs of {name}", order=2, fz="lg")
-    parts = [dmc.Group([heading, *links], gap="4px 16px")]
     running = activity.running_commands(results)
-    parts += [still_running_note(command) for command in running if command.folder == folder]
-    return [*parts, *_figure(results, name)]
-
-
-def _figure(results: ResultIndex, name: str) -> list[Any]:
-    """Return a list with the default figure of the page "Runs"; empty if no run is valid."""
-    state = RunsState(folders=(name,))
-    points = results.points([name])
-    if points.empty:
-        return []
-    plot = plot_catalog.select_plot(state, points)
-    chosen = Selection.of(results, state, list(points.index))
-    return [graph("finished", plot_catalog.draw(chosen, plot), plot_catalog.code(chosen, plot))]
+    notes = [still_running_note(command) for command in running if command.folder == folder]
+    return [*notes, Screen(results, name).layout(links)]
 
 
 def _shown_folder(results: ResultIndex, folder: str) -> str | None:

@@ -30,9 +30,9 @@ from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.claim_evidence import HEIGHT_PIXELS, draw_evidence
+from dashboards.plots.failures import Failure
 from dashboards.report import claim_table, reproduction_report
 from dashboards.report.claim_table import Row, Side, Table
-from dashboards.report.failures import Failure
 from dashboards.report.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
 from experiments.reproduction.figures import Figure

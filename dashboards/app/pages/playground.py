@@ -14,8 +14,8 @@ from dashboards.app.components import error_alert
 from dashboards.app.prefix import address
 from dashboards.app.result_index import ResultIndex
 from dashboards.playground import player
-from dashboards.style import theme
 from experiments.errors import InputError
+from experiments.results.storage.presentations import protocol_name
 from experiments.teaching.play_requests import answer_plays, read_recorded_case
 
 PLAYS = "/playground/plays"
@@ -42,7 +42,7 @@ def layout(_results: ResultIndex, query: str) -> Any:
     settings = dict(parse_qsl(query))
     if protocol := settings.get("protocol"):
         try:
-            setup["recorded"] = read_recorded_case(settings, theme.protocol_name(protocol))
+            setup["recorded"] = read_recorded_case(settings, protocol_name(protocol))
         except InputError as error:
             return error_alert("Nothing to play", str(error))
         setup["protocols"] = player.looks([protocol])

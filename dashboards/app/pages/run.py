@@ -36,12 +36,12 @@ from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
 from dashboards.plots.distribution import latency_distribution
+from dashboards.plots.failures import attempt
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.hover import cpu_per_request
 from dashboards.plots.time_series.events import events_in_window, has_faults
 from dashboards.plots.time_series.run import run_over_time
-from dashboards.report.failures import attempt
-from dashboards.report.provenance import BACKENDS
+from dashboards.report.provenance import backends
 from dashboards.style import theme
 from dashboards.style.setting_labels import point_name, repeat_name
 from experiments.analysis.result_checks import PERCENTILE as DEFAULT_PERCENTILE
@@ -54,6 +54,7 @@ from experiments.results.metrics.host_usage import usage_by_run
 from experiments.results.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
 from experiments.results.rows import Run, as_run
 from experiments.results.storage import store
+from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.store import ResultsError
 from experiments.results.storage.tables import is_undecided
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
@@ -124,7 +125,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
 
 def _heading(run: "pd.Series[Any]", folder: str) -> Any:
     case = f"{run['case']}, " if run["case"] else ""
-    where = BACKENDS.get(run["backend"], run["backend"])
+    where = backends(pd.DataFrame([run]))
     about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
     return dmc.Group([html.H1(point_name(as_run(run))), about], align="baseline")
 
@@ -158,7 +159,7 @@ def _other_protocols(runs: pd.DataFrame, one_run: pd.DataFrame) -> Iterator[tupl
     nearest_first = same_settings.assign(distance=distance).sort_values("distance")
     for protocol, rows in nearest_first.astype({"protocol": str}).groupby("protocol"):
         if protocol != run["protocol"]:
-            yield f"Same point with {theme.protocol_name(str(protocol))}", rows["run_id"].iloc[0]
+            yield f"Same point with {protocol_name(str(protocol))}", rows["run_id"].iloc[0]
 
 
 # --- Bottleneck and metrics ---------------------------------------------------------------------

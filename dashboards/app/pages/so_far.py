@@ -1,6 +1,6 @@
 """Chooses what the pages "Results" and "S-Paxos paper" show, given the results that exist so far.
 
-If there are results, `findings` and `paper` lay out these pages. Before that, a page shows the
+If there are results, `results` and `paper` lay out these pages. Before that, a page shows the
 state of the command that will produce its results or, if there is none, offers to start one.
 The page of the paper needs the results of a reproduction.
 """
@@ -14,15 +14,16 @@ from dash import html
 
 from dashboards.app import activity, following, tasks
 from dashboards.app.activity import RunningCommand
-from dashboards.app.pages import findings, live, paper, start
+from dashboards.app.pages import live, paper, start
+from dashboards.app.pages import results as results_page
 from dashboards.app.result_index import ResultIndex
 from experiments.results.storage.reproduction_files import OPTIONS_FILE
 
 
-def findings_layout(results: ResultIndex, query: str) -> Any:
-    """Return the first page: the findings, or what there is to see before the first result."""
+def results_layout(results: ResultIndex, query: str) -> Any:
+    """Return the first page: the results, or what there is to see before the first result."""
     if not results.is_empty:
-        return findings.layout(results, query)
+        return results_page.layout(results, query)
     running = activity.running_commands(results)
     if running:
         title = "The results appear when a run has finished"

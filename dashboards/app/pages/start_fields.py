@@ -10,7 +10,6 @@ import dash_mantine_components as dmc
 from dash import html
 
 from dashboards.app.components import help_button, note
-from dashboards.style import theme
 from experiments.form.explanations import Reading
 from experiments.form.fields import (
     CASES,
@@ -26,6 +25,7 @@ from experiments.form.fields import (
     is_number_field,
 )
 from experiments.form.origins import Origin
+from experiments.results.storage.presentations import protocol_name
 from experiments.suite.run_config import format_value
 from experiments.suite.value_lists import TEXT_SEPARATOR
 
@@ -125,7 +125,7 @@ def _placeholder(key: str) -> str:
 
 
 def _choice_label(key: str, value: str) -> str:
-    return theme.protocol_name(value) if key == "protocol" else value
+    return protocol_name(value) if key == "protocol" else value
 
 
 def _with_reading(key: str, control: Any, *, is_marked: bool = False) -> Any:

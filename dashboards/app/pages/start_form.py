@@ -17,7 +17,6 @@ from dashboards.app.following import Change
 from dashboards.app.form_links import PATH, FormQuery
 from dashboards.app.pages import start_fields
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.last_suite import is_of_last_suite
 from experiments.errors import InputError
 from experiments.form import explanations, size
 from experiments.form.fields import (
@@ -32,6 +31,7 @@ from experiments.form.fields import (
 )
 from experiments.form.origins import Origin
 from experiments.form.review import WHOLE_SWEEP, Review, ready_to_start, review
+from experiments.overview.last_suite import is_of_last_suite
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
 from experiments.suite.subjects import suites_by_subject

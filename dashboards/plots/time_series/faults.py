@@ -37,7 +37,7 @@ from dashboards.style.markup import figure_text
 from experiments.results.measures import THROUGHPUT
 from experiments.results.metrics.latency_tables import over_time
 from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.rows import runs_in
+from experiments.results.rows import Run, runs_in
 from experiments.suite import AUTO
 from experiments.suite.run_config import BIN_S
 
@@ -87,7 +87,7 @@ def runs_with_faults(
     longest_s = max(run.row["duration_s"] for run in shown_runs)
     figure.update_xaxes(theme.linear_axis("", theme.PLAIN_TICKS) | {"range": [0, longest_s]})
     figure.update_xaxes(title_text="Time (s)", row=len(shown_runs))
-    all_bins = [_window_bins(run, timeline, latency) for run in shown_runs]
+    all_bins = [window_bins(run.row, timeline, latency) for run in shown_runs]
     top_rps = _share_axes(figure, pd.concat(all_bins))
 
     all_events: list[Event] = []
@@ -150,11 +150,11 @@ def _has_lasting(events: Sequence[Event]) -> bool:
     return any(event.ended_s > event.time_s for event in events)
 
 
-def _window_bins(run: FaultyRun, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
+def window_bins(run: Run, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
     """Return the throughput and the latency in each bin of the measurement window of a run."""
-    run_timeline = timeline[timeline["run_id"] == run.row["run_id"]]
-    run_latency = latency[latency["run_id"] == run.row["run_id"]]
-    return over_time(run_timeline, run_latency, *measured_window(run.row))
+    run_timeline = timeline[timeline["run_id"] == run["run_id"]]
+    run_latency = latency[latency["run_id"] == run["run_id"]]
+    return over_time(run_timeline, run_latency, *measured_window(run))
 
 
 def _share_axes(figure: go.Figure, bins: pd.DataFrame) -> float:

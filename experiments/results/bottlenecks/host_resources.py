@@ -17,7 +17,7 @@ from experiments.results.rows import RunOrPoint, cell
 RAY_CORES = 0.05
 """What Ray is assumed to take of a real host whose run has not measured that as `ray_cores`."""
 
-_OF_THE_MODEL = (
+OF_THE_MODEL = (
     *CPU_COSTS, "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "disk_sync_ms", "disk_mb_s",
 )  # fmt: skip
 """A host is modelled if any of these settings is not 0."""
@@ -78,6 +78,15 @@ def own_capacities(row: RunOrPoint) -> dict[str, float]:
     return available
 
 
+def limits_of(row: RunOrPoint) -> dict[str, float]:
+    """Return the capacity of each resource that is limited on a host. There may be none."""
+    return {
+        resource: capacity
+        for resource, capacity in own_capacities(row).items()
+        if math.isfinite(capacity)
+    }
+
+
 def has_real_hosts(row: RunOrPoint) -> bool:
     """Return whether the cores and the links of its Ray nodes limit the hosts of a run or a point.
 
@@ -87,7 +96,7 @@ def has_real_hosts(row: RunOrPoint) -> bool:
     if is_real(row):
         return True
     is_measured = row.get("host_cores", math.nan) > 0
-    return is_measured and _has_own_resources(row) and not any(map(row.get, _OF_THE_MODEL))
+    return is_measured and _has_own_resources(row) and not any(map(row.get, OF_THE_MODEL))
 
 
 def _has_own_resources(row: RunOrPoint) -> bool:

@@ -203,11 +203,6 @@ def is_peak(row: RunOrPoint) -> bool:
     return Limit.of(row).is_peak
 
 
-def saturates_leader(row: RunOrPoint) -> bool:
-    """Return whether a resource of the leader's host limited a run or a point."""
-    return Limit.of(row).place is Place.LEADER
-
-
 def measures_latency(row: RunOrPoint) -> bool:
     """Return whether the load of a run or a point is meant to stay below the peak.
 

@@ -4,7 +4,7 @@ An `Estimate` is the median of a measure with its interval over the repeats, and
 compares two points by one measure.
 
 Every output shows an `Estimate`, and every comparison in words is a `contrast`. So the terminal,
-reports, papers and findings cannot disagree about a number, its marks, or a tie.
+reports, papers and programs cannot disagree about a number, its marks, or a tie.
 
 A number may be only a *bound*. For example, if requests were still waiting when a run ended, their
 true latency is at least the measured one. Such a number has a *mark*, the sign for "at least" or

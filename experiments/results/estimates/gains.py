@@ -37,11 +37,6 @@ class Peak(NamedTuple):
             interval(row, THROUGHPUT), Limit.of(row), guarantees(row), Noise.of(row, THROUGHPUT)
         )
 
-    @classmethod
-    def of_curve(cls, highest: RunOrPoint, last: RunOrPoint) -> "Peak":
-        """Return the peak of a curve, given its points with the most throughput and most load."""
-        return cls.of(best_of([highest, last]))
-
     @property
     def bounded_rps(self) -> Bounded:
         """The median throughput. It is a lower bound unless it is a peak."""
@@ -124,26 +119,9 @@ def _distance_from_capacity(row: RunOrPoint) -> float:
     return abs(row[THROUGHPUT] / row["capacity_rps"] - 1)
 
 
-def shows_limit(highest: Row, last: Row) -> Row:
-    """Return the point that shows what limits a curve.
-
-    That is the one with the highest throughput, if it saturates a resource. Otherwise it is the
-    last one, because a limit shows best under the highest load.
-    """
-    return highest if is_peak(highest) else last
-
-
-def is_held_back(row: RunOrPoint) -> bool:
-    """Return whether a resource is saturated, but other settings may get more out of it."""
-    return Limit.of(row).is_untuned
-
-
 def exceeds_capacity(row: RunOrPoint) -> bool:
     """Return whether a throughput is more than the hosts can sustain: it has counted a burst."""
     return bool(row[THROUGHPUT] > BURST_FACTOR * row.get("capacity_rps", math.inf))
-
-
-reached_peak = is_peak
 
 
 def gain_over(design: RunOrPoint, baseline: RunOrPoint) -> Gain:

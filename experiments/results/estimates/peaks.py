@@ -22,6 +22,9 @@ BELOW = "below"
 AT = "at"
 """The values of `peak_role`: a step of a search, a lower load, and the peak that was found."""
 
+BEST = "best"
+"""The `peak_role` that a comparison gives to the best trial of `paxoscope tune`. No run has it."""
+
 CHOSEN = -1
 """What `as_asked` has in place of a number that a search has chosen. For a text it has `AUTO`."""
 

@@ -1,6 +1,6 @@
 """Names a protocol together with its groups, so that readers can compare it with the plain one.
 
-Figures and findings set protocols side by side, at equal settings. For them, Raft with five groups
+Figures and tables set protocols side by side, at equal settings. For them, Raft with five groups
 is another protocol, a *variant*, and not Raft with another setting. "raft in 5x3" has 5 groups of
 3 replicas.
 """

@@ -125,6 +125,7 @@ ADDED_COLUMNS = {
     **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
     **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
     "replicas_behind": "",
+    "machines": math.nan,
     "precision": 0.0,
     "revision": 0,
 }

@@ -72,6 +72,8 @@ class RunResult(NamedTuple):
     """The share of the requests whose replies were checked."""
     nodes: int = 0
     """How many Ray nodes the hosts ran on; 0 in virtual time."""
+    machines: float = math.nan
+    """How many machines the hosts and the clients ran on; nan in virtual time."""
     background_cpu_share: float = math.nan
     """The share of a machine's cores that was busy with other work; nan where not measured."""
     started_at: str = ""
@@ -128,6 +130,7 @@ def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> R
         tables,
         linearizability_checked=measurements.linearizability_checked,
         nodes=measurements.nodes,
+        machines=measurements.machines,
         background_cpu_share=measurements.background_cpu_share,
         window_start_s=window.start_s if window else measurements.window_start_s,
         window_s=window.length_s if window else math.nan,

@@ -28,6 +28,7 @@ from experiments.planning.margins import SPEEDUP_MIN
 from experiments.planning.peak import first_guess
 from experiments.planning.sizing import Sizing, is_affordable, round_up
 from experiments.results.bottlenecks.limits import LINKS, Cause, cause_of, is_peak
+from experiments.results.estimates.gains import exceeds_capacity
 from experiments.results.estimates.peaks import AT, BELOW, TRIAL, clients_first
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.rows import Run
@@ -339,7 +340,7 @@ def _correct_for_burst(config: RunConfig, row: Run) -> RunConfig | None:
     """
     if "clients" not in config.tuned.split() or config.arrival_rate_rps:
         return None
-    if not row["throughput_rps"] > SPEEDUP_MIN * row["capacity_rps"]:  # The capacity may be nan.
+    if not exceeds_capacity(row):
         return None
     _, measured_s = measured_window(row)
     possible_replies = row["capacity_rps"] * measured_s

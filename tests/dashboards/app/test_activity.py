@@ -35,7 +35,7 @@ from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import pending_runs
 from experiments.suite import load_suite, shipped_suites
 from tests.dashboards.app.test_access import PUBLIC
-from tests.support.page_content import texts
+from tests.support.page_content import links, texts
 from tests.support.progress import RUN, moment
 
 PROGRESS = Progress(suite="mine", runs=4, ended=1, failed=0, updated_at_s=0.0, remaining_s=200.0)
@@ -307,7 +307,7 @@ def test_the_live_page_draws_the_suite_that_is_running(results: ResultIndex, roo
         shutil.copytree(root / "before", results.root / "both" / name)
     for name in ("first", "second"):
         write_progress(results, "both", sweep_folder=name)
-        assert f"both/{name}" in texts(live._finished_runs(results, "both"))
+        assert links(live._finished_runs(results, "both"))["See the results"][0].endswith(name)
 
 
 def test_no_callback_hides_another(client: FlaskClient) -> None:

@@ -42,7 +42,7 @@ def page(browser: Browser, root: Path) -> Iterator[Page]:
 
 
 def open_menu(page: Page, name: str) -> None:
-    page.get_by_role("button", name=f"Share the figure {name}").click()
+    page.get_by_role("button", name=f"Export the figure {name}").click()
 
 
 def export(page: Page, item: str) -> Download:
@@ -102,7 +102,7 @@ def test_a_figure_without_code_has_no_menu_item_for_it(page: Page) -> None:
 
 
 def test_the_menu_works_with_the_keyboard(page: Page) -> None:
-    page.get_by_role("button", name="Share the figure with-code").focus()
+    page.get_by_role("button", name="Export the figure with-code").focus()
     page.keyboard.press("Enter")
     # Mantine moves the focus into the menu after a delay.
     expect(page.get_by_role("menu").locator(":focus")).to_have_count(1)

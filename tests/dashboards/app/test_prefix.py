@@ -61,18 +61,17 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
     page.on("response", lambda answer: answer.status >= 400 and errors.append(answer.url))
     with proxy_to(port, PREFIX, strips=strips) as proxy:
         page.goto(f"{proxy.address}/?folder=before")
-        page.get_by_role("radiogroup", name="Latency percentile").get_by_text("p90").click()
-        page.wait_for_url(f"{proxy.address}/?folder=before&percentile=p90")
-        page.get_by_role("button", name="Share the figure latency").click()
-        page.get_by_role("menuitem", name="Copy link").click()
+        page.get_by_role("radiogroup", name="Latency percentile").get_by_text("p95").click()
+        page.wait_for_url(f"{proxy.address}/?folder=before&percentile=p95")
+        page.get_by_role("button", name="Export", exact=True).click()
         with page.expect_download() as download:
-            page.get_by_role("link", name="Report", exact=True).click()
+            page.get_by_role("menuitem", name="Report").click()
         assert download.value.suggested_filename == "paxoscope-before.html"
 
-        page.get_by_role("combobox", name="Results").click()
+        page.get_by_role("combobox", name="Result folder").click()
         page.get_by_role("option", name="after").click()
         page.wait_for_url(f"{proxy.address}/?folder=after*")
-        expect(page.locator("a[href$='/report/after']")).to_be_visible()
+        expect(page.locator("a[href$='/runs?folders=after']")).to_be_visible()
         while not page.evaluate(CLICK_UNTIL_RUNS_OPEN):
             with suppress(Error):
                 page.wait_for_url("**/runs?*", timeout=5000)

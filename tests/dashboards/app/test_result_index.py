@@ -12,7 +12,8 @@ import pandas as pd
 import pytest
 
 from dashboards.app import result_index, sweep_watcher
-from dashboards.app.pages import findings, paper
+from dashboards.app.pages import paper
+from dashboards.app.pages import results as results_page
 from dashboards.app.pages.run import layout
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
@@ -84,7 +85,7 @@ def test_a_damaged_table_breaks_no_page(tmp_path: Path) -> None:
     problems = {folder.name: folder.problem for folder in results.folders()}
     assert problems["good"] == ""
     assert str(path) in problems["bad"]
-    for page in (findings, runs_page, paper):
+    for page in (results_page, runs_page, paper):
         page.layout(results, "")
 
 
@@ -249,8 +250,8 @@ def test_folders_with_broken_links_are_ignored(tmp_path: Path) -> None:
 def render_pages(results: ResultIndex, name: str) -> None:
     """Render all pages that show a result folder."""
     run_id = results.runs([name])["run_id"].iloc[0]
-    first_page = texts(findings.layout(results, urlencode({"folder": name})))
-    assert "cannot be" not in first_page.replace("cannot be compared yet", "")
+    first_page = texts(results_page.layout(results, urlencode({"folder": name})))
+    assert "cannot be" not in first_page
     runs_page.layout(results, urlencode({"folders": name}))
     text = texts(layout(results, urlencode({"folder": name, "run": run_id})))
     assert "Everything that was recorded" in text

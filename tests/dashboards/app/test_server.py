@@ -209,7 +209,7 @@ def test_the_report_of_a_folder_can_be_downloaded(client: FlaskClient) -> None:
     expected = "attachment; filename=paxoscope-before.html"
     assert answer.headers["Content-Disposition"] == expected
     assert answer.text.startswith("<!doctype html>")
-    assert "requests/s with S-Paxos" in answer.text
+    assert 'class="comparison"' in answer.text
 
 
 @pytest.mark.parametrize(

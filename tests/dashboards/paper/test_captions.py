@@ -6,6 +6,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from dashboards.findings import figures
 from dashboards.paper import captions
 from dashboards.paper.images import for_paper
 from dashboards.plots.catalogue import CATALOGUE
@@ -14,7 +15,6 @@ from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients, throughput_by_request_size
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import readers, reads_and_writes
-from dashboards.report import figures
 from dashboards.style import theme
 from dashboards.style.markup import latex_text
 from experiments.results.estimates.estimate import AT_LEAST

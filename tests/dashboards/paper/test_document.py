@@ -38,12 +38,12 @@ def folder(tmp_path: Path) -> Path:
 
 
 @pytest.mark.long
-def test_the_figures_of_the_headline_are_among_the_files(tmp_path: Path) -> None:
+def test_the_figures_of_the_first_screen_are_among_the_files(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     runs = runs.assign(window=runs["repeat"] + 1, repeat=0, limited_by="clients")
     write_results(tmp_path, runs, **tables)
     document.write(tmp_path, tmp_path / "paper", 8.4)
-    assert (tmp_path / "paper" / "delays.pdf").exists()
+    assert (tmp_path / "paper" / "throughput.pdf").exists()
     assert (tmp_path / "paper" / "latency.pdf").exists()
 
 

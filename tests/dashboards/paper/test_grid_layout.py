@@ -62,7 +62,7 @@ def test_nine_panels_keep_their_places_and_say_everything_once() -> None:
     labels = {part for each in facts_of(figure)["panels"] for part in each["title"].split(", ")}
     first = facts_of(figure)["panels"][0]
     notes = " ".join(facts_of(figure)["notes"])
-    assert "window = 2" in notes
+    assert "window 2" in notes
     assert sorted(texts_of(printed)) == sorted([*labels, first["x_title"], first["y_title"], notes])
 
 

@@ -10,6 +10,7 @@ import plotly.graph_objects as go
 import pytest
 from playwright.sync_api import Browser, Page
 
+from dashboards.findings import figures as of_folder
 from dashboards.paper import images
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
@@ -21,7 +22,6 @@ from dashboards.plots.throughput import throughput_by_clients
 from dashboards.plots.time_series.events import MAX_RUNS
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
-from dashboards.report import figures as of_folder
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats

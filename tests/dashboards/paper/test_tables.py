@@ -5,8 +5,10 @@ import math
 import pandas as pd
 
 from dashboards.paper.tables import result_table, to_latex, to_markdown
+from experiments.overview.study import Study
 from experiments.results.estimates.intervals import Interval
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
+from tests.support.sweeps import below_peak, gain_by_hosts, sweep_of
 
 TABLE = pd.DataFrame(
     {
@@ -19,6 +21,10 @@ TABLE = pd.DataFrame(
 
 def rows(latex: str) -> list[str]:
     return [line for line in latex.splitlines() if line.endswith(r"\\")]
+
+
+def table_of(runs: pd.DataFrame) -> pd.DataFrame:
+    return result_table(Study(runs).table())
 
 
 def test_latex_aligns_numbers_at_their_decimal_points() -> None:
@@ -44,26 +50,38 @@ def test_markdown_has_the_interval_beside_the_number() -> None:
 
 
 def test_results_have_one_unit_in_a_column() -> None:
-    table = result_table(runs_of(("jpaxos",), clients=(1, 16_000)))
+    table = table_of(runs_of(("jpaxos",), clients=(1, 16_000)))
     assert [*table] == [
         *("Protocol", "Clients", "Throughput (k requests/s)"),
-        *("Latency p50 (ms)", "Latency p99 (ms)"),
+        *("Latency p50 (ms)", "Latency p99 (ms)", "Throughput ratio (to 1 client)"),
     ]
-    fewest, most = (cell.value for cell in table["Throughput (k requests/s)"][:2])
+    fewest, most = (cell.estimate.value for cell in table["Throughput (k requests/s)"][:2])
     assert 1 < fewest < 2
     assert 1000 < most < 2000
 
 
 def test_a_throughput_below_a_thousand_is_not_given_in_thousands() -> None:
-    table = result_table(runs_of(clients=(1,), repeats=1).assign(throughput_rps=[392.0, 5000.0]))
-    assert [cell.value for cell in table["Throughput (requests/s)"]] == [392, 5000]
+    table = table_of(runs_of(clients=(1,), repeats=1).assign(throughput_rps=[392.0, 5000.0]))
+    assert [cell.estimate.value for cell in table["Throughput (requests/s)"]] == [392, 5000]
 
 
 def test_results_leave_out_invalid_runs() -> None:
     runs = failed(runs_of(clients=(10,), repeats=1), 0, outcome="no quorum", safety="")
-    assert result_table(runs)["Protocol"].tolist() == ["S-Paxos"]
+    assert table_of(runs)["Protocol"].tolist() == ["S-Paxos"]
 
 
 def test_results_with_faults_have_the_longest_wait() -> None:
-    table = result_table(results_with_faults("2 kill host leader").runs)
+    table = table_of(results_with_faults("2 kill host leader").runs)
     assert {"Without a leader (s)", "Longest wait (s)"} <= {*table}
+
+
+def test_the_marks_of_the_table_follow_their_numbers_onto_paper() -> None:
+    runs = below_peak(sweep_of(gain_by_hosts), "protocol == 'spaxos'").assign(warmup_s=[0.0, 2.0])
+    jpaxos, spaxos = to_latex(table_of(runs)).splitlines()[-4:-2]
+    assert (r"\dag" in jpaxos, r"\geq" in jpaxos) == (True, False)
+    assert (spaxos.count(r"\geq"), spaxos.count(r"\dag")) == (2, 1)
+
+
+def test_the_table_has_the_measure_of_its_ratios() -> None:
+    table = result_table(Study(sweep_of()).table(measure="cpu_us_per_request"))
+    assert ["CPU" in title for title in table][-2:] == [True, True]

@@ -1,16 +1,14 @@
-"""The figure and the findings that compare the ways to offload a leader."""
+"""The figure that compares the ways to offload a leader."""
 
 import math
 
 import pandas as pd
 import pytest
 
-from dashboards.findings import find
+from dashboards.findings import figures
 from dashboards.plots.designs import designs, has_designs
-from dashboards.report import figures
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of
-from tests.support.facts import numbers
 
 GAINS = {("raft", 0): 4, ("mencius", 1): 3, ("raft", 1): 1, ("pigraft", 1): 2}
 
@@ -73,21 +71,6 @@ def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
     runs = PEAKS.assign(limited_by=PEAKS["limited_by"].mask(PEAKS["replicas"] == 5, "clients"))
     for line in designs(aggregate_repeats(runs)).data:
         assert [symbol.endswith("-open") for symbol in line.marker.symbol] == [False, True]
-
-
-def test_the_finding_has_the_best_design_and_the_guarantee_that_it_gives_up() -> None:
-    found = find(PEAKS, aggregate_repeats(PEAKS).assign(throughput_noise_share=0.0))
-    assert found.plot is designs
-    assert numbers(found.sentence)[-1] == "4.0"
-    assert "no total order" in found.sentence
-    assert numbers(found.reason) == ["3.0"], "the best design that keeps all guarantees"
-
-
-def test_the_best_design_has_the_highest_throughput_or_the_shortest_time() -> None:
-    low_load, hot_key, crash = find(PRICES, aggregate_repeats(PRICES)).facts
-    assert "one leader" in low_load.value
-    assert "group" in hot_key.value
-    assert "one leader" in crash.value
 
 
 def test_a_report_of_prices_has_no_other_figure() -> None:

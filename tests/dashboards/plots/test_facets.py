@@ -22,15 +22,24 @@ def two_cases(factor: float) -> pd.DataFrame:
     return pd.concat([points.assign(case="a"), points.assign(case="b", **scaled)])
 
 
-def test_panels_share_an_axis() -> None:
-    axis = throughput_by_clients(two_cases(0.2)).layout.yaxis2
-    assert (axis.matches, axis.showticklabels) == ("y", False)
+@pytest.mark.parametrize(("factor", "kind"), [(0.2, None), (0.01, "log")])
+def test_panels_share_an_axis_which_is_logarithmic_if_they_differ_widely(
+    factor: float, kind: str | None
+) -> None:
+    axis = throughput_by_clients(two_cases(factor)).layout.yaxis2
+    assert (axis.matches, axis.showticklabels, axis.type) == ("y", False, kind)
 
 
 def test_panels_that_a_linear_axis_would_flatten_have_their_own_and_say_so() -> None:
     unlike = throughput_by_clients(two_cases(0.01), View(log_y=False))
     assert (unlike.layout.yaxis2.matches, unlike.layout.yaxis2.showticklabels) == (None, None)
     assert facts_of(unlike)["notes"]
+
+
+def test_a_throughput_that_rises_with_the_load_keeps_a_linear_axis() -> None:
+    points = aggregate_repeats(runs_of(repeats=1))
+    assert throughput_by_clients(points).layout.yaxis.type is None
+    assert custom(points, x="clients", y="latency_ms_p50").layout.yaxis.type == "log"
 
 
 def test_a_view_chooses_the_scales() -> None:

@@ -12,7 +12,7 @@ from dashboards.plots.grid import facts_of
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.layout import View
 from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.style.setting_labels import phrase
+from experiments.overview.setting_words import phrase
 from tests.dashboards.result_set import counters_of, results_with_faults, with_data
 
 pytestmark = pytest.mark.slow

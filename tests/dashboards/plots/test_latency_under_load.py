@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from dashboards.findings import figures
 from dashboards.plots.latency_under_load import percentile_of_runs
-from dashboards.report import figures
 from experiments.errors import InputError
 from experiments.results.storage import store
 

@@ -85,7 +85,7 @@ def test_a_case_has_one_place_for_all_its_settings() -> None:
 def test_settings_that_change_together_without_a_name_are_both_named() -> None:
     together = [{"replicas": 3, "window": 1}, {"replicas": 5, "window": 8}]
     first, _ = place_settings(grid(*together, clients=[1, 10])).panels
-    assert first.labels == ["3 hosts, window = 1"]
+    assert first.labels == ["3 hosts, window 1"]
 
 
 @pytest.mark.parametrize(
@@ -159,7 +159,7 @@ def test_the_title_of_a_case_says_if_it_alone_was_simulated() -> None:
     runs = runs_of(repeats=1)
     cases = runs.assign(case="a", backend="ray"), runs.assign(case="b", backend="simulation")
     layout = place_settings(aggregate_repeats(pd.concat(cases, ignore_index=True)))
-    assert ["simulation" in panel.labels[0] for panel in layout.panels] == [False, True]
+    assert ["simulated" in panel.labels[0] for panel in layout.panels] == [False, True]
 
 
 def test_a_facet_that_is_also_the_x_axis_is_dropped() -> None:

@@ -5,8 +5,11 @@ import pandas as pd
 from dashboards.paper import images
 from dashboards.plots import headline
 from dashboards.plots.layout import View
+from dashboards.plots.throughput import throughput_by_replicas
+from experiments.results.estimates.estimate import AT_LEAST
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.findings.sweeps import sweep_of
+from tests.dashboards.result_set import with_data
+from tests.support.sweeps import sweep_of
 
 
 def with_one_below_its_peak(runs: pd.DataFrame) -> pd.DataFrame:
@@ -17,12 +20,19 @@ def test_only_a_marker_below_the_peak_is_hollow_also_on_paper() -> None:
     points = with_one_below_its_peak(sweep_of(replicas=[3, 5]))
     figure = headline.throughput(None, points, View(x="replicas"))
     for drawn in (figure, images.for_paper(figure, 8.4)):
-        symbols = [symbol for trace in drawn.data for symbol in trace.marker.symbol]
+        symbols = [symbol for trace in with_data(drawn) for symbol in trace.marker.symbol]
         assert [symbol.endswith("-open") for symbol in symbols] == [True, False, False, False]
 
 
-def test_only_a_bar_below_the_peak_has_an_asterisk() -> None:
+def test_only_a_bar_below_the_peak_is_marked_as_a_bound() -> None:
     points = with_one_below_its_peak(sweep_of(case=["a", "b"]))
     figure = headline.throughput(None, points, View(x="case"))
     texts = [text for trace in figure.select_traces({"mode": "text"}) for text in trace.text]
-    assert [text.endswith("*") for text in texts] == [True, False, False, False]
+    assert [text.startswith(AT_LEAST) for text in texts] == [True, False, False, False]
+
+
+def test_the_legend_has_no_hollow_marker_for_a_protocol() -> None:
+    figure = throughput_by_replicas(with_one_below_its_peak(sweep_of(replicas=[3, 5])))
+    in_legend = [trace.marker.symbol for trace in figure.data if trace.showlegend]
+    first_symbols = [each if isinstance(each, str) else each[0] for each in in_legend]
+    assert [each.endswith("-open") for each in first_symbols] == [False, False]

@@ -157,7 +157,7 @@ def test_throughput_is_relative_to_the_fastest_protocol_of_a_workload(
     workloads: pd.DataFrame,
 ) -> None:
     figure = throughput_by_workload(workloads)
-    assert list(figure.layout.xaxis.categoryarray) == ["ycsb-a", "ycsb-e"]
+    assert list(figure.layout.xaxis.categoryarray) == ["YCSB A", "YCSB E"]
     bars = [trace for trace in figure.data if trace.type == "bar"]
     assert np.max([bar.y for bar in bars], axis=0).tolist() == [1, 1]
     for bar in bars:
@@ -195,7 +195,7 @@ def test_each_protocol_has_a_line_for_each_measure_and_request_size(
     assert {tuple(trace.x) for trace in measured} == {(3, 5)}
     assert sum(bool(trace.showlegend) for trace in measured) == 2
     headings = [panel["title"] for panel in figure.layout.meta["panels"]]
-    assert headings == ["20-byte requests", "4,096-byte requests"] * 3
+    assert headings == ["20 B requests", "4 KiB requests"] * 3
 
 
 def test_a_protocol_without_small_requests_is_in_the_legend_too(

@@ -15,7 +15,7 @@ from dashboards.plots.tuning import (
 )
 from dashboards.style import theme
 from dashboards.style.markup import plain_text
-from dashboards.style.phrases import READS
+from experiments.overview.setting_words import READS
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.peaks import AT, BELOW
 from experiments.results.estimates.points import aggregate_repeats

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.app.pages import findings, run
+from dashboards.app.pages import results as results_page
+from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots import headline
 from dashboards.plots.distribution import latency_distribution
-from dashboards.plots.latency import latency_by_clients
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import suite_report
 from experiments.results.storage import store
@@ -33,16 +33,15 @@ def _bugs(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_report_names_the_figures_that_failed_and_has_the_others(root: Path) -> None:
     html = suite_report.render_folder(root / "before")
     failures = [line for line in html.splitlines() if REASON in line]
-    assert len(failures) == 2
-    assert throughput_by_clients.title in failures[1]
-    assert f"<h2>{latency_by_clients.title}</h2>" in html
-    assert f"<h3>{headline.host_usage.title}</h3>" in html
+    assert len(failures) == 1
+    assert headline.throughput.title in failures[0]
+    assert f"<h2>{headline.host_usage.title}</h2>" in html
 
 
 def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None:
     results = ResultIndex(root)
-    first = findings.layout(results, "folder=before")
-    assert list(graphs(first)) == ["latency", "hosts"]
+    first = results_page.layout(results, "folder=before")
+    assert list(graphs(first)) == ["latency"]
     assert f'"{headline.throughput.title}"' in texts(first)
     one = run.layout(results, f"folder=before&run={store.runs(root / 'before')['run_id'][0]}")
     assert list(graphs(one)) == ["over-time", "hosts"]

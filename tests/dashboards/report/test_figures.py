@@ -8,9 +8,10 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.findings import figures
 from dashboards.plots import headline
 from dashboards.plots.throughput import throughput_by_clients
-from dashboards.report import figures, suite_report
+from dashboards.report import suite_report
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
@@ -30,6 +31,7 @@ def test_the_figures_of_the_report_come_first(
     write_results(tmp_path, runs_of(replicas=(3, 5), clients=(1, 100)))
     assert figures.names(tmp_path) == [
         "throughput",
+        "latency",
         "host_usage",
         "throughput_by_clients",
         "latency_by_clients",
@@ -84,7 +86,7 @@ def test_a_figure_that_does_not_suit_the_folder_is_refused_with_the_choice(tmp_p
     write_results(tmp_path, runs_of(replicas=(3,), clients=(1, 100)))
     with pytest.raises(ValueError, match="did you mean throughput_by_clients") as refused:
         figures.figure(tmp_path, "troughput_by_clients")
-    choice = "must be one of throughput, host_usage, throughput_by_clients, latency_by_clients,"
+    choice = "must be one of throughput, latency, host_usage, throughput_by_clients,"
     assert f"{tmp_path}: figure 'troughput_by_clients': {choice}" in str(refused.value)
     with pytest.raises(ValueError, match="figure 'latency_by_region': must be one of"):
         figures.figure(tmp_path, "latency_by_region")

@@ -12,6 +12,7 @@ import plotly.graph_objects as go
 import pytest
 
 from dashboards.findings import compared_runs, find, host_load
+from dashboards.findings.figures import draw
 from dashboards.plots import headline
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import (
@@ -25,7 +26,6 @@ from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import best_settings, readers, reads_and_writes
-from dashboards.report.figures import draw
 from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from experiments.results.storage import store
@@ -33,7 +33,7 @@ from experiments.results.storage.store import ResultsWriter
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand
-from tests.support.facts import facts
+from tests.dashboards.result_set import with_data
 from tests.support.fake_backend import FakeBackend
 
 pytestmark = pytest.mark.slow
@@ -97,15 +97,14 @@ def test_the_line_of_best_settings_ends_at_the_highest_throughput(closed_loop: P
     assert (best.x[-1], best.y[-1]) == near(JPAXOS_MS, 5_000)
 
 
-def test_the_headline_compares_the_message_delays_of_protocols(tmp_path: Path) -> None:
+def test_the_table_compares_the_message_delays_of_protocols(tmp_path: Path) -> None:
     """S-Paxos needs six: a majority stores a batch before it is proposed."""
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
-    assert facts(found.sentence) == ["1", "8.00", "JPaxos", "12.0", "S-Paxos"]
-    assert facts(found.reason) == ["JPaxos", "33%"]
+    assert [point["latency_ms_mean"] for point in found.points] == near(JPAXOS_MS, 6 * DELAY_MS)
     assert found.comparison is not None
-    rates = {trace.name: trace.y[0] for trace in headline.throughput(found.comparison).data}
+    rates = {trace.name: trace.y[0] for trace in with_data(headline.throughput(found.comparison))}
     assert (rates["JPaxos"], rates["S-Paxos"]) == near(1e3 / JPAXOS_MS, 1e3 / (6 * DELAY_MS))
 
 

@@ -25,7 +25,7 @@ def test_the_points_begin_with_what_differs_and_its_main_measures(results: Resul
 
 
 @pytest.mark.long
-def test_a_notebook_displays_results_as_their_finding(
+def test_a_notebook_displays_results_as_their_table(
     results: Results, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     shown = []
@@ -33,7 +33,7 @@ def test_a_notebook_displays_results_as_their_finding(
     results._ipython_display_()
     (bundle,) = shown
     assert bundle["text/plain"] == repr(results)
-    assert results.findings.conditions in bundle["text/html"]
+    assert "<table>" in bundle["text/html"]
 
 
 def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> None:

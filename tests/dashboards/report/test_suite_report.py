@@ -9,7 +9,6 @@ import pandas as pd
 import pyarrow.compute as pc
 import pytest
 
-from dashboards.plots.latency import latency_by_clients
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.transport_cost import transport_costs
 from dashboards.report import folder_report, plotly_script, suite_report
@@ -91,16 +90,12 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
         return suite_report.render_folder(Path(folder)).replace(plotly_script.text(), "")
 
 
-FIGURE_TITLES = [
-    "Throughput against clients",
-    "Latency percentiles against clients",
-    "Latency against throughput",
-    "Resource usage of each host",
-]
+FURTHER_TITLES = ["Load on each host", "Latency against throughput", "Resource usage of each host"]
 RECORDS = [
     WARNINGS_HEADING,
     "All runs",
     "Methods",
+    "The table for LaTeX",
     "Settings that all runs shared",
     "Environment",
     "Repeating the runs",
@@ -123,15 +118,15 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 
 def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
-    assert Page(page).headings == [*FIGURE_TITLES, *RECORDS]
+    assert Page(page).headings == [*FURTHER_TITLES, *RECORDS]
     assert "Paxoscope: synthetic" in page
 
 
 @pytest.mark.long
-def test_the_report_begins_with_the_subject_of_its_suite(tmp_path: Path) -> None:
+def test_the_report_begins_with_the_description_of_its_suite(tmp_path: Path) -> None:
     write_results(tmp_path, SMALL, Suite(name="synthetic", description="What does it cost?"))
     html = suite_report.render_folder(tmp_path).replace(plotly_script.text(), "")
-    assert "What does it cost?" in html.partition("<h1>")[0]
+    assert "<h1>What does it cost?</h1>" in html
 
 
 @pytest.mark.long
@@ -162,7 +157,7 @@ def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) ->
         folder_report.write(tmp_path).read_text(encoding="utf-8").replace(plotly_script.text(), "")
     )
     assert Page(html).headings == ["Runs with faults", *RECORDS]
-    assert re.search(r"<h1>[^<]*crash[^<]* 0.\d+ s", html)
+    assert re.search(r'class="answer">[^<]*crash.* 0.\d+.s', html)
 
 
 @pytest.mark.long
@@ -211,8 +206,8 @@ def test_the_page_loads_no_other_files(page: str) -> None:
     assert not [tag for tag, attrs in tags if {"src", "href", "data", "action"} & attrs.keys()]
     assert not {"link", "img", "iframe", "object", "embed"} & {tag for tag, _ in tags}
     assert "@import" not in page
-    headline = 2
-    assert page.count('"showSendToCloud": false') == headline + len(FIGURE_TITLES)
+    first_screen = 2
+    assert page.count('"showSendToCloud": false') == first_screen + len(FURTHER_TITLES)
     assert "url(" not in page
     policy = next(attrs for _, attrs in tags if "http-equiv" in attrs)["content"]
     assert policy is not None
@@ -222,16 +217,16 @@ def test_the_page_loads_no_other_files(page: str) -> None:
 @pytest.fixture
 def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Leave out the figures, which take most of the time."""
-    monkeypatch.setattr(suite_report, "of_report", lambda *_: [])
+    monkeypatch.setattr(suite_report, "further_figures", lambda *_: [])
 
 
 @pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
-def test_the_report_begins_with_the_main_finding() -> None:
+def test_the_report_begins_with_the_answer() -> None:
     runs = at_peak(runs_of(clients=(10, 100), repeats=1))
     runs["throughput_rps"] = [1e5, 2e6, 1e5, 5e5]
     words = re.sub(r"<[^>]*>", "", render(runs))
-    assert re.search(r"JPaxos[^.]* 4\.0 times[^.]*S-Paxos[^.]*leader", words)
+    assert re.search(r"S-Paxos[^.]* 1\.00.* 0\.25", words)
 
 
 def test_text_from_the_data_cannot_become_markup(page: str) -> None:
@@ -249,11 +244,11 @@ def test_text_from_the_data_cannot_become_markup(page: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
-def test_errors_are_the_first_warnings() -> None:
+def test_errors_are_open_and_warnings_are_folded() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="<b>", safety="")
     html = render(runs.assign(duration_s=5.0, warmup_s=0.0, service="kv"))
-    listed = html[html.index(WARNINGS_HEADING) : html.index("<h2>All runs</h2>")]
-    assert listed.index("&lt;b&gt;") < listed.index("5 runs")
+    errors, _, listed = html.partition(WARNINGS_HEADING)
+    assert "&lt;b&gt;" in errors
     assert "Warm up longer with --set warmup_s=SECONDS." in listed
 
 
@@ -277,8 +272,8 @@ def test_a_report_with_only_failed_runs_has_no_figures() -> None:
     for row in range(len(runs)):
         runs = failed(runs, row, outcome="no leader", safety="")
     html = render(runs)
-    assert Page(html).headings == [each for each in RECORDS if each != "Methods"]
-    assert "No run is valid" in html
+    assert Page(html).headings == ["All runs", *RECORDS[-3:]]
+    assert "no leader" in html.partition("All runs")[0]
 
 
 @pytest.mark.parametrize(
@@ -293,7 +288,8 @@ def test_a_report_with_only_failed_runs_has_no_figures() -> None:
 @pytest.mark.long
 def test_a_small_result_set_has_a_complete_report(runs: pd.DataFrame) -> None:
     html = render(runs)
-    assert Page(html).headings[:4] == FIGURE_TITLES
+    assert FURTHER_TITLES[-1] in Page(html).headings
+    assert "cannot be drawn" not in html
     words = re.sub(r"<script.*?</script>", "", html, flags=re.DOTALL)
     assert not re.search(r"\b(nan|None|inf)\b", words)
 
@@ -320,7 +316,7 @@ def test_transport_costs_come_before_the_other_figures() -> None:
         [tcp, tcp.assign(transport="ray", run_id=tcp["run_id"] + "-ray")], ignore_index=True
     )
     headings = Page(render(runs)).headings
-    assert headings.index(transport_costs.title) < headings.index(latency_by_clients.title)
+    assert headings.index(transport_costs.title) < headings.index(FURTHER_TITLES[-1])
 
 
 def test_open_loop_clients_are_shown_by_their_offered_load() -> None:
@@ -341,5 +337,5 @@ def test_the_latency_by_region_is_a_table_for_latex() -> None:
     runs, tables = results_in_regions()
     page = render(runs, **tables)
     assert "\\begin{tabular}" in page
-    assert "JPaxos, n = 3" in page[page.index("\\begin{tabular}") :]
+    assert "Tokyo" in page[page.index("\\begin{tabular}") :]
     assert "Hosts 0 to 2 are in Paris, Tokyo and Paris, in this order." in page

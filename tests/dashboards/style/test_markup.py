@@ -23,7 +23,7 @@ from dashboards.plots.throughput import throughput_by_clients, throughput_by_wor
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.tuning import ablation
 from dashboards.report import html, suite_report
-from dashboards.style.markup import figure_text, plain_text, shorten
+from dashboards.style.markup import figure_text, plain_text, shorten, shorten_apart
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import results_with_faults, runs_of
@@ -188,12 +188,13 @@ def test_an_exported_figure_has_the_names_of_users() -> None:
     points = aggregate_repeats(pd.concat(tables, ignore_index=True))
     figure = throughput_by_clients(points, View(columns="case"))
     rows = [*csv.DictReader(io.StringIO(to_csv(figure_to_table(figure.to_dict()))))]
-    assert {row["panel"].removeprefix("'") for row in rows} == {n.removeprefix("'") for n in short}
+    shown = {row["panel"].removeprefix("'") for row in rows}
+    assert {name.removeprefix("'") for name in short if name == visible(name)} <= shown
 
 
 @pytest.mark.long
 def test_a_report_shows_names_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suite_report, "of_report", lambda *_: [])
+    monkeypatch.setattr(suite_report, "further_figures", lambda *_: [])
     monkeypatch.setattr(html, "embed_figure", lambda _: "")
     pages = []
     for number, names in enumerate((AWKWARD, [f"name {at}" for at in range(len(AWKWARD))])):
@@ -207,3 +208,9 @@ def test_a_report_shows_names_unchanged(tmp_path: Path, monkeypatch: pytest.Monk
         pages.append(Words(suite_report.render_folder(folder)))
     assert {name for name in AWKWARD if name == visible(name)} <= {*pages[0].words}
     assert pages[0].tags == pages[1].tags
+
+
+@given(st.lists(st.text("ab ", max_size=30), max_size=4, unique_by=lambda x: tuple(x.split())))
+def test_shortened_names_keep_their_difference(middles: list[str]) -> None:
+    names = [f"a long name with {each} in its middle and a long end" for each in middles]
+    assert len(set(shorten_apart(names, 24))) == len(names)

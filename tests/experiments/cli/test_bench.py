@@ -70,12 +70,12 @@ def test_rows_contain_the_settled_and_the_final_memory_of_each_role(bench: Bench
 def test_the_memory_table_shows_when_memory_had_settled(bench: Bench) -> None:
     def lines(*options: str) -> list[list[str]]:
         out = bench.run(*ONE, *options).stdout
-        table = out[out.index("Memory of the largest actor") :].splitlines()
+        table = out[out.index("the largest actor") :].splitlines()
         return [line.split("  ") for line in table if "spaxos" in line]
 
     (short,), (long,) = lines(), lines("--seconds", "12")
-    assert [cell.strip() for cell in short if cell] == ["spaxos", "10", "1", "109 -> 117", "-", "-"]
-    assert [cell.strip() for cell in long if cell][2:4] == ["10", "199 -> 232"]
+    assert [cell.strip() for cell in short if cell][3:] == ["1", "109 -> 117", "-", "-"]
+    assert [cell.strip() for cell in long if cell][3:5] == ["10", "199 -> 232"]
 
 
 def test_existing_rows_survive_a_bench_that_cannot_start(

@@ -16,7 +16,6 @@ from experiments.runner.search import tuning as search
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
-from tests.support.facts import numbers
 from tests.support.fake_backend import FakeBackend, measured
 
 pytestmark = pytest.mark.slow
@@ -179,6 +178,6 @@ def test_the_best_rate_is_the_highest_that_overloads_nothing(tmp_path: Path) -> 
     assert len({each.settings["arrival_rate_rps"] for each in found.trials}) == 8
     assert found.best.settings == {"arrival_rate_rps": 580}
     results = paxoscope.load(tmp_path)
-    assert numbers(results.findings.sentence)[-3:] == ["1000", "580", "573"]
+    assert results.table()["arrival_rate_rps"].tolist() == [580]
     older = paxoscope.Results(tmp_path, results.runs.assign(overloaded=math.nan))
     assert {*paxoscope.compare(older, results).points["verdict"]} <= {"within", "unclear"}

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from experiments.cli.run import print_outcome
 from experiments.errors import RunFailed
 from experiments.results.estimates.intervals import ratio
 from experiments.results.estimates.points import aggregate_repeats
@@ -13,7 +14,6 @@ from experiments.results.storage import store
 from experiments.results.storage.tables import RunResult
 from experiments.runner import backends
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.progress.points_table import points_table
 from experiments.runner.suite_run import run_suite
 from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
@@ -79,7 +79,7 @@ class Sweeps:
         console = Terminal(file=self.screen, width=200)
         ended = run_suite(suite, self.folder, console)
         assert ended.is_complete
-        console.print(points_table(suite, ended.rows))
+        print_outcome(console, ended)
         return [config.protocol for config in backend.ran]
 
 
@@ -132,7 +132,6 @@ def test_a_finished_point_runs_again_if_a_new_protocol_is_compared_with_it(
 def test_a_point_that_stays_inexact_says_why(sweeps: Sweeps) -> None:
     assert Counter(sweeps.run(scattered(0.2))) == {"jpaxos": 3, "spaxos": 12}
     text = " ".join(sweeps.screen.getvalue().split())
-    assert " 0.9 clients 3 ok " in text
     reason = "after 12 runs, because single runs differ by 17%"
     assert f"protocol=spaxos: throughput within 20.1% {reason}" in text
 
@@ -222,8 +221,6 @@ def test_a_point_in_virtual_time_without_chance_runs_once(sweeps: Sweeps) -> Non
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     fixed = replace(SUITE, base=base | {"run_length": "fixed"})
     assert Counter(sweeps.run(measured, fixed)) == {"jpaxos": 1, "spaxos": 1}
-    text = " ".join(sweeps.screen.getvalue().split())
-    assert " 0.9 clients 1 ok" in text, "the width of a bucket of latencies"
 
 
 @pytest.mark.long

@@ -8,8 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from dashboards.app.result_index import _point_ids
-from dashboards.findings.last_suite import is_of_last_suite
 from dashboards.plots.curves import split_into_curves
+from experiments.overview.last_suite import is_of_last_suite
 from experiments.results.storage import store
 from experiments.runner.sweep import pending_runs
 from experiments.suite import load_suite

@@ -243,7 +243,8 @@ FILE_ERRORS = {
     "[axes]\nclients = []": "clients = []: must be different values, at least one",
     "replicas = 3": "replicas: belongs under [base]",
     "repeat = 3": (
-        "repeat: must be one of name, description, repeats, precision, repeats_max, peak, "
+        "repeat: must be one of name, description, subject, measure, repeats, precision, "
+        "repeats_max, peak, "
         "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
@@ -269,7 +270,8 @@ FILE_ERRORS = {
     ),
     "[cases.a]\nclients = [5, 6]": "case 'a': clients: must be one value; lists go under [axes]",
     "[case.a]\nclients = 5": (
-        "case: must be one of name, description, repeats, precision, repeats_max, peak, "
+        "case: must be one of name, description, subject, measure, repeats, precision, "
+        "repeats_max, peak, "
         "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (
@@ -433,8 +435,8 @@ RENAMED = {
     ("demo", "profile=ethernet-10mbit", "backend=ray"): ["profile = ethernet-10mbit"],
     ("demo", "profile=none", "backend=ray"): ["this machine"],
     ("demo", "egress_mbit_s=1000", "backend=ray"): [
-        "this machine",
         "profile = ethernet-100mbit, egress_mbit_s = 1,000",
+        "this machine",
     ],
     ("srds12_ablation", "ack_delay_ms=1"): ["neither", "pipelining", "batching", "both, acks ride"],
     ("ycsb", "workload=ycsb-b", "clients=100"): ["YCSB B (95% reads)"],

@@ -11,7 +11,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from dashboards.style import setting_labels
+from experiments.overview import setting_words
 from experiments.results.comparison.variation import KEYS, swept_settings
 from experiments.results.estimates.peaks import CHOSEN, as_asked
 from experiments.results.estimates.points import varying_settings
@@ -46,7 +46,7 @@ class SweptValues:
     def options(self, key: str, among: NDArray[np.bool_] | None = None) -> dict[str, str]:
         """Return `values` in words, by their texts for the control "Filter"."""
         return {
-            filter_text(key, value): setting_labels.phrase(key, value, self._services)
+            filter_text(key, value): setting_words.phrase(key, value, self._services)
             for value in self.values(key, among)
         }
 

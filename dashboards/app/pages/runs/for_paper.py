@@ -37,7 +37,7 @@ _PIXELS_MAX = 30_000_000
 
 
 def dialog() -> Any:
-    """Return the dialog, which the menu "Share" opens."""
+    """Return the dialog, which the menu "Export" opens."""
     width = dmc.TextInput(
         id="paper-width",
         label="Column width",

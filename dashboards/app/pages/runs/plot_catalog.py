@@ -20,13 +20,13 @@ from dashboards.app.pages.runs.filters import SweptValues, Where
 from dashboards.app.pages.runs.metrics import METRICS
 from dashboards.app.pages.runs.url_state import LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings import accepted_p99_ms
 from dashboards.findings.questions import QUESTIONS
 from dashboards.paper.recipe import Recipe, folder_names
 from dashboards.plots.catalogue import CATALOGUE, current_name
 from dashboards.plots.curves import varies
 from dashboards.plots.scatter import LATENCY, label_by_folder, short_names
 from dashboards.plots.view import View
+from experiments.overview.last_suite import accepted_p99_ms
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""

@@ -16,17 +16,17 @@ import plotly.graph_objects as go
 from dashboards.app import components
 from dashboards.app.pages.runs import controls, plot_catalog, table
 from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.findings import conditions
 from dashboards.paper.captions import with_printed_values
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import PERCENTILES
-from dashboards.report.failures import Failure, attempt
+from dashboards.plots.failures import Failure, attempt
 from dashboards.style import theme
 from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.errors import InputError
+from experiments.overview import tags
 from experiments.results.comparison.variation import KEYS, swept_settings
-from experiments.results.estimates.points import varying_settings
+from experiments.results.estimates.points import is_valid, varying_settings
 from experiments.results.rows import cell, points_in
 from experiments.results.storage.store import ResultsError
 
@@ -93,13 +93,19 @@ def parts(chosen: Selection) -> dict[str, Any]:
         "code": plot_catalog.code(drawn.chosen, drawn.name),
         "notice": drawn.notice,
         "description": CATALOGUE[drawn.name].plot.describe(figure),
-        "conditions": conditions(points),
+        "conditions": _conditions(points, all_runs),
         "controls": controls.adapted(chosen.results, chosen.state, drawn.name),
         "selectors": list(controls.selectors(chosen, figure)),
         "comparison": _comparison(chosen),
         "command": _command(chosen),
         "warnings": components.warnings_alert(_warnings(chosen), all_runs),
     }
+
+
+def _conditions(points: pd.DataFrame, runs: pd.DataFrame) -> str:
+    """Return what some points share, and where their runs took place."""
+    own = runs[runs["point"].isin(points.index) & is_valid(runs)]
+    return "; ".join([*tags.conditions(points), *tags.places(own)])
 
 
 def _without_figure(chosen: Selection, reason: str) -> dict[str, Any]:

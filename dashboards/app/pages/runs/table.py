@@ -32,6 +32,7 @@ from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import is_valid
 from experiments.results.measures import MEASURES, in_tables
 from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
+from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.tables import failure_reason
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
@@ -189,7 +190,7 @@ def _setting_keys(runs: pd.DataFrame) -> list[str]:
 
 def _setting_fields(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
     """Return the folder, the protocol and the settings `keys` of a point or run."""
-    protocol = theme.protocol_name(str(cell(row, PROTOCOL)))
+    protocol = protocol_name(str(cell(row, PROTOCOL)))
     return {
         "folder": cell(row, "folder"),
         **{key: cell(row, key) for key in keys},

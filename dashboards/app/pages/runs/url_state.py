@@ -85,14 +85,3 @@ class RunsState:
         except ValueError:
             return {}
         return model if isinstance(model, dict) else {}
-
-
-def filter_by(settings: Mapping[str, Any]) -> str:
-    """Return the filters that leave only the points with these settings."""
-    model: dict[str, dict[str, Any]] = {}
-    for key, value in settings.items():
-        if isinstance(value, str):
-            model[key] = {"filterType": "text", "type": "equals", "filter": value}
-        else:
-            model[key] = {"filterType": "number", "type": "equals", "filter": float(value)}
-    return json.dumps(model) if model else ""

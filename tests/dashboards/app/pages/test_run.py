@@ -132,7 +132,7 @@ def test_faults_are_listed_with_their_duration(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_markup_from_a_file_is_shown_as_text(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(1,)).assign(case="<b>x</b>")))
-    assert "<b>x</b>, repeat 1, real time on Ray" in text
+    assert "<b>x</b>, repeat 1, on 3 machines" in text
 
 
 # --- Links --------------------------------------------------------------------------------------

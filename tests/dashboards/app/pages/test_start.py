@@ -73,10 +73,10 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
         page.get_by_role("link", name="Runs", exact=True).click()
         expect(page.locator("#runs-count")).to_have_text("8 rows")
         expect(page.locator(TRACES).first).to_be_attached()
-        page.get_by_role("button", name="Share the figure runs").click()
+        page.get_by_role("button", name="Export the figure runs").click()
         page.get_by_role("menuitem", name="For a paper").click()
         preview = page.locator(".paper-preview")
-        for text in ("JPaxos", "S-Paxos", "2,000", "4,000"):
+        for text in ("JPaxos", "S-Paxos", "2 kB", "4 kB"):
             expect(preview).to_contain_text(text)
         with page.expect_download() as pdf:
             page.get_by_role("button", name="PDF", exact=True).click()
@@ -124,7 +124,7 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         assert 0 < len(before) < count
         expect(page.locator(TRACES).first).to_be_attached()
 
-        page.get_by_role("link", name="See the findings").click()
+        page.get_by_role("link", name="See the results").click()
         page.locator(".preliminary").get_by_role("button", name="Resume").click()
         expect(page).to_have_title("Live - Paxoscope")
         page.get_by_role("link", name="Results", exact=True).click()

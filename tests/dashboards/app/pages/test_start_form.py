@@ -133,7 +133,7 @@ def test_the_form_exists_only_on_loopback(results: ResultIndex, finished: Path) 
     assert "form-" not in public.test_client().get("/_dash-dependencies").text
     assert post(public.test_client(), request).status_code >= 400
     assert "Start the sweep" not in texts(server.PAGES["/start"].layout(results, ""))
-    assert form_links.sweep_buttons(results, finished.name) == []
+    assert form_links.change_button(results, finished.name) == []
     with public.app_context():
         assert links(warnings_alert(results.warnings([finished.name]))) == {}
     assert results.background.running is None
@@ -142,17 +142,18 @@ def test_the_form_exists_only_on_loopback(results: ResultIndex, finished: Path) 
 def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
     results: ResultIndex, finished: Path
 ) -> None:
-    buttons = links(form_links.sweep_buttons(results, finished.name))
+    buttons = links(form_links.change_button(results, finished.name))
     before = load_suite(str(finished / SUITE_FILE))
-    again, new_folder = ready_to_start(opened(results, *buttons["Run again"]))
+    again, new_folder = ready_to_start(opened(results, *buttons["Change and run"]))
     assert list(again.points()) == list(before.points())
     assert not (results.root / new_folder.folder).exists()
-    more, same_folder = ready_to_start(opened(results, *buttons["More repeats"]))
+    more_repeats = form_links.change_address(results, finished.name, {"repeats": 3})
+    more, same_folder = ready_to_start(opened(results, more_repeats))
     assert same_folder.folder == finished.name
     missing = size.missing_runs(more, same_folder.finished_ids)
     assert {run.repeat for run in missing} == {1, 2}
     progress_file.mark_unfinished(finished)
-    assert form_links.sweep_buttons(results, finished.name) == []
+    assert form_links.change_button(results, finished.name) == []
 
 
 def test_the_advice_of_a_warning_opens_the_form_with_it(

@@ -5,10 +5,8 @@ from math import nan
 import pandas as pd
 import pytest
 
-from experiments.planning.margins import SPEEDUP_MIN
 from experiments.results.bottlenecks.limit_words import limit_in_words, short_name
 from experiments.results.bottlenecks.limits import (
-    BURST_FACTOR,
     RESOURCES,
     Cause,
     Limit,
@@ -89,7 +87,7 @@ def test_a_saturated_link_is_named_although_more_clients_would_get_more(cause: C
     row = _point(980.0, cause, capacity_rps=1239.0, **link)
     limit = Limit.of(row)
     assert limit == Limit(Cause.DOWNLINK, Place.EVERY_HOST, is_untuned=True)
-    assert limit == Peak.of_curve(row, row).limit == Limit.named(limit.name)
+    assert limit == Peak.of(row).limit == Limit.named(limit.name)
     assert not is_peak(row)
     assert short_name(limit) != short_name(limit.once_tuned)
 
@@ -117,7 +115,6 @@ def test_a_burst_begins_at_the_same_throughput_everywhere(
     row = _point(throughput_rps, Cause.UPLINK, capacity_rps=1000.0, arrival_rate_rps=1030.0)
     assert exceeds_capacity(row) == is_burst
     assert (overload_sign(pd.DataFrame([row | {"window_s": 1.0}])).item() == "") == is_burst
-    assert SPEEDUP_MIN == BURST_FACTOR, "the search and the advice tell a burst by it"
 
 
 @pytest.mark.parametrize(

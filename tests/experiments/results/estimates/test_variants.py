@@ -5,9 +5,9 @@ import pytest
 
 from dashboards.findings import compared_runs, find
 from dashboards.plots.throughput import throughput_by_clients
-from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from experiments.results.estimates.variants import with_variants
+from experiments.results.storage.presentations import protocol_name
 from tests.dashboards.result_set import runs_of, with_data
 
 NAMES = ["JPaxos", "JPaxos (5 groups)", "JPaxos (a group of 3 per host)"]
@@ -41,7 +41,7 @@ def test_findings_compare_groups_with_the_plain_protocol() -> None:
     runs = _runs("a", "b", "c")
     comparison = find(runs, aggregate_repeats(runs)).comparison
     assert comparison is not None
-    assert [theme.protocol_name(curve.protocol) for curve in comparison.curves] == NAMES
+    assert [protocol_name(curve.protocol) for curve in comparison.curves] == NAMES
     assert comparison.ratio == pytest.approx(6)
     assert {*compared_runs(runs, comparison)["groups"]} == {1, 0}
 

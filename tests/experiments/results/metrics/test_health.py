@@ -58,7 +58,7 @@ def test_a_run_in_which_writes_stop_has_failed_with_the_error_of_the_system() ->
     assert not is_valid(row)
     assert math.isnan(row["throughput_rps"])
     assert "8.0 s" in row["outcome"]
-    assert "database space exceeded" in _sentence(row).splitlines()[0]
+    assert "database space exceeded" in _sentence(row)
 
 
 @pytest.mark.sampled(every=3)
@@ -117,8 +117,9 @@ def test_a_long_silence_is_an_outage_and_a_late_failover_is_none(
 def test_one_repeat_that_is_down_does_not_stand_for_all() -> None:
     config = point(warmup_s=1, duration_s=10, faults="1 kill host 0")
     down, up = _row(config, _real(BINS < 20, BINS >= 20)), _row(config, _real(BINS >= 0, BINS < 0))
-    first, second, *_ = _sentence(down, up, up).splitlines()
-    assert ("down" in first, "down" in second) == (False, True)
+    first, *_, conditions = _sentence(down, up, up).splitlines()
+    assert "down" not in first
+    assert "down in 1 of 3" in conditions
 
 
 @pytest.mark.long

@@ -18,6 +18,7 @@ from dashboards.plots.relief import UNRELIEVED, in_order, way
 from dashboards.style import theme
 from experiments.results.storage import presentations, store
 from experiments.results.storage.environment import ROOT
+from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.store import ResultsError
 
 HOSTILE = r"<b>Q</b> & 5% \x}{$"
@@ -132,7 +133,7 @@ def test_results_present_a_users_protocol_as_text_and_without_its_file(tmp_path:
     assert "<b>Q</b>" not in report
     runs = store.runs(folder)
     assert "quick" not in PROTOCOLS.known()
-    assert (theme.protocol_name("quick"), theme.colour("quick")) == (HOSTILE, "#12AB34")
+    assert (protocol_name("quick"), theme.colour("quick")) == (HOSTILE, "#12AB34")
     assert r"\& 5\% \textbackslash{}x\}\{\$~\cite{quick}" in methods(runs, references.LATEX)
     assert r"Doe, Zo{\"{e}}" in references.bibtex(cited(runs))
 
@@ -154,7 +155,7 @@ def test_a_protocol_without_these_fields_goes_by_its_name(tmp_path: Path) -> Non
     spare = theme.colour("quick")
     for text in (source(), derived()):
         PROTOCOLS.load("quick", text)
-        assert (theme.protocol_name("quick"), way("quick")) == ("quick", "quick")
+        assert (protocol_name("quick"), way("quick")) == ("quick", "quick")
         assert (theme.colour("quick"), references.cite("quick")) == (spare, "")
         presentations.save(tmp_path, ["quick", "jpaxos"])
         assert [*tmp_path.iterdir()] == []
@@ -170,7 +171,7 @@ def test_a_derived_protocol_with_a_label_does_not_look_like_its_origin() -> None
 def test_two_protocols_with_one_label_go_by_their_names() -> None:
     for name in "ab":
         PROTOCOLS.load(name, source('label="Same"'))
-    assert [*map(theme.protocol_name, "ab")] == ["a", "b"]
+    assert [*map(protocol_name, "ab")] == ["a", "b"]
 
 
 def test_a_folder_keeps_the_latest_label_of_each_protocol(tmp_path: Path) -> None:
@@ -214,4 +215,4 @@ def test_a_damaged_file_is_refused(tmp_path: Path, content: str) -> None:
 def test_a_folder_cannot_change_a_shipped_protocol(tmp_path: Path) -> None:
     (tmp_path / presentations.FILE).write_text('{"raft": {"label": "Other"}}')
     presentations.load(tmp_path)
-    assert theme.protocol_name("raft") == "Raft"
+    assert protocol_name("raft") == "Raft"

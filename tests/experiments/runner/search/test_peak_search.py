@@ -1,7 +1,6 @@
 """`--peak` finds settings that saturate a resource, and its ratios belong to the protocols."""
 
 import math
-import shlex
 from pathlib import Path
 
 import pytest
@@ -9,7 +8,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import paxoscope
+from experiments.overview.study import Study
+from experiments.overview.text_table import text_table
 from experiments.results.bottlenecks.limits import RESOURCES
+from experiments.results.estimates.estimate import AT_LEAST
 from experiments.results.storage import store
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import parse
@@ -37,6 +39,12 @@ LINK_RPS = 10e6 / 8 / 1008
 def run(folder: Path, **chosen: object):
     (folder / "zones.toml").write_text(ZONES)
     return paxoscope.run(folder / "zones.toml", out=folder / "results", parallel=1, **chosen)
+
+
+def advised(results) -> list[str]:
+    """Return the options that the first footnote of the table advises."""
+    study = Study(results.runs, results.folder)
+    return text_table(study, study.table(), 10).footnotes[0].remedy.options.split()
 
 
 def rates(results) -> dict[str, float]:
@@ -127,7 +135,7 @@ def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -
         "window",
     )
     assert "window = 2" in results.findings.reason
-    assert "times" not in results.findings.sentence
+    assert results.table()["vs_protocol_direction"][1] == "open"
 
 
 @pytest.mark.long
@@ -136,8 +144,8 @@ def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Pat
     results = run(tmp_path, clients=[100, 200], duration_s=8, **small)
     busiest = results.points.query("clients == 200")
     assert set(busiest["limited_by"]) == {"window", "dissemination_window"}
-    assert "times" not in results.findings.sentence
-    _, *arguments = shlex.split(results.findings.reason.partition("run: ")[2])
+    arguments = ["run", str(tmp_path / "zones.toml"), "--set", "duration_s=8", *advised(results)]
+    arguments += [f"--set={key}={value}" for key, value in small.items()]
     assert Command(*arguments, "--out", str(results.folder), "--no-report").ended().code == 0
     assert paxoscope.load(results.folder).findings.comparison.ratio == pytest.approx(2, rel=0.05)
 
@@ -146,8 +154,8 @@ def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Pat
 def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, clients=300, dissemination_window=40)
     assert list(results.points["limited_by"]) == ["uplink", "clients"]
-    assert "at least" in results.findings.sentence
-    assert "--set clients=auto" in results.findings.reason
+    assert results.table()["vs_protocol_marks"][1].startswith(AT_LEAST)
+    assert "clients=auto" in advised(results)
 
 
 @pytest.mark.long
@@ -196,6 +204,7 @@ def _trials_on_real_hosts(limit: str, half_speed_clients: int) -> tuple[list[int
         row = {"outcome": "ok", "safety": "ok", "capacity_rps": math.nan, "dilation": 1.0}
         row |= {"throughput_rps": 20_000 * clients / (clients + half_speed_clients)}
         row |= {"limited_by": limit, "busiest_share": 1.0, "batch_loss_share": math.nan}
+        row["busiest_resource"] = f"{limit} of the leader"
         search.add(row | {"batch_bytes_mean": 3.5 * clients})
     (peak,) = search.points()
     assert all(

@@ -12,7 +12,7 @@ from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs import selection_view
 from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.app.pages.runs.url_state import RunsState, filter_by
+from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots.latency import latency_by_clients
 from tests.dashboards.app.browsing import POINTS, Site, click_a_point, open_site
@@ -65,7 +65,8 @@ def test_a_laptop_shows_the_figure_and_rows_and_explanations_only_on_request(sit
 
 
 def test_a_filter_in_the_link_limits_table_and_figure(site: Site) -> None:
-    page = open_page(site, filters=filter_by({"clients": 10}))
+    filters = '{"clients": {"filterType": "number", "type": "equals", "filter": 10}}'
+    page = open_page(site, filters=filters)
     expect(page.locator(".ag-row")).to_have_count(2)
     expect(page.locator("#runs-count")).to_have_text("2 of 4 rows")
     expect(page.get_by_text("No valid run passes")).to_have_count(0)
@@ -91,7 +92,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         page.reload()
         expect(page.locator(".annotation-text", has_text="window = 5")).to_be_visible()
 
-        page.get_by_role("button", name="Share the figure runs").click()
+        page.get_by_role("button", name="Export the figure runs").click()
         page.get_by_role("menuitem", name="For a paper").click()
         command = page.locator("#paper-command")
         expect(command).to_contain_text("--x replicas --log-y --where window=5 --width 8.4cm")

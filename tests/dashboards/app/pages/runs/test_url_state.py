@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboards.app.pages.runs.metrics import METRICS
-from dashboards.app.pages.runs.url_state import RunsState, filter_by
+from dashboards.app.pages.runs.url_state import RunsState
 
 names = st.lists(st.text(min_size=1), max_size=3, unique=True).map(tuple)
 STATES = st.builds(
@@ -13,7 +13,7 @@ STATES = st.builds(
     folders=names,
     figure=st.sampled_from(["", "throughput"]),
     y=st.sampled_from(list(METRICS)),
-    filters=st.sampled_from(["", filter_by({"clients": 10, "case": "a & b"})]),
+    filters=st.sampled_from(["", '{"case": {"type": "equals", "filter": "a & b"}}']),
     ticked=names,
     where=names,
     rows=st.sampled_from(["", "replicas"]),

@@ -1,0 +1,121 @@
+"""The figures of the page "Results", with a selector for each setting that has a printed value."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import plotly.graph_objects as go
+from dash import html
+
+from dashboards.app.components import bare_graph, error_alert, explained_graph
+from dashboards.app.figure_code import figure_code
+from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
+from dashboards.app.result_index import ResultIndex
+from dashboards.findings.illustrations import Illustration, further_figures
+from dashboards.plots.failures import Failure
+from dashboards.plots.grid import facts_of
+from dashboards.report import first_screen
+from dashboards.report.first_screen import Place
+from experiments.overview import setting_words
+from experiments.overview.study import Study
+from experiments.results.comparison.table import ComparisonTable
+from experiments.suite.run_config import format_value
+
+
+class Drawn(NamedTuple):
+    """A figure of the first screen, and the program that draws it again."""
+
+    place: Place
+    figure: go.Figure | Failure
+    code: str
+
+    @property
+    def name(self) -> str:
+        """The name of its graph."""
+        return self.place.name.replace("_", "-")
+
+    @property
+    def printed(self) -> Sequence[Mapping[str, Any]]:
+        """The `Printed` settings of the figure that have other values, too."""
+        if isinstance(self.figure, Failure):
+            return []
+        return [each for each in facts_of(self.figure)["printed"] if len(each["values"]) > 1]
+
+
+def draw_first(
+    results: ResultIndex, name: str, table: ComparisonTable, choices: Choices
+) -> list[Drawn]:
+    """Draw the two figures of a folder, with the chosen values of the settings that they print.
+
+    Settings that have panels stay as they are. Values that no point has are ignored.
+    """
+    figures = []
+    for place in first_screen.places(results.study(name), table.question):
+        options = {"percentile": choices.percentile} if place.has_percentiles else {}
+        drawn = _draw(results, name, place, options)
+        where = {
+            each["setting"]: value
+            for each in drawn.printed
+            for value in each["values"]
+            if format_value(value) == choices.where.get(each["setting"])
+        }
+        narrowed = _draw(results, name, place, {**options, "where": where}) if where else drawn
+        figures.append(drawn if isinstance(narrowed.figure, Failure) else narrowed)
+    return figures
+
+
+def card(figures: Sequence[Drawn], choices: Choices | None) -> Any:
+    """Return the card with the figures side by side. Without `choices`, it has no controls."""
+    halves = []
+    for each in figures:
+        parts = [percentile_switch(choices)] if choices and each.place.has_percentiles else []
+        if isinstance(each.figure, Failure):
+            parts = [error_alert(each.figure.heading, each.figure.reason)]
+        else:
+            parts += bare_graph(each.name, each.figure, each.code)
+        halves.append(html.Div(parts))
+    selectors = _selectors(figures) if choices else []
+    pair = html.Div(halves, className="pair uneven" if figures[-1].place.is_wide else "pair")
+    return html.Div([*selectors, pair], className="card")
+
+
+def further(results: ResultIndex, name: str) -> list[Any]:
+    """Return the figures of a folder that follow its first screen."""
+    study = results.study(name)
+
+    def draw_all() -> list[Any]:
+        return [
+            explained_graph(f"further-{number}", each.plot, each.draw(study), _code(study, each))
+            for number, each in enumerate(further_figures(study, study.table()), start=1)
+        ]
+
+    return results.cached("further figures", [name], draw_all)
+
+
+def _selectors(figures: Iterable[Drawn]) -> list[Any]:
+    printed: dict[str, Mapping[str, Any]] = {}
+    for drawn in figures:
+        printed = {each["setting"]: each for each in drawn.printed} | printed
+    selectors = []
+    for key, each in printed.items():
+        phrases = setting_words.phrases(key, each["values"])
+        names = {format_value(value): phrase for value, phrase in phrases.items()}
+        label = setting_words.heading(key)
+        selectors.append(selector(WHERE + key, label, names, format_value(each["value"])))
+    return [html.Div(selectors, className="choices")] if selectors else []
+
+
+def _draw(results: ResultIndex, name: str, place: Place, options: Mapping[str, Any]) -> Drawn:
+    illustration = place.illustration.with_options(**options)
+
+    def compute() -> Drawn:
+        study = results.study(name)
+        return Drawn(place, first_screen.draw(illustration, study), _code(study, illustration))
+
+    return results.cached(("first screen", place.name, repr(illustration.options)), [name], compute)
+
+
+def _code(study: Study, illustration: Illustration) -> str:
+    assert study.folder is not None
+    run_ids = [] if study.runs is study.all_runs else study.runs["run_id"].tolist()
+    name = illustration.plot.__name__
+    return figure_code({study.folder: ""}, name, run_ids, **illustration.options)

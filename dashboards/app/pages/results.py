@@ -1,0 +1,142 @@
+"""The page "Results", which shows one result folder: its first screen, then further figures.
+
+Throughout, `name` is the name of the result folder.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import dash_mantine_components as dmc
+import pandas as pd
+from dash import Dash, Input, Output, State, dcc, html
+from dash.exceptions import PreventUpdate
+
+from dashboards.app import export, form_links
+from dashboards.app.command_controls import preliminary
+from dashboards.app.components import (
+    explained_graph,
+    link,
+    missing_folders,
+    no_results,
+    open_chosen_folder,
+    report_address,
+    select,
+    table_address,
+    warnings_alert,
+)
+from dashboards.app.figure_code import figure_code
+from dashboards.app.pages import result_choices, result_figures, result_screen
+from dashboards.app.pages.design_answer import number_components
+from dashboards.app.pages.result_choices import FOLDER_SELECT, Choices
+from dashboards.app.pages.result_screen import Screen
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from dashboards.findings.illustrations import Illustration
+from dashboards.findings.summary import findings_of
+from dashboards.plots.failures import Failure
+from dashboards.plots.headline import latency, longest_wait, throughput
+from experiments.advice.answer import Advice, stored_advice
+from experiments.analysis.result_checks import at_percentile
+from experiments.overview.headline import Headline
+from experiments.overview.tags import Tag
+
+_RULES_COVERED_BY_ADVICE = (
+    # The runs of the advice are short on purpose, and its answer has margins for that.
+    *("no-warmup", "too-short", "few-batches", "few-repeats"),
+    # The runs with a silent host end during the failover.
+    *("late-retry", "uneven-leaders", "unanswered-requests"),
+    # The tables of the answer mark overloads and lower bounds.
+    *("offered-rate-missed", "growing-queue", "full-window", "peak-not-reached"),
+)
+"""The warnings that are not shown beside an answer of `paxoscope advise`."""
+
+
+def layout(results: ResultIndex, query: str) -> Any:
+    """Return the page for the `folder` of a link and its choices, or for the latest folder."""
+    names = results.readable()
+    if not names:
+        return no_results("No results yet", results.root)
+    choices = Choices.parse(query)
+    name = choices.folder if choices.folder in names else names[0]
+    notes = [*missing_folders([choices.folder], names), *preliminary(results, name)]
+    label: Any = {"aria-label": "Result folder"}
+    folders = {folder: folder for folder in names}
+    folder_choice = select(FOLDER_SELECT, "", folders, name, searchable=True, **label)
+    actions = [folder_choice, *form_links.change_button(results, name)]
+    advice = stored_advice(results.path(name))
+    if advice is None:
+        parts = _of_sweep(results, name, choices, actions)
+    else:
+        parts = _of_advice(results, name, advice, actions)
+    return dmc.Stack([*notes, *parts], gap="sm")
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Follow the choices of the reader, add the further figures, and open the runs of a marker."""
+    open_chosen_folder(app, FOLDER_SELECT, "/")
+    result_choices.connect(app)
+
+    @app.callback(Output("further-figures", "children"), Input("further-folder", "data"))
+    def show_further_figures(name: str) -> list[Any]:
+        if name not in results.readable() or results.study(name).points.empty:
+            raise PreventUpdate
+        return result_figures.further(results, name)
+
+    # The `customdata` of a point in these graphs is the id of its row on the page "Runs".
+    for plot in (throughput, latency, longest_wait):
+        app.clientside_callback(
+            "(click, folders) => click?.points[0].customdata && folders ? paxoscopePrefix.address("
+            "`/runs?${new URLSearchParams({ folders, ticked: click.points[0].customdata })}`)"
+            " : dash_clientside.no_update",
+            Output("address", "href", allow_duplicate=True),
+            Input({"graph": plot.__name__.replace("_", "-")}, "clickData"),
+            State(FOLDER_SELECT, "value", allow_optional=True),  # Not on every page.
+            prevent_initial_call=True,
+        )
+
+
+def _of_sweep(
+    results: ResultIndex, name: str, choices: Choices, actions: Sequence[Any]
+) -> Iterator[Any]:
+    screen = Screen(results, name, choices)
+    files = {"Report (HTML)": report_address(name)}
+    if screen.table is not None:
+        files["Table (CSV)"] = table_address(name, "csv", screen.table.question)
+        files["Table (LaTeX)"] = table_address(name, "tex", screen.table.question)
+    drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
+    graphs = {each.name: each.place.illustration.plot.title for each in drawn}
+    yield screen.layout([*actions, export.page_menu(files, graphs)])
+    warnings = at_percentile(results.study(name).warnings)
+    is_error = warnings["severity"] == "error"
+    yield warnings_alert(warnings[is_error], results.runs([name]))
+    # They come with a request of their own, so that they do not delay the first screen.
+    yield dcc.Store(id="further-folder", data=name)
+    yield html.Div(id="further-figures")
+    yield from _foot(results, name, warnings[~is_error])
+
+
+def _of_advice(
+    results: ResultIndex, name: str, advice: Advice, actions: Sequence[Any]
+) -> Iterator[Any]:
+    study = results.study(name)
+    findings = findings_of(study)
+    menu = export.page_menu({"Report (HTML)": report_address(name)}, {})
+    texts = Headline(findings.sentence, [Tag(advice.hosts)], (), "")
+    yield html.Div(result_screen.head(texts, [*actions, menu]), className="result")
+    yield dmc.Text(findings.reason, c="dimmed")
+    if findings.plot is None:
+        yield from number_components(advice)
+        yield from (dmc.Text(text, size="sm") for text in [*advice.notes, *advice.assumption_notes])
+    else:  # The advice of earlier releases has a figure in place of its tables.
+        code = figure_code({results.path(name): ""}, findings.plot.__name__)
+        figure = Illustration(findings.plot).draw(study)
+        yield explained_graph("findings", findings.plot, figure, code)
+    warnings = at_percentile(study.warnings)
+    yield from _foot(results, name, warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
+
+
+def _foot(results: ResultIndex, name: str, warnings: pd.DataFrame) -> Iterator[Any]:
+    """Yield the folded warnings, and a link to the runs."""
+    if alert := warnings_alert(warnings, results.runs([name])):
+        yield html.Details([html.Summary("Warnings"), alert], className="card", id="warnings")
+    yield link("See the runs", f"/runs{RunsState(folders=(name,)).to_query()}")

@@ -1,0 +1,71 @@
+"""Chooses the figures of a sweep for its page, its report and its paper: first, and further."""
+
+import math
+from collections.abc import Mapping
+from functools import partial
+from typing import Any, NamedTuple
+
+import plotly.graph_objects as go
+
+from dashboards.findings.questions import BY_CLIENTS, of_report
+from dashboards.plots import headline
+from dashboards.plots.catalogue import entry_of
+from dashboards.plots.compared_pair import largest_gain
+from dashboards.plots.curves import has_curves_by_clients
+from dashboards.plots.failures import Failure, attempt
+from dashboards.plots.latency import latency_by_region, latency_by_throughput
+from dashboards.plots.time_series.side_by_side import faults_over_time
+from dashboards.plots.view import View
+from dashboards.style import theme
+from experiments.overview.study import Study
+from experiments.results.comparison.question import Question
+from experiments.results.comparison.table import ComparisonTable, is_latency
+from experiments.results.estimates.points import aggregate_repeats
+from experiments.results.measures import THROUGHPUT, WAIT
+
+
+class Illustration(NamedTuple):
+    """A figure, and the arguments with which `Results.figure` draws it."""
+
+    plot: theme.Plot[...]
+    options: Mapping[str, Any] = {}
+
+    def with_options(self, **options: object) -> "Illustration":
+        """Return the same figure with further arguments."""
+        return self._replace(options={**self.options, **options})
+
+    def draw(self, study: Study) -> go.Figure | Failure:
+        """Draw the figure from the runs of a study that count. It must have a folder."""
+        return attempt(self.plot, partial(self._figure, study))
+
+    def _figure(self, study: Study) -> go.Figure:
+        options = dict(self.options)
+        view = View.taken_from(options)
+        return entry_of(self.plot).draw_study(study, view, **options)
+
+
+def first_figures(study: Study, question: Question) -> list[Illustration]:
+    """Return the two figures of the first screen, that of the main measure first."""
+    is_usual = question.subject == Question.of(study.points).subject
+    options = {} if is_usual else {"subject": question.subject}
+    throughput = Illustration(headline.throughput, options)
+    latency = Illustration(headline.latency, options)
+    if question.measure == WAIT:
+        has_faults = study.points["faults"].any()
+        beside = Illustration(faults_over_time) if has_faults else latency
+        return [Illustration(headline.longest_wait, options), beside]
+    return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
+
+
+def further_figures(study: Study, table: ComparisonTable) -> list[Illustration]:
+    """Return the figures that follow the first screen on a page, and in a report."""
+    all_points = study.points if study.p99_ms_max == math.inf else aggregate_repeats(study.runs)
+    left_out: set[object] = {latency_by_region}
+    if not has_curves_by_clients(study.points):  # They would have a single marker in each panel.
+        left_out.update(BY_CLIENTS)
+    elif not headline.place(study.points, table.question).printed:  # The first screen has all.
+        left_out.update(set(BY_CLIENTS) - {latency_by_throughput})
+    plots = [plot for plot in of_report(all_points, study.p99_ms_max) if plot not in left_out]
+    if table.question.measure == THROUGHPUT and largest_gain(table):
+        plots.insert(0, headline.host_usage)
+    return [Illustration(plot) for plot in plots]

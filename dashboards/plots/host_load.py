@@ -1,0 +1,190 @@
+"""Plots how busy the hosts were in the runs of a `Comparison`.
+
+The leader and the other hosts each show their busiest resource: the CPU, the uplink or the
+downlink. The numbers come from the table of counters.
+"""
+
+import math
+from collections.abc import Collection, Hashable, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.plots.compared_pair import Comparison
+from dashboards.plots.grid import with_printed_values
+from dashboards.plots.layout import place_settings
+from dashboards.style import theme
+from experiments.overview import setting_words
+from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
+from experiments.results.comparison.dimensions import letters, repeats_protocol
+from experiments.results.comparison.variation import matching
+from experiments.results.estimates.intervals import interval
+from experiments.results.estimates.points import is_valid, medians
+from experiments.results.estimates.variants import with_variants
+from experiments.results.metrics.host_usage import usage_by_run
+from experiments.results.rows import Point, as_point, as_run, cell
+from experiments.results.storage import store
+
+_HEIGHT_PIXELS = 330
+
+
+_ROOM_FOR_NUMBERS = 1.35
+
+
+_ROOM_FOR_RESOURCES = 1.6
+"""The length of the axis relative to the longest bar. Labels that name a resource need more."""
+
+
+_WITHOUT_SCALE = {"showticklabels": False, "showgrid": False, "showline": False, "ticks": ""}
+
+
+class HostLoad(NamedTuple):
+    """How much each host used of its busiest resource, in the compared runs."""
+
+    resource: str
+    """The names of the busiest resources, joined by "or"."""
+    unit: str
+    """Empty if `used` is a share of the capacity, in percent."""
+    hosts: pd.DataFrame
+    """The median of `used` over the runs, by `protocol`, `resource` and whether a host `leads`.
+
+    So the hosts that do not lead share one row, which has their mean.
+    """
+
+
+def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
+    """Return the valid runs of the two compared points."""
+    valid = with_variants(runs[is_valid(runs)])
+    points = comparison.slower, comparison.faster
+    return pd.concat(matching(valid, pd.DataFrame([point])) for point in points)
+
+
+def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostLoad:
+    """Return the `host_load` of the compared runs of a result folder. Raises ResultsError."""
+    compared = compared_runs(runs, comparison)
+    return host_load(compared, store.counters(folder, compared["run_id"]))
+
+
+def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
+    """Return how much the leader and the other hosts of each protocol used of their resources.
+
+    Each shows the resource with its highest utilisation. Without limits, that is the CPU or, if
+    none was counted, the busier link. `runs` are `compared_runs`, and `counters` are theirs.
+    """
+    capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
+    hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
+    # A row for each host of each run, and a column for each resource.
+    if capacities:
+        usage, unit = 100 * hosts[list(capacities)] / pd.Series(capacities), ""
+    elif hosts["cpu_cores"].notna().any():
+        usage, unit = hosts[["cpu_cores"]], "cores"
+    else:
+        usage, unit = hosts[["network_mbit_s_out", "network_mbit_s_in"]], "Mbit/s"
+    mean_by_role = usage.groupby([hosts["protocol"], hosts["leads"]]).transform("mean")
+    bottleneck_of_host = mean_by_role.fillna(0.0).idxmax(axis=1)
+    # From each row, take the column of the busiest resource of its role.
+    column_numbers = usage.columns.get_indexer(pd.Index(bottleneck_of_host))
+    used = usage.to_numpy()[np.arange(len(hosts)), column_numbers]
+    hosts = hosts.assign(
+        # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
+        used=used.clip(max=100.0 if capacities else math.inf),
+        resource=[RESOURCE_OF_USAGE[str(column)].name.value for column in bottleneck_of_host],
+    )
+    keys = ["protocol", "resource", "leads"]
+    means_by_run = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()
+    table = medians(means_by_run, keys, ["used"])
+    table = table.sort_values(["protocol", "leads"], ascending=[True, False])
+    names = " or ".join(table["resource"].unique())
+    return HostLoad(names, unit, table)
+
+
+@theme.plot(
+    "Load on each host",
+    "The leader and the other hosts each show their busiest resource.",
+)
+def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
+    """Plot the usage of the leader's host and of the others in the compared runs.
+
+    `settings` is printed, and says which runs of the sweep these are: see `compared_settings`.
+    """
+    hosts = load.hosts
+    rows = hosts.to_dict("records")
+    with_leader = {row["protocol"] for row in rows if row["leads"]}
+    names = [_bar_name(row, with_leader) for row in rows]
+    if load.unit:
+        unit = load.unit
+        texts = [theme.measured_in_lines(as_point(row), "used", unit) for row in rows]
+        longest_bar = max(0.0, hosts["used"].max())
+    else:
+        unit = "% of capacity"
+        texts = [_format_percent(row) for row in rows]
+        longest_bar = max(100.0, hosts["used"].max())
+    room = _ROOM_FOR_NUMBERS
+    if hosts["resource"].nunique() > 1:
+        texts = [f"{text} of {row['resource']}" for text, row in zip(texts, rows, strict=True)]
+        room = _ROOM_FOR_RESOURCES
+    title = f"{load.resource[:1].upper()}{load.resource[1:]} ({unit})"
+    figure = theme.figure(
+        host_usage.title,
+        height=_HEIGHT_PIXELS,
+        showlegend=False,
+        margin={"l": 10, "r": 10, "b": 48},
+        xaxis={"title": {"text": title}, "range": [0, room * longest_bar], **_WITHOUT_SCALE},
+        yaxis={**theme.categories(pd.Series(names)), "autorange": "reversed", "ticksuffix": "  "},
+    )
+    return (
+        with_printed_values(figure, settings)
+        .update_yaxes(showline=False)
+        .add_bar(
+            x=hosts["used"],
+            y=names,
+            orientation="h",
+            text=texts,
+            textposition="outside",
+            constraintext="none",
+            cliponaxis=False,
+            marker={"color": [theme.colour(protocol) for protocol in hosts["protocol"]]},
+            hoverinfo="skip",
+        )
+    )
+
+
+def compared_settings(comparison: Comparison, points: pd.DataFrame) -> str:
+    """Return the values that the two compared points have of each setting that varies."""
+    layout = place_settings(points, x="", directions=[])
+    pair = comparison.slower, comparison.faster
+    phrases = []
+    for key in (*layout.in_legend, *(each.setting for each in layout.printed)):
+        texts = [setting_words.phrase(key, cell(p, key), [p["service"]]) for p in pair]
+        if texts[0] == texts[1]:
+            phrases.append(texts[0])
+        else:
+            phrases += map(_of_protocol, pair, texts)
+    return "; ".join(filter(None, [*phrases, layout.tuning]))
+
+
+def _of_protocol(point: Point, setting: str) -> str:
+    """Return a setting in words with the protocol of its point, or "" if it adds nothing."""
+    name = theme.short_name(point["protocol"])
+    if repeats_protocol(setting, point["protocol"]):
+        return ""
+    return setting if letters(name) in letters(setting) else f"{name} with {setting}"
+
+
+def _format_percent(row: Mapping[Any, Any]) -> str:
+    """Return how much of a host is used, in whole percent, with its interval over repeats."""
+    value, low, high = (f"{percent:.0f}" for percent in interval(as_point(row), "used"))
+    return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"
+
+
+def _bar_name(row: Mapping[Hashable, Any], with_leader: Collection[str]) -> str:
+    """Name the protocol and the hosts of a bar. `with_leader` are protocols with one leader."""
+    protocol = theme.label(str(row["protocol"]))
+    if row["leads"]:
+        return f"{protocol}, <b>leader</b>"
+    if row["protocol"] in with_leader:
+        return f"{protocol}, other hosts"
+    return f"{protocol}, all hosts"

@@ -1,0 +1,82 @@
+"""Draws the two figures of a first screen as a page shows them, for reports and the dashboard."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import plotly.graph_objects as go
+
+from dashboards.findings.illustrations import Illustration, first_figures
+from dashboards.plots import headline
+from dashboards.plots.failures import Failure
+from dashboards.plots.grid import NOTES, facts_of
+from dashboards.plots.time_series.side_by_side import faults_over_time
+from dashboards.style import theme
+from dashboards.style.markup import figure_text
+from experiments.overview.study import Study
+from experiments.results.comparison.question import Question
+from experiments.results.comparison.table import REGION
+
+PERCENTILES = ("p95", "p99", "p99.9")
+"""The percentiles that a reader can choose beside the median."""
+
+ROWS_MAX = 60
+"""A page shows no more rows of the table."""
+
+_LEGEND = {
+    **theme.LEGEND_BELOW,
+    "font": {"size": 12},
+    "tracegroupgap": 0,
+    "traceorder": "normal",
+}
+_SPARED_ABOVE_PIXELS = 12
+_MARGINS_PIXELS = {"l": 8, "r": 12, "b": 76}
+
+
+class Place(NamedTuple):
+    """One of the two figures of a first screen."""
+
+    illustration: Illustration
+    is_wide: bool
+
+    @property
+    def name(self) -> str:
+        """The name of the figure, as `Results.figure` takes it."""
+        return self.illustration.plot.__name__
+
+    @property
+    def has_percentiles(self) -> bool:
+        """Whether a reader can choose one of `PERCENTILES` for it."""
+        return self.illustration.plot is headline.latency
+
+
+def places(study: Study, question: Question) -> Sequence[Place]:
+    """Return the figures from left to right. The throughput stands before the latency."""
+    figures = sorted(first_figures(study, question), key=lambda f: f.plot is headline.latency)
+    wide: list[theme.Plot[...]] = [faults_over_time]
+    if REGION in study.points_by_region:
+        wide.append(headline.latency)
+    return [Place(each, each.plot in wide) for each in figures]
+
+
+def draw(illustration: Illustration, study: Study) -> go.Figure | Failure:
+    """Draw a figure for half of a page: its legend is below it, and its title has the unit."""
+    figure = illustration.draw(study)
+    if isinstance(figure, Failure):
+        return figure
+    layout = figure.layout
+    title = f"<b>{layout.title.text}</b>"
+    y_title, *others = {panel["y_title"] for panel in facts_of(figure)["panels"]}
+    if not others:
+        unit = figure_text(y_title.partition("(")[2].removesuffix(")"))
+        title += f'  <span style="font-size: 13px">{unit}</span>'
+        figure.update_yaxes(title_text="")
+    margins = _MARGINS_PIXELS | {"t": layout.margin.t - _SPARED_ABOVE_PIXELS}
+    figure.update_layout(
+        title={"text": title, "font": {"size": 15}, "pad": {"l": 0}},
+        font_size=12,
+        legend=_LEGEND,
+        margin=margins,
+    )
+    figure.update_xaxes(title_font_size=12, title_standoff=6, ticklen=3, linecolor=theme.MUTED)
+    figure.update_yaxes(title_font_size=12, title_standoff=6)
+    return figure.update_annotations(selector={"name": NOTES}, xshift=-8)

@@ -1,0 +1,119 @@
+"""Prints the first screen of a sweep in the terminal: its title, tags, answer and table."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from rich.cells import cell_len
+from rich.console import JustifyMethod
+from rich.table import Table
+from rich.text import Text
+
+from experiments.overview.headline import headline
+from experiments.overview.study import Study
+from experiments.overview.tags import Tone
+from experiments.overview.text_table import TextRow, TextTable, text_table
+from experiments.terminal import Terminal, titled_table
+
+ROWS_MAX = 100
+
+_BAR_CELLS = 10
+_GAP_CELLS = 2
+_NAME_CELLS_MAX = 18
+_OPTIONAL = ("load", "bar", "detail", "limit")
+"""The roles of the columns that a narrow terminal loses, the least important first."""
+
+_TONES: Mapping[Tone, str] = {
+    "plain": "",
+    "good": "green",
+    "warning": "yellow",
+    "error": "bold red",
+}
+
+
+def print_result(console: Terminal, study: Study) -> None:
+    """Print what the first screen of a study shows, but for its figures."""
+    table = None if study.points.empty else study.table()
+    head = headline(study, table)
+    console.print(Text(head.title, "bold"), soft_wrap=True)
+    tags = [Text(tag.text, _TONES[tag.tone]) for tag in head.tags]
+    tags += map(Text, head.further_conditions)
+    console.print(Text(" | ").join(tags), soft_wrap=True)
+    if table is None:
+        return
+    texts = text_table(study, table, ROWS_MAX)
+    console.print(_fitted(texts, console.width))
+    if texts.further_rows:
+        console.print(f"The report has {texts.further_rows:,} more rows.")
+    remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
+    for remark in dict.fromkeys(remarks):
+        console.print(Text(remark, "dim"), soft_wrap=True)
+    for mark, text, remedy in texts.footnotes:
+        advice = f" {remedy.opening} {remedy.options}." if remedy else ""
+        console.print(Text(f"{mark} {text}{advice}", "dim"), soft_wrap=True)
+    if head.answer:
+        console.print(Text(head.answer, "bold"), soft_wrap=True)
+
+
+class _Column(NamedTuple):
+    role: str
+    heading: str
+    cells: Sequence[Text]
+
+    @property
+    def is_number(self) -> bool:
+        return self.role in ("main", "ratio", "number", "detail")
+
+    @property
+    def width(self) -> int:
+        """The cells that it takes. Numbers are never broken, and long names are."""
+        of_cells = max(each.cell_len for each in self.cells)
+        of_words = min(max(map(cell_len, self.heading.split()), default=0), _NAME_CELLS_MAX)
+        return max(of_words, of_cells if self.is_number else min(of_cells, _NAME_CELLS_MAX))
+
+    @property
+    def unbroken_width(self) -> int:
+        """The cells that it takes if neither its heading nor a name is broken."""
+        return max(map(cell_len, [*self.heading.splitlines(), *map(str, self.cells)]))
+
+
+def _fitted(texts: TextTable, width: int) -> Table:
+    """Return the table, without the `_OPTIONAL` columns for which there is no room."""
+    columns = list(_columns(texts))
+    for role in _OPTIONAL:
+        if sum(column.width + _GAP_CELLS for column in columns) > width:
+            columns = [column for column in columns if column.role != role]
+    has_room = sum(column.unbroken_width + _GAP_CELLS for column in columns) <= width
+    table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
+    for column in columns:
+        justify: JustifyMethod = "right" if column.is_number else "left"
+        least = column.width if column.is_number else None
+        table.add_column(
+            column.heading,
+            justify=justify,
+            overflow="fold",
+            min_width=least,
+            max_width=None if has_room else column.width,
+        )
+    for cells in zip(*(column.cells for column in columns), strict=True):
+        table.add_row(*cells)
+    return table
+
+
+def _columns(texts: TextTable) -> Iterator[_Column]:
+    for index, column in enumerate(texts.columns):
+        heading = "\n".join(filter(None, [column.heading.text, column.heading.note]))
+        has_notes = column.role != "limit"  # Those would rarely leave room for their column.
+        own = (row.cells[index] for row in texts.rows)
+        cells = [_with_note(each.text, each.note if has_notes else "") for each in own]
+        yield _Column(column.role, heading, cells)
+        if column.role == "main":
+            yield _Column("bar", "", [_bar(row) for row in texts.rows])
+
+
+def _with_note(text: str, note: str) -> Text:
+    return Text.assemble(text, (f" ({note})" if note else "", "dim"))
+
+
+def _bar(row: TextRow) -> Text:
+    block = "\N{LIGHT SHADE}" if row.is_bound else "\N{FULL BLOCK}"
+    return Text(block * round(_BAR_CELLS * row.bar_share))

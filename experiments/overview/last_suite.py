@@ -1,0 +1,87 @@
+"""Finds the runs of the last suite in a folder that also has runs with earlier settings.
+
+A result folder stores only the suite that ran last. A run belongs to that suite if each setting
+that varies in the folder has a value that the suite can produce.
+
+A search for the peak chooses some settings itself. `as_asked` replaces these by placeholders, so
+that they match any search.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+import numpy as np
+import pandas as pd
+
+from experiments.results.bottlenecks.limits import DELAYS
+from experiments.results.estimates.peaks import CHOSEN, as_asked
+from experiments.results.estimates.points import POINT, varying_settings
+from experiments.results.rows import runs_in
+from experiments.results.storage import store
+from experiments.suite import AUTO, Suite
+from experiments.suite.defaults import defaults
+from experiments.suite.revisions import BALANCED_SINCE, options_today
+from experiments.suite.run_config import NAMES, config_of, has_peak
+
+
+def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
+    """Return, for each run of a folder, whether it has the settings of the suite that ran last.
+
+    If the suite cannot be read, this is true for all runs.
+    """
+    belongs = pd.Series(data=True, index=table.index)
+    with suppress(ValueError):
+        suite = msgspec.convert(store.read_suite(folder), Suite)
+        # `tuned` lists the settings that a search has chosen. Only whether there was one counts.
+        asked = as_asked(table).assign(tuned=table["tuned"] != "")
+        if suite.peak:  # Its runs without a peak may have had no search.
+            has_no_peak = [not has_peak(config_of(run)) for run in runs_in(table)]
+            asked["tuned"] |= np.array(has_no_peak)
+        varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
+        # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
+        for names, runs in asked.groupby(list(NAMES)):
+            possible = _possible_values(suite, *map(str, names))
+            matches = [runs[key].isin(possible.get(key, ())) for key in varying]
+            belongs[runs.index] = np.logical_and.reduce(matches)
+    return belongs
+
+
+def accepted_p99_ms(folder: Path | None) -> float:
+    """Return the highest latency that `paxoscope tune` accepted in a result folder, or inf."""
+    if folder is not None:
+        with suppress(ValueError, TypeError, KeyError):  # Other programs may have written it.
+            return float(store.read_suite(folder)["p99_ms_max"])
+    return math.inf
+
+
+def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
+    """Return the values that each setting can have in the runs of one case of a suite.
+
+    `names` are the host profile, the workload and the disk, on which the defaults depend. The
+    result is empty if the suite has no such case.
+    """
+    cases = suite.cases or {"": {}}
+    if case not in cases:
+        return {}
+    chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
+    values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
+    if suite.revision < BALANCED_SINCE:
+        values["group_leaders"].append("sticky")  # Older suites lack this setting, and ran so.
+    # A value in the suite replaces the default. A case precedes an axis, and an axis the base.
+    given = {**suite.base, "case": case, "tuned": suite.peak, **cases[case]}
+    values |= {key: [value] for key, value in given.items()}
+    values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
+    for delay in DELAYS:
+        if 0 in values[delay]:  # `as_asked` takes a delay of 0 for one that a search has chosen.
+            values[delay] += chosen_by_search
+    # An older suite may spell its options differently from the table of runs, so accept both.
+    # Only the options of Raft have changed, so all are translated as if they were Raft's.
+    options_as_written = values.get("protocol_options", [])
+    current_options = [
+        options_today("raft", str(options), suite.revision) for options in options_as_written
+    ]
+    values["protocol_options"] = options_as_written + current_options
+    return values

@@ -1,0 +1,92 @@
+"""Writes the numbers of the comparison table with their marks, and names its measures."""
+
+import math
+from collections.abc import Callable, Mapping
+
+from experiments.results.comparison.cells import TIE, Cell, Ratio
+from experiments.results.estimates.bounds import Bound
+from experiments.results.estimates.estimate import (
+    AT_LEAST,
+    AT_MOST,
+    MISSING_VALUE,
+    format_significant,
+)
+from experiments.results.measures import MEASURES
+
+TIMES = "\N{MULTIPLICATION SIGN}"
+OVERLOADED = "overloaded"
+
+_BEFORE = (AT_LEAST, AT_MOST, TIE)
+"""The marks that stand before a number. The others follow it."""
+
+_ROUNDINGS: Mapping[Bound, Callable[[float], int]] = {"at least": math.floor, "at most": math.ceil}
+
+_NAMES = {
+    "latency_ms_p50": "median latency",
+    "latency_ms_p95": "p95",
+    "latency_ms_p99": "p99",
+    "latency_ms_p999": "p99.9",
+    "cpu_us_per_request": "CPU time",
+    "leaderless_s": "without a leader",
+}
+
+
+def measure_name(measure: str) -> str:
+    """Return the short name of a measure within a sentence, such as "p99"."""
+    return _NAMES.get(measure, MEASURES[measure].name)
+
+
+def measure_heading(measure: str) -> str:
+    """Return the short name of a measure for a heading."""
+    name = measure_name(measure)
+    return name if name[1].isdigit() else name[0].upper() + name[1:]
+
+
+def rounded(value: float) -> str:
+    """Return a number with three significant digits, such as 6,140 or 0.470."""
+    return format_significant(float(f"{value:.3g}"))
+
+
+def times_text(times: float, bound: Bound = "exact") -> str:
+    """Return a ratio with two significant digits, or with three just above 1.
+
+    A bound is rounded to its safe side.
+    """
+    decimals = 2 if times == 0 or 0.995 <= times < 1.495 else 1 - _power_of_ten(times)
+    steps = round(times * 10**decimals, 6)  # Rounding removes the error of binary fractions.
+    whole = _ROUNDINGS.get(bound, round)(steps)
+    return f"{whole / 10**decimals:,.{max(decimals, 0)}f}"
+
+
+def _power_of_ten(value: float) -> int:
+    """Return the exponent of a value that is rounded to two digits."""
+    return int(f"{value:.1e}".partition("e")[2])
+
+
+def marked(number: str, marks: str) -> str:
+    """Return the text of a number with its marks."""
+    before = "".join(f"{mark}\N{NO-BREAK SPACE}" for mark in marks if mark in _BEFORE)
+    after = "".join(mark for mark in marks if mark not in _BEFORE)
+    return f"{before}{number}{after}"
+
+
+def cell_text(cell: Cell) -> str:
+    """Return a number of the table, without its unit and its interval."""
+    if cell.estimate.is_overloaded:
+        return OVERLOADED
+    return marked(rounded(cell.estimate.value), cell.marks)
+
+
+def interval_text(cell: Cell) -> str:
+    """Return the interval of a number, or "" if it rounds to that number."""
+    value, low, high = map(rounded, cell.estimate[:3])
+    return "" if low == value == high else f"{low}\N{EN DASH}{high}"
+
+
+def ratio_text(ratio: Ratio | None) -> str:
+    """Return a ratio of the table. A row that has none has an empty text."""
+    if ratio is None:
+        return ""
+    if not ratio.has_number:
+        return MISSING_VALUE
+    return marked(times_text(ratio.times.value, ratio.bound) + TIMES, ratio.marks)

@@ -1,0 +1,206 @@
+"""Chooses the runs of a result folder that count, and gives their points what the table needs."""
+
+import math
+from collections import defaultdict
+from contextlib import suppress
+from functools import cached_property
+from pathlib import Path
+
+import pandas as pd
+
+from experiments.analysis.result_checks import RULES, check_results
+from experiments.analysis.rule import Rule
+from experiments.errors import InputError
+from experiments.overview.last_suite import accepted_p99_ms, is_of_last_suite
+from experiments.results.comparison.cells import WARNINGS
+from experiments.results.comparison.question import P99, Question
+from experiments.results.comparison.table import REGION, ComparisonTable
+from experiments.results.comparison.variation import KEYS, PROTOCOL, matching, rows_of
+from experiments.results.estimates.estimate import is_at_most
+from experiments.results.estimates.peaks import BEST, as_asked, clients_first
+from experiments.results.estimates.points import (
+    POINT,
+    aggregate_repeats,
+    is_valid,
+    varying,
+    varying_settings,
+)
+from experiments.results.estimates.variants import with_variants
+from experiments.results.measures import MEASURES, THROUGHPUT
+from experiments.results.metrics.latency_tables import latency_by_region
+from experiments.results.metrics.window_latency import PERCENTILES
+from experiments.results.rows import points_in
+from experiments.results.storage import store
+from experiments.results.storage.store import ResultsError
+from experiments.suite.definition import split_description
+
+
+class Study:
+    """The runs of a suite. `points` and `warnings` are theirs, if the caller has them already.
+
+    A `folder` may also hold runs of earlier versions of its suite. These do not count, unless the
+    others are a single point. A single protocol is compared with earlier ones that had its
+    settings. Without a folder, all runs count.
+    """
+
+    def __init__(
+        self,
+        runs: pd.DataFrame,
+        folder: Path | None = None,
+        points: pd.DataFrame | None = None,
+        warnings: pd.DataFrame | None = None,
+    ) -> None:
+        self.folder = folder
+        self.all_runs = runs
+        self._all_points = points
+        self._all_warnings = warnings
+        self._tables: dict[tuple[str, str], ComparisonTable] = {}
+
+    @cached_property
+    def p99_ms_max(self) -> float:
+        """The bound on the latency with which `paxoscope tune` has made the runs, or inf."""
+        return accepted_p99_ms(self.folder)
+
+    @cached_property
+    def runs(self) -> pd.DataFrame:
+        """The runs that count, also those that are not valid."""
+        runs = self.all_runs
+        if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
+            return runs
+        last = runs[is_of_last_suite(runs, self.folder)]
+        if last[PROTOCOL].nunique() == 1:
+            asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
+            last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
+        valid = last[is_valid(last)]
+        has_several_points = len(valid.drop_duplicates(varying(valid, POINT))) > 1
+        return last if has_several_points and len(last) < len(runs) else runs
+
+    @cached_property
+    def warnings(self) -> pd.DataFrame:
+        """The warnings about the `runs`, for all percentiles."""
+        return self.all_warnings[self.all_warnings["run_id"].isin(self.runs["run_id"])]
+
+    @cached_property
+    def all_warnings(self) -> pd.DataFrame:
+        """The warnings about `all_runs`."""
+        return check_results(self.all_runs) if self._all_warnings is None else self._all_warnings
+
+    @cached_property
+    def points(self) -> pd.DataFrame:
+        """The points of the `runs`, with the column `WARNINGS`. There may be none.
+
+        Of the trials of `paxoscope tune`, only the best within its bound count.
+        """
+        points = aggregate_repeats(self.runs) if self._all_points is None else self._all_points
+        if self.runs is not self.all_runs:
+            points = matching(points, self.runs)
+        points = _with_warnings(points, self.runs, self.warnings)
+        return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+
+    @cached_property
+    def description(self) -> tuple[str, str]:
+        """The first line of the suite's description or else its name, and its introduction."""
+        suite = {}
+        if self.folder is not None:
+            with suppress(ResultsError):  # The runs can be read without their suite.
+                suite = store.read_suite(self.folder)
+        title, introduction = split_description(str(suite.get("description", "")))
+        return title or next(iter(self.runs["suite"]), ""), introduction
+
+    @cached_property
+    def regions(self) -> pd.DataFrame | None:
+        """The `latency_by_region`, if all runs have regions and no faults, and it can be read."""
+        if self.folder is None or self.points.empty:
+            return None
+        if not self.points["regions"].all() or self.points["faults"].any():
+            return None
+        with suppress(ResultsError):
+            return read_regions(self.folder, self.runs)
+        return None
+
+    @cached_property
+    def points_by_region(self) -> pd.DataFrame:
+        """The `points`, each once for every `REGION` if there are clients in several."""
+        regions = self.regions
+        if regions is None or regions[REGION].nunique() < 2:
+            return self.points
+        points = with_variants(self.points)
+        keys = [key for key in KEYS if key in regions]
+        own = [column for column in regions if str(column).startswith(tuple(PERCENTILES))]
+        own += [REGION, "lower_bound_percentile"]
+        whole = points.drop(columns=own, errors="ignore")
+        split = whole.join(regions.set_index(keys)[own], on=keys, how="inner")
+        split.attrs = points.attrs
+        return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
+
+    def table(self, subject: str = "", measure: str = "") -> ComparisonTable:
+        """Return the comparison table. The arguments are those of `Question.of`.
+
+        Raise InputError if they do not fit, or if there are no `points`.
+        """
+        if self.points.empty:
+            reason = "no run is valid"
+            if is_valid(self.runs).any():
+                reason = f"no trial has a p99 of at most {self.p99_ms_max:g} ms"
+            raise InputError(f"{self.folder or 'runs'}: {reason}, so there is nothing to compare")
+        if (subject, measure) not in self._tables:
+            question = Question.of(self.points, subject, measure)
+            points = self.points_by_region if question.measure in PERCENTILES else self.points
+            self._tables[subject, measure] = ComparisonTable(points, question)
+        return self._tables[subject, measure]
+
+
+def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
+    """Return `latency_by_region` of the valid runs. Raise ResultsError."""
+    valid = with_variants(runs[is_valid(runs)])
+    timeline = store.timeline(folder, valid["run_id"])
+    latency = store.latency(folder, valid["run_id"])
+    return latency_by_region(valid, timeline, latency)
+
+
+def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+    """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
+    if p99_ms_max == math.inf or points.empty:
+        return points
+    return points[[is_at_most(point, P99, p99_ms_max) for point in points_in(points)]]
+
+
+def is_about_peak(rule: Rule) -> bool:
+    """Return whether a warning says what the limit of a row and the mark of a bound say already."""
+    return "peak" in rule.remedy_sets
+
+
+def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+    """Return the best point of each case and protocol, as one that a search has chosen."""
+    asked = ["case", PROTOCOL]
+    by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
+    tuned = sorted(dict.fromkeys(key for keys in by_search for key in keys), key=clients_first)
+    allowed = within_bound(points, p99_ms_max).sort_values(THROUGHPUT)
+    return allowed.drop_duplicates(asked, keep="last").assign(tuned=" ".join(tuned), peak_role=BEST)
+
+
+def _with_warnings(points: pd.DataFrame, runs: pd.DataFrame, found: pd.DataFrame) -> pd.DataFrame:
+    """Return points with the column `WARNINGS`. A warning about one repeat concerns its point."""
+    keys = varying(runs, POINT)
+    point_of_run = dict(zip(runs["run_id"], rows_of(runs, keys), strict=True))
+    serious = found[found["severity"] == "warning"]
+    causes: defaultdict[object, dict[tuple[str, str], None]] = defaultdict(dict)
+    for run_id, name, percentile in rows_of(serious, ["run_id", "rule", "percentile"]):
+        if not is_about_peak(RULES[name]):
+            causes[point_of_run[run_id]][name, percentile] = None
+    of_points = [tuple(causes.get(point, ())) for point in rows_of(points, keys)]
+    by_measure = {each: _rules_by_measure(each) for each in set(of_points)}
+    column = pd.Series([by_measure[each] for each in of_points], points.index, object)
+    return points.assign(**{WARNINGS: column})
+
+
+def _rules_by_measure(causes: tuple[tuple[str, str], ...]) -> dict[str, tuple[str, ...]]:
+    """Return which rules concern each measure. A cause is a rule, and its percentile or ""."""
+    return {
+        measure: tuple(
+            name
+            for name, percentile in causes
+            if percentile in ("", measure) and RULES[name].is_about(measure)
+        )
+        for measure in MEASURES
+    }

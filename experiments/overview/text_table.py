@@ -1,0 +1,199 @@
+"""The comparison table as texts: its columns, its rows with their bars, and its footnotes.
+
+Pages and the terminal only arrange these texts.
+"""
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from itertools import starmap
+from typing import Literal, NamedTuple
+
+from experiments.overview import numbers, setting_words
+from experiments.overview.footnotes import Footnote, footnotes
+from experiments.overview.names import Names, RatioOf
+from experiments.overview.study import Study
+from experiments.results.bottlenecks.limit_detection import better_options
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Kind, busiest_resource, is_peak
+from experiments.results.comparison.question import MEDIAN, P99
+from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
+from experiments.results.estimates.guarantees import Loss, guarantees
+from experiments.results.estimates.peaks import BEST
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.suite.run_config import KINDS
+
+Role = Literal["setting", "protocol", "main", "ratio", "number", "detail", "load", "limit"]
+
+_AFTER_FAULTS = ("leaderless_s", "recovery_s", "catch_up_s")
+
+
+class Text(NamedTuple):
+    """A cell or a heading."""
+
+    text: str = ""
+    note: str = ""
+    """What stands beside or below the text, in smaller type."""
+    is_clear: bool = False
+    """Whether it is a ratio whose direction is known."""
+    remark: str = ""
+    """A caveat about a protocol. Unlike the note, it does not tell the row from others."""
+
+
+class Column(NamedTuple):
+    """A column, and how it writes the cell of a row."""
+
+    heading: Text
+    role: Role
+    write: Callable[[Row], Text]
+    measure: str = ""
+
+
+class TextRow(NamedTuple):
+    """A row, with a text for each column."""
+
+    cells: Sequence[Text]
+    protocol: str
+    bar_share: float
+    """The length of its bar, from 0 to 1."""
+    is_bound: bool
+    begins_group: bool
+    """Whether it is the first row with its settings."""
+    loads: Sequence["TextRow"]
+
+
+class TextTable(NamedTuple):
+    """The first rows of a comparison table."""
+
+    columns: Sequence[Column]
+    rows: Sequence[TextRow]
+    further_rows: int
+    footnotes: Sequence[Footnote]
+    footnotes_of_loads: Sequence[Footnote]
+    """Those of the marks that appear only when a row is unfolded."""
+
+
+def text_table(
+    study: Study, table: ComparisonTable, rows_max: int, *, percentile: str = P99
+) -> TextTable:
+    """Return up to so many rows of a study's table, with the median and another `percentile`."""
+    rows = table.rows[:rows_max]
+    columns = list(_Columns(table, rows, percentile))
+    measure = table.question.measure
+    values = (each.cell(measure).estimate.value for row in rows for each in (row, *row.loads))
+    longest = max(filter(math.isfinite, values), default=0.0)
+
+    def text_row(row: Row, above: Row | None, *, is_load: bool = False) -> TextRow:
+        repeated = _repeated_columns(table.keys, row, above) + is_load
+        cells = [Text()] * repeated + [column.write(row) for column in columns[repeated:]]
+        main = row.cell(measure).estimate
+        share = main.value / longest if main.value > 0 else 0.0
+        loads = [text_row(each, row, is_load=True) for each in row.loads]
+        begins_group = above is None or repeated < len(table.keys)
+        return TextRow(cells, row.protocol, share, main.is_lower_bound, begins_group, loads)
+
+    measures = [column.measure for column in columns if column.measure]
+    notes = list(footnotes(study, table, rows, measures))
+    of_loads = footnotes(study, table, [each for row in rows for each in row.loads], measures)
+    further_notes = [each for each in of_loads if all(each.mark != note.mark for note in notes)]
+    texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
+    return TextTable(columns, texts, len(table.rows) - len(rows), notes, further_notes)
+
+
+def _repeated_columns(keys: Sequence[str], row: Row, above: Row | None) -> int:
+    """Return how many of the first settings of a row are those of the row above."""
+    if above is None:
+        return 0
+    differing = (i for i, key in enumerate(keys) if row.settings[key] != above.settings[key])
+    return next(differing, len(keys))
+
+
+class _Columns:
+    """Yields the columns that some rows of a table need."""
+
+    def __init__(self, table: ComparisonTable, rows: Sequence[Row], percentile: str) -> None:
+        self._table = table
+        self._rows = rows
+        self._percentile = percentile
+        self._names = Names(table)
+        self._has_loads = any(row.loads for row in rows)
+
+    def __iter__(self) -> Iterator[Column]:
+        table, rows = self._table, self._rows
+        main = table.question.measure
+        yield from map(self._setting, table.keys)
+        yield Column(Text("Protocol"), "protocol", self._protocol)
+        yield self._measure(main, "main")
+        yield from starmap(_ratio_column, self._names.ratios(rows))
+        for measure in _AFTER_FAULTS if main == WAIT else ():
+            if any(row.cell(measure).estimate.value >= 0 for row in rows):
+                yield self._measure(measure, "detail")
+        if main != THROUGHPUT:
+            yield self._measure(THROUGHPUT)
+        if self._has_loads or any(row.highest["tuned"] for row in rows):
+            yield Column(Text("Load"), "load", self._load)
+        if main != WAIT and any(row.limit.cause for row in rows):
+            yield Column(Text("Limited by"), "limit", _limit)
+        for measure in dict.fromkeys([MEDIAN, self._percentile]):
+            if measure != main:
+                yield self._measure(measure)
+
+    def _setting(self, key: str) -> Column:
+        def write(row: Row) -> Text:
+            return Text(self._names.value(row, key), self._names.companions(row, key))
+
+        return Column(Text(self._names.heading(key)), "setting", write)
+
+    def _protocol(self, row: Row) -> Text:
+        name, own_settings = self._names.protocol_and_settings(row.contender)
+        notes = [own_settings, self._names.tuned(row) if row.highest["peak_role"] == BEST else ""]
+        remarks = []
+        if row.baseline and (row.highest["groups"] != 1 or row.baseline.highest["groups"] != 1):
+            remarks.append(Loss(guarantees(row.highest), guarantees(row.baseline.highest)).in_words)
+        if is_peak(row.highest) and (options := better_options(row.highest)):
+            remarks.append(f"{options} may be faster")
+        return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
+
+    def _load(self, row: Row) -> Text:
+        return Text(self._names.load(row.highest))
+
+    def _measure(self, measure: str, role: Role = "number") -> Column:
+        name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
+        lowest_loads = {self._names.load(row.points[0]) for row in self._rows}
+        is_at_lowest_load = self._has_loads and is_latency(measure)
+        if is_at_lowest_load and len(lowest_loads) == 1:
+            unit += f", at {min(lowest_loads)}"
+        if measure == THROUGHPUT and self._has_loads:
+            name = "Highest throughput"
+        if measure == MEDIAN and role != "main":
+            name = "Median"
+        if REGION in self._table.keys and not is_latency(measure):
+            unit += ", all regions"
+
+        def write(row: Row) -> Text:
+            cell = row.cell(measure)
+            notes = [numbers.interval_text(cell) if role == "main" else ""]
+            if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
+                notes.append(f"at {self._names.load(cell.point)}")
+            return Text(numbers.cell_text(cell), ", ".join(filter(None, notes)))
+
+        return Column(Text(name, unit), role, write, measure)
+
+
+def _limit(row: Row) -> Text:
+    """Return what limited a row and, if that was no resource, how busy the busiest one was."""
+    cause = row.limit.cause
+    is_setting = cause.kind is Kind.SETTING and cause in KINDS
+    name = setting_words.noun(cause) if is_setting else short_name(row.limit)
+    share = row.highest["busiest_share"]
+    if cause.kind is Kind.RESOURCE or not share > 0:
+        return Text(name)
+    return Text(name, f"{short_name(busiest_resource(row.highest))} at {share:.0%}")
+
+
+def _ratio_column(base: str, ratio_of: RatioOf) -> Column:
+    def write(row: Row) -> Text:
+        ratio = ratio_of(row)
+        is_clear = ratio is not None and ratio.direction.is_clear
+        return Text(numbers.ratio_text(ratio), is_clear=is_clear)
+
+    return Column(Text("Against", base), "ratio", write)

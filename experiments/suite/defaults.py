@@ -1,0 +1,27 @@
+"""The default of each setting, which depends on the presets that a run has."""
+
+from collections.abc import Mapping
+from functools import cache
+from typing import Any
+
+import msgspec
+
+from experiments.suite.definition import Suite
+from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
+
+
+@cache
+def defaults(*names: str) -> Mapping[str, Any]:
+    """Return the default of each setting, given the names of a profile, a workload and a disk.
+
+    These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
+    `names` has their values in that order, and the last ones may be left out. In the result, the
+    presets themselves keep their global defaults, so that a chosen preset counts as a change.
+    """
+    chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
+    try:
+        config = next(Suite(name="defaults", base=chosen).points())
+    except (KeyError, ValueError):  # The name is from another version.
+        config = RunConfig()
+    global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}
+    return msgspec.structs.asdict(config) | global_defaults

@@ -1,0 +1,152 @@
+"""The page "Results": its figures, its table, and what a reader can choose and export."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+import plotly.graph_objects as go
+import pytest
+from playwright.sync_api import Browser, expect
+
+from dashboards.app.pages import results
+from dashboards.app.pages.result_figures import further
+from dashboards.app.result_index import ResultIndex
+from dashboards.plots import headline
+from experiments.analysis.rules import RULES
+from experiments.results.storage.store import RUNS_FILE
+from experiments.suite import Suite
+from tests.dashboards.app.browsing import Site, click_a_point, open_site
+from tests.dashboards.report.test_suite_report import write_results
+from tests.dashboards.result_set import at_peak, legend_of, results_with_faults, runs_of
+from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.sweeps import gain_by_hosts, sweep_of
+
+pytestmark = pytest.mark.slow
+
+
+def traces(figures: dict[str, go.Figure]) -> dict[str, Any]:
+    """Return what figures draw, without the names of rows. These differ in a page's code."""
+    drawn = {name: each.update_traces(customdata=None) for name, each in figures.items()}
+    return {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}
+
+
+@pytest.mark.long
+def test_a_marker_opens_its_runs(site: Site) -> None:
+    page = site.open("/")
+    expect(page.get_by_text(headline.host_usage.title)).to_be_visible()
+    click_a_point(page, page.locator(".ag-row-selected"))
+
+
+def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:
+    page = site.open("/", folder="before")
+    page.get_by_role("radiogroup", name="Latency percentile").get_by_text("p95").click()
+    page.wait_for_url("**folder=before&percentile=p95")
+    expect(page.get_by_role("columnheader", name="p95")).to_be_visible()
+    expect(page.locator(".pair .legend").get_by_text("p95")).to_be_visible()
+    page.get_by_role("button", name="Export", exact=True).click()
+    page.get_by_role("menuitem", name="Python code").last.click()
+    expect(page.get_by_role("dialog")).to_contain_text("percentile='p95'")
+
+
+@pytest.mark.long
+def test_a_reader_chooses_the_subject_and_the_measure_and_exports_that_table(
+    browser: Browser, tmp_path: Path
+) -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100, 1000])
+    write_results(tmp_path / "one", runs)
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/")
+        rows = page.locator(".comparison tbody tr:visible")
+        expect(rows).to_have_count(4)
+        rows.first.locator("summary").click()
+        expect(rows).to_have_count(4 + 3)
+        for label, option in {"along": "Clients", "Compare": "p99"}.items():
+            page.get_by_role("combobox", name=label).click()
+            page.get_by_role("option", name=option, exact=True).click()
+            expect(rows).to_have_count(len(runs))
+        expect(page.locator(".comparison th.main")).to_contain_text("p99")
+        page.get_by_role("button", name="Export", exact=True).click()
+        with page.expect_download() as download:
+            page.get_by_role("menuitem", name="Table (CSV)").click()
+        table = pd.read_csv(download.value.path())
+    assert (len(table), set(table["vs_protocol"].dropna())) == (len(runs), {1.0})
+
+
+@pytest.mark.long
+def test_other_results_are_chosen_by_name(site: Site) -> None:
+    page = site.open("/", folder="before")
+    page.get_by_role("combobox", name="Result folder").click()
+    page.get_by_role("option", name="after").click()
+    page.wait_for_url("**folder=after")
+    expect(page.get_by_role("combobox", name="Result folder")).to_have_value("after")
+
+
+@pytest.mark.long
+def test_the_code_of_each_figure_draws_the_same_markers(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    index = ResultIndex(root)
+    page = [results.layout(index, "folder=before&percentile=p90"), *further(index, "before")]
+    assert "p90" in legend_of(graphs(page)["latency"])
+    assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
+
+
+def test_results_with_faults_are_shown_over_time(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    runs, timeline, latency, events = results_with_faults("2 kill host leader")
+    write_results(tmp_path / "one", runs, timeline=timeline, latency=latency, events=events)
+    page = results.layout(ResultIndex(tmp_path), "")
+    assert list(graphs(page)) == ["longest-wait", "faults-over-time"]
+    assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
+
+
+@pytest.mark.long
+def test_the_latest_folder_opens_whatever_it_compares(tmp_path: Path) -> None:
+    write_results(tmp_path / "older", at_peak(runs_of(repeats=1)))
+    write_results(tmp_path / "newer", runs_of(("multipaxos",), clients=(10,), repeats=1))
+    os.utime(tmp_path / "older" / RUNS_FILE, (0, 0))
+    page = results.layout(ResultIndex(tmp_path), "")
+    assert "MultiPaxos" in texts(page)
+    assert links(page)["See the runs"] == ["/runs?folders=newer"]
+
+
+def test_choices_that_do_not_fit_a_folder_are_ignored(tmp_path: Path) -> None:
+    write_results(tmp_path / "one", sweep_of(window=[1, 2]))
+    index = ResultIndex(tmp_path)
+    odd = results.layout(index, "subject=x&measure=y&percentile=z&where.window=7")
+    assert texts(odd) == texts(results.layout(index, ""))
+
+
+@pytest.mark.long
+def test_a_sweep_has_its_subject_on_the_x_axis_and_the_link_chooses_a_printed_value(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    axes = {"batch_bytes_max": [256, 1024], "replicas": [3, 5], "request_bytes": [10, 20]}
+    axes["window"] = [2, 8]
+    suite = Suite(name="synthetic", axes={"protocol": ["jpaxos", "spaxos"], **axes})
+    write_results(tmp_path / "one", sweep_of(**axes), suite)
+    for window in axes["window"]:
+        page = results.layout(ResultIndex(tmp_path), f"where.window={window}&where.replicas=5")
+        for figure in graphs(page).values():
+            facts = figure.layout.meta
+            assert (facts["x"], facts["shape"]) == ("batch_bytes_max", [2, 2])
+            assert [each["value"] for each in facts["printed"]] == [window]
+    assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
+
+
+@pytest.mark.long
+def test_a_damaged_table_removes_only_its_own_figures(root: Path, tmp_path: Path) -> None:
+    folder = Path(shutil.copytree(root / "before", tmp_path / "one"))
+    for table in (folder / "counters").iterdir():
+        table.write_bytes(b"half a fi")
+    index = ResultIndex(tmp_path)
+    assert list(graphs(results.layout(index, ""))) == ["throughput", "latency"]
+    assert "cannot be read" in texts(further(index, "one"))
+
+
+def test_the_warnings_that_an_advice_covers_exist() -> None:
+    assert set(results._RULES_COVERED_BY_ADVICE) <= RULES.keys()

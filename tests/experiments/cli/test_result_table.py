@@ -1,0 +1,52 @@
+"""The terminal shows the comparison table, as wide as it can."""
+
+import io
+
+import pandas as pd
+import pytest
+
+from experiments.cli.result_table import print_result
+from experiments.overview.headline import headline
+from experiments.overview.study import Study
+from experiments.terminal import Terminal
+from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
+
+WAITS = dict.fromkeys(("unavailability_s", "leaderless_s", "recovery_s", "catch_up_s"), 0.7)
+
+
+def printed(runs: pd.DataFrame, width: int) -> str:
+    screen = io.StringIO()
+    print_result(Terminal(file=screen, width=width), Study(without_noise(runs)))
+    return screen.getvalue()
+
+
+def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5])
+    lines = printed(runs, 120).splitlines()
+    assert {"150", "0.50\N{MULTIPLICATION SIGN}"} < {*next(x for x in lines if "150" in x).split()}
+    study = Study(without_noise(runs))
+    assert lines[-1] == headline(study, study.table()).answer
+
+
+@pytest.mark.parametrize(
+    "runs",
+    [
+        sweep_of(replicas=[3, 5], request_bytes=[20, 4000], clients=[10, 100]),
+        sweep_of(case=["a case with a rather long name", "東京データセンター三台構成"]),
+        sweep_of(faults=["1 kill host leader; 4 kill host follower", ""]).assign(**WAITS),
+    ],
+)
+def test_on_80_columns_nothing_is_cut(runs: pd.DataFrame) -> None:
+    text = printed(runs.assign(throughput_rps=1_230_000.0), 80)
+    rows = [line for line in text.splitlines() if "1,230,000" in line]
+    assert len(rows) >= 4
+    assert max(map(len, rows)) <= 80
+    assert "\N{HORIZONTAL ELLIPSIS}" not in text
+
+
+def test_the_name_of_a_case_stays_text() -> None:
+    assert "[bold]a" in printed(sweep_of(case=["[bold]a", "b"]), 120)
+
+
+def test_without_a_valid_run_there_is_no_table() -> None:
+    assert len(printed(sweep_of().assign(outcome="timeout"), 80).splitlines()) == 2

@@ -1,0 +1,61 @@
+"""At 1440 x 900, a report and a dashboard begin with throughput, latency, a table and few words."""
+
+from pathlib import Path
+
+from playwright.sync_api import Browser, Page, ViewportSize, expect
+
+from dashboards.report import suite_report
+from experiments.overview.headline import count_words
+from tests.dashboards.app.browsing import open_site
+from tests.dashboards.conftest import browser as browser  # noqa: PLC0414 # A fixture.
+from tests.laws.drawn import Draw
+from tests.laws.drawn_sweeps import drawn_results
+from tests.support.figure_faults import figure_faults
+
+SCREEN: ViewportSize = {"width": 1440, "height": 900}
+PHONE: ViewportSize = {"width": 390, "height": 844}
+WORDS_MAX = 40
+
+_PROSE = """() => {
+    const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), shown = [];
+    const others = "header, nav, .pair, .comparison, #comparison-card, #further-figures, .further";
+    for (let text; text = texts.nextNode();) {
+        const range = document.createRange(), parent = text.parentElement;
+        range.selectNode(text);
+        const box = range.getBoundingClientRect();
+        const isOnScreen = box.width > 0 && box.top < innerHeight && parent.checkVisibility();
+        if (isOnScreen && !parent.closest(others)) shown.push(text.data);
+    }
+    return shown.join(" ");
+}"""
+
+
+def assert_first_screen(page: Page) -> None:
+    figures = page.locator(".pair .js-plotly-plot")
+    expect(figures.locator(".gtitle")).to_have_count(2)
+    for measure in ("throughput", "latency"):
+        expect(figures.get_by_text(measure).first).to_be_in_viewport()
+    for figure in figures.all():
+        expect(figure).to_be_in_viewport(ratio=1)
+    expect(page.locator(".comparison tbody tr").first).to_be_in_viewport()
+    prose = page.evaluate(_PROSE)
+    assert 0 < count_words(prose) <= WORDS_MAX, prose
+    assert figure_faults(page) == []
+
+    page.set_viewport_size(PHONE)
+    expect(figures.first).to_be_in_viewport(ratio=0.5)
+    page.wait_for_function("document.documentElement.scrollWidth <= innerWidth")
+
+
+def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
+    draw: Draw, browser: Browser, tmp_path: Path
+) -> None:
+    results = drawn_results(draw, tmp_path / "laws")
+    with browser.new_page(viewport=SCREEN) as page:
+        page.set_content(suite_report.render_folder(results.folder))
+        assert_first_screen(page)
+    with open_site(browser, tmp_path) as site:
+        site.page.set_viewport_size(SCREEN)
+        page = site.open("/")
+        expect(page.locator("#further-figures .gtitle").first).to_be_attached()
+        assert_first_screen(page)

@@ -1,0 +1,51 @@
+"""Synthetic sweeps of any settings, whose results a test chooses."""
+
+from collections.abc import Callable, Sequence
+from itertools import product
+from typing import Any
+
+import pandas as pd
+
+from experiments.overview.study import Study
+from tests.dashboards.result_set import at_peak, runs_of
+
+
+def sweep_of(
+    results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
+) -> pd.DataFrame:
+    """Return a run at its peak for each combination. `results` gives columns from its settings."""
+    axes = {"protocol": ["jpaxos", "spaxos"], **axes}
+    (usual,) = at_peak(runs_of(("jpaxos",), clients=(100,), repeats=1)).to_dict("records")
+    rows = []
+    for number, values in enumerate(product(*axes.values())):
+        settings = dict(zip(axes, values, strict=True))
+        own = {"run_id": f"run-{number}", "nodes": settings.get("replicas", 3)}
+        rows.append({**usual, **own, **settings, **results(**settings)})
+    return pd.DataFrame(rows)
+
+
+def gain_by_hosts(protocol: str, replicas: int = 3, **_: Any) -> dict[str, Any]:
+    """Give S-Paxos 2, 4 and 6 times the throughput of JPaxos with 3, 5 and 7 hosts."""
+    rates = {"jpaxos": 600.0 / (replicas - 1), "pigpaxos": 450.0, "spaxos": 600.0}
+    return {"throughput_rps": rates[protocol]}
+
+
+def below_peak(runs: pd.DataFrame, where: str) -> pd.DataFrame:
+    """Return runs in which those that match a query had too few clients to saturate a host."""
+    is_below = runs.eval(where)
+    return runs.assign(
+        limited_by=runs["limited_by"].mask(is_below, "clients"),
+        busiest_share=runs["busiest_share"].mask(is_below, 0.6),
+    )
+
+
+def without_noise(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs as those of a long simulation in which nothing is random."""
+    return runs.assign(backend="simulation", duration_s=5.0)
+
+
+def study_of(
+    results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
+) -> Study:
+    """Return the study of a `sweep_of` that has no noise."""
+    return Study(without_noise(sweep_of(results, **axes)))
