@@ -10,6 +10,7 @@ from dashboards.plots.grid import Json
 from dashboards.plots.guides import guide, legend_entry
 from dashboards.style import theme
 from experiments.results.comparison.cells import Cell, Ratio
+from experiments.results.comparison.table import is_latency, load_of
 
 NAME = "lead changes"
 
@@ -21,7 +22,7 @@ def marks(
 ) -> Iterator[Json]:
     """Yield a cross between each two clear leads of different lines, given by their x."""
     compared = ((x, Ratio.of(cell, other[x])) for x, cell in one.items() if x in other)
-    ratios = [(x, ratio) for x, ratio in compared if ratio and ratio.times.value > 0]
+    ratios = [(x, ratio) for x, ratio in compared if ratio and _is_comparable(ratio)]
     clear = [i for i, (_, each) in enumerate(ratios) if each.direction.is_clear]
     for first, last in pairwise(clear):
         if ratios[first][1].direction == ratios[last][1].direction:
@@ -38,6 +39,12 @@ def marks(
         y = _between(y_axis, a.cell.estimate.value, b.cell.estimate.value, share)
         cross = guide([x], [y], NAME, marker=_CROSS).update(meta=NAME, showlegend=False)
         yield cross.to_plotly_json()
+
+
+def _is_comparable(ratio: Ratio) -> bool:
+    """Return whether a ratio shows a lead. Latencies at the peaks have different loads."""
+    has_one_load = load_of(ratio.cell.point) == load_of(ratio.base.point)
+    return ratio.times.value > 0 and (has_one_load or not is_latency(ratio.cell.measure))
 
 
 def explanation() -> tuple[go.Scatter, str]:

@@ -74,7 +74,7 @@ class Row:
             return None
         own, base = self.cell(measure), other.cell(measure)
         is_folded = bool(self.loads or other.loads)
-        if is_folded and is_latency(measure) and _load(own.point) != _load(base.point):
+        if is_folded and is_latency(measure) and load_of(own.point) != load_of(base.point):
             return None
         return Ratio.of(own, base)
 
@@ -84,7 +84,8 @@ def is_latency(measure: str) -> bool:
     return MEASURES[measure].unit == "ms"
 
 
-def _load(point: Point) -> Values:
+def load_of(point: Point) -> Values:
+    """Return the offered rate and the clients of a point."""
     return point["arrival_rate_rps"], point["clients"]
 
 
