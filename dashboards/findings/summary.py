@@ -20,7 +20,7 @@ from experiments.overview.study import Study
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.comparison.table import REGION, ComparisonTable, Row
 from experiments.results.estimates.estimate import leading
-from experiments.results.estimates.points import is_valid
+from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.estimates.variants import Variant
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.rows import Point, runs_in
@@ -78,7 +78,7 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
 def findings_of(study: Study) -> Findings:
     """Return the findings of a study, or the answer that `paxoscope advise` has stored for it."""
     if advice := stored_advice(study.folder):
-        plot = designs if len(study.points) and designs.suits(study.points) else None
+        plot = designs if designs.suits(aggregate_repeats(study.all_runs)) else None
         details = " ".join([*advice.reasons, advice.model_errors]).strip()
         return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
     if study.points.empty:
@@ -91,7 +91,7 @@ def findings_of(study: Study) -> Findings:
     comparison = largest_gain(table)
     return Findings(
         head.answer or _best_row(table, facts),
-        _limits(names, comparison),
+        " ".join(filter(None, [*_outages(study), _limits(names, comparison)])),
         facts,
         plot=None if main.plot is figures.throughput else main.plot,
         conditions=head.conditions,
@@ -136,6 +136,11 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     return (
         f"The {superlative} {numbers.measure_name(measure)} is {fact.value}: {fact.title}{others}."
     )
+
+
+def _outages(study: Study) -> list[str]:
+    causes = dict.fromkeys(filter(None, study.runs["outage"]))
+    return [f"The service was down: {cause}." for cause in causes]
 
 
 def _limits(names: Names, comparison: Comparison | None) -> str:

@@ -12,12 +12,13 @@ from pathlib import Path
 import plotly.graph_objects as go
 
 from dashboards.findings.illustrations import Illustration, first_figures
-from dashboards.findings.questions import of_paper
+from dashboards.findings.questions import BY_CLIENTS, of_paper
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from dashboards.plots import headline, throughput
+from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.failures import Failure
 from dashboards.style import theme
 from dashboards.style.markup import latex_text, markdown_text
@@ -88,6 +89,8 @@ def _figures(study: Study) -> Iterator[tuple[str, go.Figure, str]]:
     question = study.table().question
     first = [each.plot for each in first_figures(study, question)]
     further = of_paper(aggregate_repeats(study.runs), study.p99_ms_max)
+    if question.varied and not has_curves_by_clients(study.points):
+        further = [plot for plot in further if plot not in BY_CLIENTS]  # They would have no lines.
     if _THROUGHPUT_BY.get(headline.place(study.points, question).x) in further:
         first = [plot for plot in first if plot is not headline.throughput]
     for plot in [*first, *further]:

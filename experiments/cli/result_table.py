@@ -8,6 +8,7 @@ from rich.console import JustifyMethod
 from rich.table import Table
 from rich.text import Text
 
+from actors.plugins.spelling import counted
 from experiments.overview.headline import headline
 from experiments.overview.study import Study
 from experiments.overview.tags import Tone
@@ -43,7 +44,7 @@ def print_result(console: Terminal, study: Study) -> None:
     texts = text_table(study, table, ROWS_MAX)
     console.print(_fitted(texts, console.width))
     if texts.further_rows:
-        console.print(f"The report has {texts.further_rows:,} more rows.")
+        console.print(f"The report has {counted(texts.further_rows, 'more row')}.")
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
     for remark in dict.fromkeys(remarks):
         console.print(Text(remark, "dim"), soft_wrap=True)

@@ -68,12 +68,13 @@ class Study:
         if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
             return runs
         last = runs[is_of_last_suite(runs, self.folder)]
+        valid = last[is_valid(last)]
+        if len(valid.drop_duplicates(varying(valid, POINT))) < 2:
+            return runs
         if last[PROTOCOL].nunique() == 1:
             asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
             last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
-        valid = last[is_valid(last)]
-        has_several_points = len(valid.drop_duplicates(varying(valid, POINT))) > 1
-        return last if has_several_points and len(last) < len(runs) else runs
+        return last if len(last) < len(runs) else runs
 
     @cached_property
     def warnings(self) -> pd.DataFrame:

@@ -72,16 +72,14 @@ def conditions(points: pd.DataFrame) -> list[str]:
 def places(runs: pd.DataFrame) -> list[str]:
     """Return where some runs took place."""
     is_modelled = runs[list(OF_THE_MODEL)].any(axis=1)
-    is_simulated = runs["backend"] == "simulation"
+    is_on_ray = runs["backend"].isin(("ray", "null_actor"))
     texts = []
-    real = runs[~is_simulated & ~is_modelled]
+    real = runs[is_on_ray & ~is_modelled]
     if len(real):
         texts.append(_real_place(real))
-    if (~is_simulated & is_modelled).any():
+    if (is_on_ray & is_modelled).any():
         texts.append("on Ray, with modelled hosts")
-    if is_simulated.any():
-        texts.append("simulated")
-    return texts
+    return [*texts, *setting_words.value_texts("backend", runs["backend"][~is_on_ray]).values()]
 
 
 def _real_place(runs: pd.DataFrame) -> str:

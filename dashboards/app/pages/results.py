@@ -131,7 +131,7 @@ def _of_advice(
         code = figure_code({results.path(name): ""}, findings.plot.__name__)
         figure = Illustration(findings.plot).draw(study)
         yield explained_graph("findings", findings.plot, figure, code)
-    warnings = at_percentile(study.warnings)
+    warnings = at_percentile(study.all_warnings)
     yield from _foot(results, name, warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
 
 

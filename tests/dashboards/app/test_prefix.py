@@ -29,7 +29,7 @@ PREFIX = "/user/anna%40lab/proxy/8050"
 
 CLICK_UNTIL_RUNS_OPEN = """() =>
 location.pathname.endsWith("/runs") || void dash_clientside.set_props(
-    { graph: "latency" }, { clickData: { points: [{ customdata: "" }], at: Date.now() } }
+    { graph: "latency" }, { clickData: { points: [{ customdata: "any" }], at: Date.now() } }
 )"""
 """Clicks on a point are lost while its figure is drawn."""
 

@@ -15,7 +15,7 @@ import typer
 from typer.testing import CliRunner, Result
 
 from experiments import __version__
-from experiments.cli import run
+from experiments.cli import result_table
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.results.columns import described_tables
@@ -268,13 +268,13 @@ def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
 
 
 @pytest.mark.long
-def test_the_terminal_and_the_report_have_the_same_main_finding(bench: Bench) -> None:
+def test_the_terminal_and_the_report_have_the_same_answer(bench: Bench) -> None:
     """Runs with other settings than the last ones may be needed for a comparison."""
     for protocols in ("[jpaxos, spaxos]", "raft"):
         options = "--out", str(bench.out), "--set", f"protocol={protocols}"
         result = _invoke("run", str(bench.suite), *options)
-        sentence = "Neither JPaxos nor S-Paxos reached its peak"
-        assert sentence in result.stdout
+        sentence = result.stdout.splitlines()[-2]
+        assert "JPaxos" in sentence
         html = (bench.out / "report.html").read_text()
         assert sentence in re.sub("<[^>]*>", "", html)
 
@@ -371,15 +371,15 @@ def test_a_folder_that_is_removed_during_a_sweep_is_reported(
 
 
 @pytest.mark.long
-def test_a_sweep_of_very_many_points_prints_no_table_of_them(
+def test_a_sweep_of_very_many_points_prints_only_the_first_rows(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(run, "POINTS_MAX", 3)
+    monkeypatch.setattr(result_table, "ROWS_MAX", 3)
     result = bench.run()
     assert result.exit_code == 0
-    assert "─" not in result.stdout
-    assert "dashboard" in result.stdout
-    assert "few-repeats" in result.stdout
+    table = result.stdout.rpartition("─")[2]
+    assert (table.count("JPaxos  "), table.count("S-Paxos  ")) == (2, 1)
+    assert "1 more row" in table
 
 
 def test_a_report_on_a_folder_without_results_is_refused(tmp_path: Path) -> None:

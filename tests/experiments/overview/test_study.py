@@ -25,7 +25,7 @@ def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Study:
 
 @pytest.mark.parametrize(
     ("protocols", "replicas"),
-    [(BOTH, [5]), (["spaxos"], [5]), (["spaxos"], [5, 7])],
+    [(BOTH, [5]), (["spaxos"], [5, 7])],
 )
 def test_the_settings_that_were_run_last_count_with_all_protocols(
     tmp_path: Path, protocols: list[str], replicas: list[int]

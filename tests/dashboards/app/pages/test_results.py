@@ -89,8 +89,8 @@ def test_the_code_of_each_figure_draws_the_same_markers(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     index = ResultIndex(root)
-    page = [results.layout(index, "folder=before&percentile=p90"), *further(index, "before")]
-    assert "p90" in legend_of(graphs(page)["latency"])
+    page = [results.layout(index, "folder=before&percentile=p95"), *further(index, "before")]
+    assert "p95" in legend_of(graphs(page)["latency"])
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
 
 

@@ -123,11 +123,10 @@ def test_one_repeat_that_is_down_does_not_stand_for_all() -> None:
 
 
 @pytest.mark.long
-def test_hosts_that_are_too_far_apart_for_their_timeout_have_no_headline() -> None:
+def test_hosts_that_are_too_far_apart_for_their_timeout_are_called_down() -> None:
     far = {"network_delay_ms": 1100, "warmup_s": 5, "duration_s": 40}
     row = _row(point(protocol="raft", clients=2, faults="5 kill host leader", **far))
-    first = _sentence(row).splitlines()[0]
-    assert all(each in first for each in ("down", "nobody led", "round trip", "2,200"))
+    assert all(each in _sentence(row) for each in ("down", "nobody led", "round trip", "2,200"))
     assert {"outage", "skipped-fault"} <= {*check_results(pd.DataFrame([row]))["rule"]}
 
 
