@@ -434,7 +434,7 @@ def _leave_out_zeros(trace: Json, x_axis: Json, y_axis: Json) -> None:
     """Remove the values that a logarithmic axis has no place for. A line would run off to them."""
     for letter, axis in (("x", x_axis), ("y", y_axis)):
         if axis.get("type") == "log":
-            trace[letter] = [value if value > 0 else np.nan for value in trace[letter]]
+            trace[letter] = [np.nan if each == 0 else each for each in trace[letter]]
 
 
 def _is_opaque(trace: Json) -> bool:

@@ -32,7 +32,8 @@ def test_only_a_bar_below_the_peak_is_marked_as_a_bound() -> None:
 
 
 def test_the_legend_has_no_hollow_marker_for_a_protocol() -> None:
-    figure = throughput_by_replicas(with_one_below_its_peak(sweep_of(replicas=[3, 5])))
+    points = with_one_below_its_peak(sweep_of(replicas=[3, 5]))
+    figure = throughput_by_replicas(points, View(log_y=True))
     in_legend = [trace.marker.symbol for trace in figure.data if trace.showlegend]
     first_symbols = [each if isinstance(each, str) else each[0] for each in in_legend]
     assert [each.endswith("-open") for each in first_symbols] == [False, False]
