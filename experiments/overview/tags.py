@@ -99,7 +99,7 @@ def about_runs(study: Study) -> Iterator[Tag]:
     runs = study.runs
     valid = runs[is_valid(runs)]
     yield from map(Tag, places(valid))
-    if (dilation := valid["dilation"].max()) > 1:
+    if (dilation := valid["dilation"][valid["backend"] != "simulation"].max()) > 1:
         yield Tag(f"slowed up to {dilation:g}{TIMES}")
     if study.p99_ms_max < math.inf:
         yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {study.p99_ms_max:g} ms")

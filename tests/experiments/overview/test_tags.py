@@ -36,8 +36,11 @@ def test_hosts_on_one_machine_name_their_quota() -> None:
     assert numbers(*tags.places(runs)) == ["0.25"]
 
 
-def test_slow_motion_is_named() -> None:
-    assert numbers(" ".join(with_tone(sweep_of().assign(dilation=[2.0, 4.0]), "plain"))) == ["4"]
+@pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])
+def test_slow_motion_is_named_unless_time_is_virtual(backend: str, shown: list[str]) -> None:
+    runs = sweep_of().assign(dilation=[2.0, 4.0], backend=backend, machines=1.0)
+    texts = [tag.text for tag in tags.about_runs(Study(runs)) if tag.tone == "plain"]
+    assert numbers(" ".join(texts)) == shown
 
 
 def test_only_the_settings_that_all_points_share_are_conditions() -> None:
