@@ -49,6 +49,9 @@ _MARKDOWN_SPECIAL = re.compile(
     re.VERBOSE,
 )
 
+_FROM_HEBREW_ON = re.compile(r"[^\x00-\u058f]")
+"""A character that may be written from right to left. Hebrew is the first such script."""
+
 
 def figure_text(text: str) -> str:
     """Escape a text, so that Plotly does not read it as HTML, TeX or a template.
@@ -56,7 +59,7 @@ def figure_text(text: str) -> str:
     The result is also valid HTML. If the text is written from right to left, it does not move what
     follows it.
     """
-    if not text.isascii() and any(bidirectional(character) in _RIGHT_TO_LEFT for character in text):
+    if any(bidirectional(each) in _RIGHT_TO_LEFT for each in _FROM_HEBREW_ON.findall(text)):
         text = f"{_ISOLATE_START}{text}{_ISOLATE_END}"
     # Quotes stay, because Plotly does not know `&quot;`. `$` starts TeX, and `%{` a template.
     return escape(text, quote=False).replace("$", "&#36;").replace("%{", "&#37;{")
