@@ -46,4 +46,4 @@ def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
         return [marked]
     # The legend would show the first marker, and a hollow one never stands for a protocol.
     entry = legend_entry(curve.name, marker=trace["marker"], line=trace["line"])
-    return [entry.update(legendgroup=curve.name).to_plotly_json(), marked | {"showlegend": False}]
+    return [marked | {"showlegend": False}, entry.update(legendgroup=curve.name).to_plotly_json()]

@@ -15,7 +15,7 @@ from dashboards.plots.throughput import (
 from dashboards.plots.view import View
 from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.result_set import runs_of
+from tests.dashboards.result_set import runs_of, with_data
 
 pytestmark = pytest.mark.slow
 
@@ -88,8 +88,8 @@ def test_each_protocol_has_a_line_over_the_measured_replicas() -> None:
     figure = throughput_by_replicas(
         aggregate_repeats(runs_of(replicas=(11, 3, 7), clients=(4_000,)))
     )
-    assert [trace.name for trace in figure.data] == ["JPaxos", "S-Paxos"]
-    assert [list(trace.x) for trace in figure.data] == [[3, 7, 11]] * 2
+    assert [trace.name for trace in with_data(figure)] == ["JPaxos", "S-Paxos"]
+    assert [list(trace.x) for trace in with_data(figure)] == [[3, 7, 11]] * 2
     assert list(figure.layout.xaxis.tickvals) == [3, 7, 11]
 
 
@@ -121,7 +121,7 @@ def test_the_measured_sizes_are_ticks_of_a_logarithmic_axis(
 
 
 def test_each_protocol_has_a_line_over_the_request_sizes(points_by_size: pd.DataFrame) -> None:
-    data = throughput_by_request_size(points_by_size).data
+    data = with_data(throughput_by_request_size(points_by_size))
     assert [trace.name for trace in data] == ["JPaxos", "S-Paxos"]
     assert [list(trace.x) for trace in data] == [list(SIZES)] * 2
 
