@@ -21,8 +21,9 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
-from typing import NamedTuple
+from functools import lru_cache, partial
+
+import msgspec
 
 from actors.host_limits.backlogs import Backlogs
 from actors.host_limits.client_pieces import Part, Pieces, finish
@@ -49,8 +50,10 @@ A real server reads about this much at once. The allowance is not a fixed time, 
 would be less than one request: votes would overtake every request, and no batch would ever fill.
 """
 
+_FIRST_MESSAGE = slice(0, 1)
 
-class Chunk(NamedTuple):
+
+class Chunk(msgspec.Struct, frozen=True):
     """Some messages of a frame."""
 
     part: slice
@@ -112,7 +115,14 @@ class ActorLimits:
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
         """Whether messages take neither CPU nor bandwidth, so that they never wait."""
-        self.has_overheads = config.has_overheads
+        self._has_overheads = config.has_overheads
+        # Most messages have one of a few sizes.
+        self._cost_between_hosts = lru_cache(maxsize=1024)(partial(cost_between_hosts, config))
+        self.counts_requests = bool(
+            config.overhead_bytes_per_replicated_request
+            or config.ack_bytes_per_replicated_request
+            or config.cpu_us_per_replicated_request
+        )
         """Whether `send` and `receive` need the number of requests in each message."""
         self.models_disk = config.models_disk
         self.sync_bytes_max = config.sync_bytes_max
@@ -216,8 +226,8 @@ class ActorLimits:
 
     def _frame_cost(self, size: int, messages: int, requests: Sequence[int]) -> tuple[float, ...]:
         """Return a frame's `Cost`: bytes on the wire, bytes of acknowledgements, and CPU time."""
-        if self.has_overheads:
-            return cost_between_hosts(self._config, size, messages, sum(requests))
+        if self._has_overheads:
+            return self._cost_between_hosts(size, messages, sum(requests))
         return size, 0.0, messages * self._cpu_s_per_message + size * self._cpu_s_per_byte
 
     def process(self, chunk: Chunk) -> float:
@@ -235,7 +245,7 @@ class ActorLimits:
     def _send_replies(self, now: float, piece: list[Part]) -> None:
         """Reserve the CPU for a piece of replies, and then queue it for the network interface."""
         size = sum(part.size for part in piece)
-        if self.has_overheads:
+        if self._has_overheads:
             size = self._piece_wire_bytes(size, piece, is_reply=True)
         ready_at = self._resources.reserve_cpu(now, self._charge_cpu(size * self._cpu_s_per_byte))
         self._reply_uplink_queue.put(ready_at, size, partial(finish, piece))
@@ -243,7 +253,7 @@ class ActorLimits:
     def _receive_requests(self, now: float, piece: list[Part]) -> None:
         """Queue a piece of requests for the network interface, and after that for the CPU."""
         size = sum(part.size for part in piece)
-        if self.has_overheads:
+        if self._has_overheads:
             size = self._piece_wire_bytes(size, piece, is_reply=False)
         requests = sum(part.requests for part in piece)
         cpu_s = requests * self._cpu_s_per_request + size * self._cpu_s_per_byte
@@ -324,6 +334,8 @@ def _split_into_chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
 
     Return for each chunk the positions of its messages, their number, and their bytes with framing.
     """
+    if len(sizes) == 1:  # Most frames are such.
+        return [(_FIRST_MESSAGE, 1, sizes[0] + FRAME_BYTES_MIN)]
     chunks = []
     start, chunk_bytes = 0, 0
     for stop, size in enumerate(sizes, 1):

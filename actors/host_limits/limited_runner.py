@@ -157,7 +157,7 @@ class LimitedNodeRunner(NodeRunner):
 
     def _requests_in(self, encoded: Sequence[bytes]) -> Sequence[int]:
         """Return the number of requests in each message, if the model needs that."""
-        if not self.limits.has_overheads:
+        if not self.limits.counts_requests:
             return ()
         return [carried_requests(msgspec.msgpack.decode(message)) for message in encoded]
 
@@ -205,7 +205,7 @@ class LimitedNodeRunner(NodeRunner):
             self.limits.from_clients.add(now, messages, sizes, queue_for_node)
         else:
             queue = self._urgent_arriving if is_urgent else self._arriving
-            requests = list(map(carried_requests, messages)) if self.limits.has_overheads else ()
+            requests = list(map(carried_requests, messages)) if self.limits.counts_requests else ()
             for chunk in self.limits.receive(now, sizes, requests, is_urgent=is_urgent):
                 queue.put(chunk.at, 0, partial(on_chunk_arrived, chunk))
         # Last, because malformed messages raise an exception above, and must not count.

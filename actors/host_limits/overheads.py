@@ -78,7 +78,9 @@ def carried_requests(value: object) -> int:
         return _requests_of_batch(value, 0) or _requests_of_batch(value, TERM_BYTES)
     if isinstance(value, msgspec.Struct):
         value = msgspec.structs.astuple(value)
-    return sum(map(carried_requests, value)) if isinstance(value, list | tuple) else 0
+    elif not isinstance(value, (list, tuple)):
+        return 0
+    return sum([carried_requests(each) for each in value if type(each) is not int])
 
 
 def _requests_of_batch(value: bytes, start: int) -> int:

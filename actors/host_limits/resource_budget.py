@@ -17,6 +17,7 @@ import mmap
 import os
 from collections.abc import MutableSequence
 from pathlib import Path
+from threading import Lock
 from typing import cast
 
 from actors import operating_system
@@ -53,6 +54,8 @@ class HostResources:
             # Without its space, the first write to the memory would end this process by a signal.
             operating_system.allocate(self._file, size)
         memory = memoryview(mmap.mmap(self._file, size)).cast("d")
+        # A budget that is not shared needs no lock, and `Lock` is the quickest context manager.
+        self._lock = Lock() if path is None else _FileLock(self._file)
         self._free_at = cast(MutableSequence[float], memory)
         self._egress_s_per_byte = _s_per_byte(limits.egress_mbit_s)
         self._ingress_s_per_byte = _s_per_byte(limits.ingress_mbit_s)
@@ -60,14 +63,16 @@ class HostResources:
 
     def reserve_cpu(self, now: float, cpu_s: float) -> float:
         """Reserve CPU; return when that work is done."""
-        with self:
+        if not cpu_s:
+            return now
+        with self._lock:
             return self._reserve_core(now, cpu_s)
 
     def reserve_send(
         self, now: float, cpu_s: float, size: float, *, is_urgent: bool = False
     ) -> float:
         """Reserve CPU, then the time to send `size` bytes; return when the last has left."""
-        with self:
+        with self._lock:
             ready_at = self._reserve_core(now, cpu_s)
             self._leave_uplink_idle(ready_at)
             return self._pass_interface(_EGRESS, ready_at, size, self._egress_s_per_byte, is_urgent)
@@ -77,7 +82,7 @@ class HostResources:
 
         The caller reserves the CPU only at that time, so that no core idles until the bytes arrive.
         """
-        with self:
+        with self._lock:
             return self._pass_interface(
                 _INGRESS, starts_at, size, self._ingress_s_per_byte, is_urgent
             )
@@ -96,13 +101,13 @@ class HostResources:
 
         It grows with what the busiest connection sends, and with the time that the uplink is idle.
         """
-        with self:
+        with self._lock:
             self._leave_uplink_idle(now)
             return self._free_at[_FAIR_SHARE]
 
     def raise_fair_share(self, share_bytes: float) -> None:
         """Raise `fair_share_bytes` to at least this."""
-        with self:
+        with self._lock:
             self._free_at[_FAIR_SHARE] = max(self._free_at[_FAIR_SHARE], share_bytes)
 
     def transmission_s(self, size: float) -> float:
@@ -114,15 +119,7 @@ class HostResources:
         if self._file >= 0:
             os.close(self._file)
             self._file = -1
-
-    def __enter__(self) -> None:
-        """Lock the budget against the other actors of the host."""
-        if self._file >= 0:
-            fcntl.flock(self._file, fcntl.LOCK_EX)
-
-    def __exit__(self, *_: object) -> None:
-        if self._file >= 0:
-            fcntl.flock(self._file, fcntl.LOCK_UN)
+            self._lock = Lock()
 
     def _leave_uplink_idle(self, until: float) -> None:
         """Add to the fair share what the uplink could have sent until then."""
@@ -155,6 +152,19 @@ class HostResources:
             core = min(self._cores, key=self._free_at.__getitem__)
         self._free_at[core] = end = max(start, self._free_at[core]) + cpu_s
         return end
+
+
+class _FileLock:
+    """Locks the file of a budget against the other actors of its host."""
+
+    def __init__(self, file: int) -> None:
+        self._file = file
+
+    def __enter__(self) -> None:
+        fcntl.flock(self._file, fcntl.LOCK_EX)
+
+    def __exit__(self, *_: object) -> None:
+        fcntl.flock(self._file, fcntl.LOCK_UN)
 
 
 def _s_per_byte(mbit_s: float) -> float:

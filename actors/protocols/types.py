@@ -77,7 +77,9 @@ def is_host_local(one: NodeId, other: NodeId) -> bool:
 
     Only the replica and the coordinator of the same number do.
     """
-    return one.number == other.number and {one.role, other.role} == {"replica", "coordinator"}
+    if one.number != other.number:
+        return False
+    return one.role != other.role and "client_actor" not in (one.role, other.role)
 
 
 class ProtocolError(Exception):

@@ -241,6 +241,8 @@ class HostSimulator(Simulator):
         """Send the messages in the outbox: those for one peer share a bundle."""
         me = sender.address
         port = self._ports[me]
+        if not port.outbox:
+            return
         bundles: dict[tuple[NodeId, bool], list[MessageRecord]] = {}  # By receiver and urgency.
         may_wait = port.limits is not None and not port.limits.is_unlimited
         recorded_s = self._recorded_time_s(me)
@@ -249,7 +251,7 @@ class HostSimulator(Simulator):
             size = len(encode(effect.message))
             is_urgent = may_wait and kind in URGENT_MESSAGES
             for to in effect.to:
-                port.metrics.sent(kind, size, is_host_local(me, to))
+                port.metrics.sent(kind, size, to == port.neighbour)
                 message = MessageRecord(me, to, effect.message, size, recorded_s)
                 # A recording may delay a message, which then travels alone, or lose it.
                 late_s = self._recording.send(message) if self._recording else 0.0
@@ -274,7 +276,7 @@ class HostSimulator(Simulator):
         me, limits, cut = port.process.address, port.limits, self.network.cut
         is_cut = bool(cut) and (me, to) in cut
         # The nodes of a host restart one after the other, so a local receiver may be up in time.
-        if is_cut or (to in self._unconnected and not is_host_local(me, to)):
+        if is_cut or (to in self._unconnected and to != port.neighbour):
             if is_cut:
                 port.messages_cut += len(messages)
             if limits is not None:
@@ -321,7 +323,7 @@ class HostSimulator(Simulator):
             )
             self._plan_crossing(left_at + self._delay_s, bundle)
 
-        requests = _requests_in(messages) if limits.has_overheads else ()
+        requests = _requests_in(messages) if limits.counts_requests else ()
         limits.send_through_backlog(self.now, to, sizes, requests, on_left)
 
     def _send_bundle(
@@ -338,7 +340,7 @@ class HostSimulator(Simulator):
         receiver = self.process(to)
         limits = port.limits  # None for clients.
         sizes = [message.size for message in messages]
-        is_local = is_host_local(me, to)
+        is_local = to == port.neighbour
         to_clients = to.role == "client_actor"
         one_frame_each = to_clients or me.role == "client_actor"  # Each message counts as a frame.
         delay_s = self._delay_to_s(to, is_local=is_local) if limits else 0.0  # Requests take none.
@@ -347,23 +349,23 @@ class HostSimulator(Simulator):
         if is_full and limits and not (is_local or is_urgent):
             port.frames_dropped += len(sizes) if one_frame_each else 1
             return
-        port.bytes_leaving[to_clients] += sum(sizes)
+        size = sum(sizes)
+        port.bytes_leaving[to_clients] += size
 
-        def on_left(part: slice, left_at: float, *_: object) -> None:
+        def on_left(part: slice, left_at: float, _is_last: bool = True) -> None:
             """Send on `messages[part]`, which have passed the sender's host at `left_at`."""
             sent = messages[part]
-            for message in sent:
-                # A client sends at once, and its `sent_s` is shifted for the recording already.
-                message.left_s = left_at if limits else message.sent_s
-            frames = len(sent) if one_frame_each else 1
-            size = sum(sizes[part])
+            if self._recording:
+                for message in sent:
+                    # A client sends at once, and its `sent_s` is shifted for the recording already.
+                    message.left_s = left_at if limits else message.sent_s
             bundle = Bundle(
                 port,
                 receiver,
                 incarnation,
                 sent,
-                size,
-                frames,
+                size if len(sent) == len(sizes) else sum(sizes[part]),
+                len(sent) if one_frame_each else 1,
                 is_local,
                 left_at,
                 is_urgent,
@@ -375,12 +377,12 @@ class HostSimulator(Simulator):
         if limits is None or is_local:
             on_left(_ALL_MESSAGES, limits.send_locally(self.now) if limits else self.now)
         elif to_clients:
-            limits.backlogs.count(to, sum(sizes))
+            limits.backlogs.count(to, size)
             limits.to_clients.add(self.now, [record.message for record in messages], sizes, on_left)
         elif limits.is_unlimited:  # A short cut: `limits.send` would not delay them either.
             on_left(_ALL_MESSAGES, self.now)
         else:
-            requests = _requests_in(messages) if limits.has_overheads else ()
+            requests = _requests_in(messages) if limits.counts_requests else ()
             for chunk in limits.send(self.now, to, sizes, requests, is_urgent=is_urgent):
                 on_left(chunk.part, chunk.at)
 
@@ -424,7 +426,9 @@ class HostSimulator(Simulator):
         if bundle.is_local:
             self._arrive(bundle)
             return
-        distance_s = self._regions.delay_ms(link[0].number, receiver.number) / 1e3
+        distance_s = 0.0
+        if self._config.regions:
+            distance_s = self._regions.delay_ms(link[0].number, receiver.number) / 1e3
         if network.slowed_s:
             distance_s += network.slowed_s.get(link, 0.0)
         if bundle.late_s:
@@ -479,7 +483,7 @@ class HostSimulator(Simulator):
             messages = [record.message for record in bundle.messages]
             limits.from_clients.add(self.now, messages, sizes, partial(self._read_later, bundle))
             return
-        requests = _requests_in(bundle.messages) if limits.has_overheads else ()
+        requests = _requests_in(bundle.messages) if limits.counts_requests else ()
         if not sizes:  # The end of a connection queues like one message of 0 bytes.
             sizes = [0]
         # A large bundle passes the interface in chunks. Each takes the CPU once it has arrived.
@@ -510,9 +514,9 @@ class HostSimulator(Simulator):
         port = self._ports[receiver.address]
         from_clients = sender.role == "client_actor"
         now = receiver.clock_s(self.now)
-        recorded_s = self._recorded_time_s(receiver.address)
         for record in bundle.messages[part]:
-            record.arrived_s = recorded_s
+            if self._recording:
+                record.arrived_s = self._recorded_time_s(receiver.address)
             message = record.message
             port.bytes_arriving[from_clients] -= record.size
             port.metrics.received(kind_of(message), record.size, bundle.is_local)

@@ -1,18 +1,22 @@
 """The network ends of simulated nodes, and the bundles of messages that travel between them."""
 
 import math
-from collections.abc import Sequence
-from typing import NamedTuple
+from collections.abc import Mapping, Sequence
+
+import msgspec
 
 from actors.host_limits.actor_limits import ActorLimits
 from actors.protocols.node import Send
+from actors.protocols.types import NodeId, Role
 from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.simulation.process import Process
 from actors.simulation.recording import MessageRecord
 from actors.transport.transport import Traffic
 
+_OTHER_ROLES: Mapping[Role, Role] = {"replica": "coordinator", "coordinator": "replica"}
 
-class Bundle(NamedTuple):
+
+class Bundle(msgspec.Struct, frozen=True):
     """Messages in flight from one process to another. With none, it ends the connection."""
 
     port: "Port"
@@ -41,6 +45,9 @@ class Port:
     def __init__(self, process: Process, limits: ActorLimits | None) -> None:
         self.process = process
         self.limits = limits
+        role, host = process.address
+        self.neighbour = NodeId(_OTHER_ROLES[role], host) if role in _OTHER_ROLES else None
+        """The other node of its host, to which messages are local."""
         self.metrics = ActorMetrics(BIN_S, cpu_s=lambda: 0.0, rss_bytes=lambda: 0.0)
         self.outbox: list[Send] = []
         """The messages that the node has just produced, until they are grouped into bundles."""

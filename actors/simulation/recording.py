@@ -7,8 +7,9 @@ if a user's protocol has one.
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 from typing import Any, NamedTuple, cast
+
+import msgspec
 
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.display import Slot
@@ -26,8 +27,7 @@ SLOTS_AHEAD = 16
 """For how many instances beyond those that it has learned a replica's `show_slot` is called."""
 
 
-@dataclass(slots=True)
-class MessageRecord:
+class MessageRecord(msgspec.Struct):
     """A message to one receiver. Its place in `Recording.messages` is its number.
 
     Times are in seconds. What clients do is recorded one network delay earlier than it is

@@ -12,7 +12,6 @@ Each group counts the entries of the play from 1. No two values share a letter.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
 import msgspec
@@ -170,7 +169,9 @@ def _refused(recording: GroupRecording) -> Iterator[tuple[int, float]]:
         records: dict[int, MessageRecord] = {}
         for number, record in enumerate(recording.messages):
             if isinstance(record.message, InGroup) and record.message.group == group:
-                records[number] = replace(record, message=_unwrap(record.message, hosts))
+                records[number] = msgspec.structs.replace(
+                    record, message=_unwrap(record.message, hosts)
+                )
         numbers = list(records)
         for place, arrived_s in refused_in_raft(list(records.values())):
             yield numbers[place], arrived_s

@@ -127,7 +127,7 @@ def test_a_paused_process_does_not_hold_the_budget_of_its_host(tmp_path: Path) -
         "print('ready', flush=True)\n"
         "def use():\n"
         "    while True:\n"
-        "        with budget:\n"
+        "        with budget._lock:\n"
         "            budget._reserve_core(0.0, 1.0)\n"
         "            time.sleep(0.001)\n"
         "        time.sleep(0.001)\n"

@@ -189,7 +189,7 @@ def reserve(path: Path, barrier: Barrier, ends: "multiprocessing.Queue[list[floa
 def exit_with_lock(path: Path) -> None:
     budget = HostResources(LIMITS, path)
     budget.reserve_cpu(0.0, 7.0)
-    with budget:
+    with budget._lock:
         os._exit(1)
 
 
