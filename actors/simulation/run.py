@@ -13,6 +13,7 @@ import numpy as np
 
 from actors.faults.schedule import FaultSchedule
 from actors.host_limits.timeouts import timeout_conflict
+from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.nodes import read_back
@@ -32,6 +33,9 @@ SETTLE_S = 60.0
 
 Twice the timeout of clients is added, so that they can repeat requests that were lost.
 """
+
+JUDGED_SHARE = 0.05
+"""A run that may end early is judged again when it has grown by this share."""
 
 PROGRESS_CALLS = 100
 """How often a run reports its progress at least.
@@ -73,7 +77,7 @@ def simulate_run(
             if on_progress is not None:
                 interval_s = min(BIN_S, max(load_s, BIN_S) / PROGRESS_CALLS)
                 _call_periodically(world, on_progress, interval_s)
-            loaded_s = _load_store(system) if load_store_first else 0.0
+            loaded_s = load_store(system) if load_store_first else 0.0
             # If loading ended after `window_start_s`, the window and the end move by the excess.
             postponed_s = max(0.0, loaded_s - window_start_s)
             to_window_s = max(0.0, window_start_s - loaded_s)
@@ -97,11 +101,23 @@ def _run_load(system: System, left_s: float, is_enough: EnoughRule | None, loade
     if is_enough is None:
         system.world.run(left_s)
         return
+    bins = 0
+    bins_max = round(end_of_bin_s(left_s) / BIN_S)
+    while bins < bins_max:
+        # Judging takes longer as the run grows, so it happens ever more rarely.
+        step = min(max(1, int(JUDGED_SHARE * bins)), bins_max - bins)
+        system.world.run(step * BIN_S)
+        bins += step
+        open_bin = round(loaded_s / BIN_S) + bins
+        tables = [_up_to(open_bin, pool.latencies.table()) for pool in system.clients]
+        if is_enough(tables, loaded_s):
+            return
 
-    def may_end() -> bool:
-        return is_enough([pool.latencies.table() for pool in system.clients], loaded_s)
 
-    system.world.wait(may_end, left_s, BIN_S)
+def _up_to(open_bin: int, table: LatencyTable) -> LatencyTable:
+    """Return a table that ends with the bin that has just begun, even if that has no reply yet."""
+    missing_bins = max(0, open_bin + 1 - len(table.completed))
+    return table._replace(completed=np.pad(table.completed, (0, missing_bins)))
 
 
 def _settle(system: System, *, has_faults: bool) -> None:
@@ -163,7 +179,7 @@ def _call_periodically(
     world.schedule(world.now + interval_s, lambda: _call_periodically(world, act, interval_s))
 
 
-def _load_store(system: System) -> float:
+def load_store(system: System) -> float:
     """Run whole bins until the store is loaded; return their seconds, or raise SimulationError."""
     loaded_s = 0.0
     while (share := min(clients.loaded_share for clients in system.clients)) < 1:

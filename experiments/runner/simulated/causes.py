@@ -9,12 +9,13 @@ that is saturated.
 
 from msgspec.structs import replace
 
-from actors.simulation.run import SimulationError, simulate_run
+from actors.simulation.run import SimulationError
+from actors.simulation.throughput import throughput_rps
 from experiments.results.bottlenecks import limit_detection
 from experiments.results.bottlenecks.limits import SATURATED_SHARE, WINDOWS, Cause, cause_of
-from experiments.results.model.capacity import batch_settings
+from experiments.results.model.capacity import batch_settings, open_batches
 from experiments.results.rows import Run
-from experiments.suite.run_config import BIN_S, RunConfig, conflicts, in_range
+from experiments.suite.run_config import RunConfig, conflicts, in_range
 
 GAIN_MIN = 1.1
 """A suspect helps if it multiplies the throughput by at least this factor."""
@@ -22,10 +23,11 @@ GAIN_MIN = 1.1
 GAIN_ENOUGH = 1.7
 """A suspect with this gain is the limit, whatever others would gain."""
 
-ROUND_TRIPS = 24
-"""How many replies each client gets in an experiment.
 
-If the experiment adds clients, each of them still gets at least a quarter as many.
+BURSTS = 16
+"""How many bursts of replies an experiment measures.
+
+If it adds clients, their bursts may be larger. It measures at least a quarter as many of those.
 """
 
 _KEYS_MAX = 256
@@ -45,12 +47,17 @@ def cause(config: RunConfig, run: Run) -> Cause:
         changed = replace(config, kv_keys=min(config.kv_keys, _KEYS_MAX))
         for limit in relaxed:
             changed = relax(changed, limit, latency_s)
-        # More clients may each wait longer. With over four times as many, run longer, too.
-        client_growth = changed.clients / config.clients
-        round_trips = ROUND_TRIPS * max(1, client_growth / 4)
-        round_trip_s = min(latency_s, config.load_s / 4)
-        load_s = round_trips * round_trip_s
-        return _throughput_rps(changed, load_s) / float(run["throughput_rps"])
+        if any(conflicts(changed)):
+            return 0.0
+        bursts_requests = BURSTS * max(_burst_requests(config), _burst_requests(changed) // 4)
+        requests = max(bursts_requests, changed.clients)
+        # An experiment that is as slow as the run has its requests in half of this time.
+        longest_s = 2 * max(requests, 2 * changed.clients) / run["throughput_rps"]
+        try:
+            rate_rps = throughput_rps(changed.workload_config(), requests, longest_s)
+        except SimulationError:
+            return 0.0
+        return rate_rps / float(run["throughput_rps"])
 
     *suspected_settings, busiest_resource = suspects
     gains = {}
@@ -88,20 +95,7 @@ def relax(config: RunConfig, limit: Cause, latency_s: float) -> RunConfig:
     return replace(config, **{key: in_range(key, relaxed_value)})
 
 
-def _throughput_rps(config: RunConfig, load_s: float) -> float:
-    """Return the throughput of a short run; 0 if these settings do not work."""
-    if any(conflicts(config)):
-        return 0.0
-    try:
-        measured = simulate_run(config.workload_config(), load_s, load_store_first=True)
-    except SimulationError:
-        return 0.0
-    # Replies are counted in bins of time, from the start of the measurement window. That is later
-    # than the start of the run only if the clients have filled a key-value store first.
-    first_bin = round(measured.window_start_s / BIN_S) if measured.window_start_s > 0 else 0
-    replies = sum(int(table.completed[first_bin:].sum()) for table in measured.latencies.values())
-    # The count is too high by one reply for each client, which arrives after the load has ended.
-    # If the measurement starts with the run, it is also too low by half a reply for each client,
-    # because no request is under way at first.
-    extra_replies = config.clients if first_bin else config.clients / 2
-    return (replies - extra_replies) / load_s
+def _burst_requests(config: RunConfig) -> int:
+    """Return how many requests may be answered together: those of all open batches."""
+    batch_requests, batches = open_batches(config)
+    return min(config.clients, max(1, batch_requests) * batches)
