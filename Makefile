@@ -22,8 +22,8 @@ test test-long: export PATH := $(PATH):$(abspath $(BIN))
 .PHONY: demo test test-long test-fast test-versions test-oldest test-newest coverage
 .PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean
 
-demo: .venv/ready ## Sweep JPaxos and S-Paxos over the clients; print a table, write the report
-	$(BIN)/paxoscope run demo
+demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
+	$(BIN)/paxoscope run intro
 
 # Three processes for two cores: tests with Ray or a browser wait for a part of their time.
 test: ## All checks, and the tests of every feature
@@ -139,11 +139,12 @@ bench: .venv/ready ## What the protocols reach on this machine
 clean: ## Remove the virtual environment and what the tools left
 	rm -rf .venv .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache build *.egg-info
 
-.venv/ready: pyproject.toml constraints.txt
+# What runs need, and with `ready` also the tools of development.
+.venv/runs .venv/ready: pyproject.toml constraints.txt
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 		{ echo "paxoscope needs Python 3.11 or newer; $$($(PYTHON) --version 2>&1) found. Try make PYTHON=python3.12"; exit 1; }
 	$(PYTHON) -m venv .venv
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile -c constraints.txt -e '.[dev]'
+	$(BIN)/python docs/start/install.py '.$(if $(filter .venv/ready,$@),[dev])'
 	@# Compile what a run imports. All packages would take a minute.
 	@$(BIN)/python -c 'import experiments.cli.run, experiments.runner.on_ray.ray_backend, dashboards.report.suite_report'
-	@touch $@
+	@touch .venv/runs $@

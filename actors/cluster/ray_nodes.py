@@ -52,6 +52,15 @@ def ip_addresses(selectors: Sequence[NodeSelector]) -> list[str]:
     return sorted(addresses, key=lambda address: (len(address), address))  # So .9 precedes .10.
 
 
+def ports(selector: NodeSelector) -> dict[str, tuple[str, int]]:
+    """Return the address and the port of Ray on each usable node that matches, by id."""
+    return {
+        node["NodeID"]: (node["NodeManagerAddress"], node["NodeManagerPort"])
+        for node in _usable_records()
+        if selector.matches(node["Labels"])
+    }
+
+
 async def reachable_nodes() -> dict[str, RayNode]:
     """Return the usable nodes that answer, by id.
 

@@ -223,7 +223,7 @@ def skipped_links(names: Sequence[str]) -> list[Any]:
 def no_results(title: str, root: Path) -> Any:
     """Return an alert that there are no results below the root."""
     text = f"There are no results in {root} yet. This command creates some in a minute or two:"
-    return empty_state(title, text, "paxoscope run demo")
+    return empty_state(title, text, "paxoscope run intro")
 
 
 def empty_state(title: str, text: str, command: str) -> Any:

@@ -27,7 +27,7 @@ from experiments.results.storage.reproduction_files import OPTIONS_FILE
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.suite import Suite, load_suite, shipped_suites
 
-DEMO = "demo"
+DEMO = "intro"
 REPRODUCTION = "reproduction-quick"
 
 RESERVED = (REPRODUCTION, "reproduction")

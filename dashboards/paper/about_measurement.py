@@ -25,11 +25,12 @@ from experiments.results.estimates.precision import (
     why_repeats_cannot_tell,
 )
 from experiments.results.metrics.measurement_window import measured_window
+from experiments.results.metrics.until_steady import CHANGE_MAX
 from experiments.results.rows import runs_in
 from experiments.results.word_lists import listed
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
-DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "peak_role")
+DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
 """The settings that these sentences describe, so that the methods need not list them."""
 
 _TUNED_SETTINGS = {
@@ -87,6 +88,12 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
 
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:
     """Describe when the warm-up and the measurement ended, in runs without a fixed length."""
+    if count := int((runs["run_length"] == "until_steady").sum()):
+        opening = "Each run" if count == len(runs) else f"Each of {count} runs"
+        yield (
+            f"{opening} lasted until omitting any third of its measurement changed the throughput "
+            f"and the percentiles by at most {CHANGE_MAX:.0%}, or until a limit of its cost."
+        )
     adaptive_runs = runs[runs["run_length"] == "as_needed"]
     # A run that never became steady has no `window_s`. The table may lack the whole column.
     windows_s = adaptive_runs.reindex(columns=["window_s"])["window_s"]

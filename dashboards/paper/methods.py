@@ -23,12 +23,13 @@ from dashboards.paper.references import Language, cite
 from dashboards.paper.wording import for_each, protocol_names
 from dashboards.style.phrases import count, values
 from experiments.results.bottlenecks.host_resources import are_real
-from experiments.results.estimates.points import is_valid
+from experiments.results.estimates.points import is_planned, is_valid
 from experiments.results.estimates.variants import has_groups
 from experiments.results.storage.presentations import protocol_name
 from experiments.results.word_lists import listed
 from experiments.suite.defaults import defaults
 from experiments.suite.revisions import RAFT_PROTOCOLS
+from experiments.suite.run_config import WINDOWS
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
@@ -125,12 +126,15 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
     # What a named profile or workload sets counts as changed, as readers cannot know its values.
     changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
+    planned = [key for key in WINDOWS if is_planned(runs, key).any()]
     key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]
     keys = [*key_settings, *sorted(changed - _DESCRIBED)]
     if not keys:
         return
     settings = listed(f"{key} = {values(runs[key])}" for key in keys)
     yield f"We used {settings}, and the defaults of all other settings."
+    if planned:
+        yield f"Paxoscope planned {listed(planned)} for each point, from its hosts and its load."
 
 
 SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (

@@ -27,17 +27,10 @@ from experiments.results.comparison.variation import (
 )
 from experiments.results.estimates import variants
 from experiments.results.estimates.peaks import as_asked, has_peaks, without_lower_loads
-from experiments.results.estimates.points import POINT, aggregate_repeats, medians
+from experiments.results.estimates.points import POINT, aggregate_repeats, medians, varying
 from experiments.results.rows import Point, points_in, records_of
 from experiments.results.suite_order import in_order
-
-PERCENTILES = {
-    "p50": "latency_ms_p50",
-    "p95": "latency_ms_p95",
-    "p99": "latency_ms_p99",
-    "p99.9": "latency_ms_p999",
-}
-"""The column of each percentile of the latency."""
+from experiments.suite.definition import PERCENTILES as PERCENTILES  # noqa: PLC0414 - released here.
 
 LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILES, "mean": "latency_ms_mean"})
 """Columns of the percentiles and the mean of the latency."""
@@ -133,7 +126,7 @@ def points_with(runs: pd.DataFrame, column: str) -> pd.DataFrame:
     numbered = runs.reset_index(drop=True)  # The runs of a point may share an index label.
     # These are the median of the column, and the ends of its interval.
     added = medians(numbered, POINT, [column]).filter(like=column)
-    first_runs = runs.drop_duplicates(list(POINT))
+    first_runs = runs.drop_duplicates(varying(runs, POINT))
     return aggregate_repeats(numbered).join(added).set_axis(first_runs.index)
 
 

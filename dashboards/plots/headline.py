@@ -15,6 +15,7 @@ from dashboards.plots.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.plots.measure_panels import measure_panels
 from dashboards.style import theme
 from experiments.errors import InputError
+from experiments.results import suite_order
 from experiments.results.comparison.question import MEDIAN, Question
 from experiments.results.comparison.table import BELOW_PEAK, REGION, with_bounds
 from experiments.results.comparison.variation import PROTOCOL
@@ -22,8 +23,6 @@ from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import THROUGHPUT, WAIT
 from experiments.suite.run_config import one_of
-
-DEFAULT_PERCENTILE = "p99"
 
 _SHADES_MAX = 4
 """With one protocol, a setting with more values gets panels instead of shades."""
@@ -48,7 +47,7 @@ def throughput(
 @theme.plot("Latency", "Lower is better.", caption="Latency against the varied setting.")
 def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the median latency and a further percentile, for each region if the points have one."""
-    percentile = view.percentile or DEFAULT_PERCENTILE
+    percentile = view.percentile or suite_order.named(points).percentile
     offered = PERCENTILES if REGION in points else LATENCIES
     if percentile not in offered:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")

@@ -42,13 +42,8 @@ from experiments.results.comparison.variation import (
     is_quantity,
     usual_load,
 )
-from experiments.results.estimates.peaks import (
-    BELOW,
-    CHOSEN,
-    as_asked,
-    has_peaks,
-    without_lower_loads,
-)
+from experiments.results.estimates.peaks import BELOW, as_asked, has_peaks, without_lower_loads
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import with_variants
 from experiments.results.rows import records_of
 from experiments.suite import AUTO

@@ -20,6 +20,7 @@ from dashboards.plots.layout import AUTOMATIC, View, place_settings
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.estimates.estimate import ratio_in_words
+from experiments.results.estimates.points import varying_settings
 from experiments.results.measures import MEASURES
 from experiments.results.metrics.host_usage import host_us_per_message
 from experiments.results.rows import Point, cell, points_in
@@ -59,7 +60,7 @@ def has_both_transports(runs: pd.DataFrame) -> bool:
     """Return whether some runs use Ray calls, and all other configuration settings are equal."""
     other_settings = [key for key in CONFIGURATION_COLUMNS if key not in _MAY_VARY]
     uses_calls = (runs["transport"] == "ray") & (runs["backend"] != "simulation")
-    return bool(uses_calls.any() and (runs[other_settings].nunique() == 1).all())
+    return bool(uses_calls.any() and not varying_settings(runs, other_settings))
 
 
 def cost_per_curve(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:

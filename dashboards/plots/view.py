@@ -11,7 +11,8 @@ import pandas as pd
 from dashboards.plots.curves import LATENCIES
 from experiments.errors import InputError
 from experiments.results.comparison.variation import KEYS
-from experiments.results.estimates.peaks import CHOSEN, as_asked
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import Variant, with_variants
 from experiments.suite import AUTO
 from experiments.suite.run_config import format_value, one_of

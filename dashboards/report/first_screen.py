@@ -15,6 +15,7 @@ from dashboards.style.markup import figure_text
 from experiments.overview.study import Study
 from experiments.results.comparison.question import Question
 from experiments.results.comparison.table import REGION
+from experiments.suite import definition
 
 PERCENTILES = ("p95", "p99", "p99.9")
 """The percentiles that a reader can choose beside the median."""
@@ -47,6 +48,11 @@ class Place(NamedTuple):
     def has_percentiles(self) -> bool:
         """Whether a reader can choose one of `PERCENTILES` for it."""
         return self.illustration.plot is headline.latency
+
+
+def percentiles(*shown: str) -> list[str]:
+    """Return the names of the percentiles to choose from, in order: the usual ones, and `shown`."""
+    return [name for name in definition.PERCENTILES if name in (*PERCENTILES, *shown)]
 
 
 def places(study: Study, question: Question) -> Sequence[Place]:

@@ -18,7 +18,6 @@ from dashboards.report import folder_report, html
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.style.phrases import count
 from experiments.analysis.result_checks import (
-    at_percentile,
     group_by_rule,
 )
 from experiments.errors import InputError
@@ -140,7 +139,7 @@ class Results:
 
         The column `severity` says how serious a warning is, and `words` holds its text.
         """
-        return at_percentile(self._study.all_warnings)
+        return self._study.shown(self._study.all_warnings)
 
     @property
     def figures(self) -> list[str]:

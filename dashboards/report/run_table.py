@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.style import setting_labels, theme
-from experiments.analysis.result_checks import at_percentile
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.results.comparison.variation import SETTINGS, swept_settings
@@ -47,7 +46,7 @@ class RunTable(NamedTuple):
 
 
 def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] = ()) -> RunTable:
-    """Return a table with one row per point: its varied settings, results and warnings.
+    """Return a table with one row per point: its varied settings, results and `warnings`.
 
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
@@ -85,7 +84,7 @@ def _summarise_points(
     It has the medians of `measures`, and the names of its warnings in the column `rule`.
     """
     results = medians(runs[is_valid(runs)], settings, measures)
-    warned = runs[["run_id", *settings]].merge(at_percentile(warnings), on="run_id")
+    warned = runs[["run_id", *settings]].merge(warnings, on="run_id")
     rules = warned.groupby(settings)["rule"].agg(lambda names: ", ".join(names.unique()))
     combinations = runs[settings].drop_duplicates()
     points = combinations.merge(results, "left").join(rules, on=settings)

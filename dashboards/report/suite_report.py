@@ -19,7 +19,6 @@ from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.failures import Failure
-from dashboards.plots.headline import DEFAULT_PERCENTILE
 from dashboards.plots.need_curves import has_need_curves, need_curves
 from dashboards.report import first_screen, html
 from dashboards.report.first_screen import Place
@@ -33,7 +32,7 @@ from dashboards.style import theme
 from dashboards.style.markup import shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
-from experiments.analysis.result_checks import at_percentile, group_by_rule
+from experiments.analysis.result_checks import group_by_rule
 from experiments.overview.headline import Headline, headline
 from experiments.overview.places import place_name
 from experiments.overview.study import Study
@@ -76,20 +75,20 @@ def render_folder(folder: Path, study: Study | None = None) -> str:
     _, introduction = study.description
     # Each design of an advice orders the regions in its own way, and is described by itself.
     notes_on_regions = _notes_on_regions(runs) if advice is None else []
-    summaries = group_by_rule(at_percentile(warnings), runs)
+    summaries = group_by_rule(study.shown(warnings), runs)
     return html.render(
         "suite.html",
         **(_of_sweep(study) if advice is None else _of_advice(study, advice)),
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
-        percentile=DEFAULT_PERCENTILE,
+        percentile=study.percentile,
         notes=[*filter(None, [introduction]), *_notes_on_predictions(runs), *notes_on_regions],
         unread=read_error,
         errors=[each for each in summaries if each.rule.severity == "error"],
         warnings=[each for each in summaries if each.rule.severity != "error"],
         advice=advice,
         peaks=peak_table(runs, warnings),
-        runs=run_table(runs, warnings),
+        runs=run_table(runs, study.shown(warnings)),
         methods=methods(runs, PLAIN, folder) if is_valid(runs).any() else "",
         settings=constant_settings(runs),
         environment=environment(runs),
@@ -138,9 +137,9 @@ def _draw_first(place: Place, study: Study) -> _Shown | Failure:
     if isinstance(figure, Failure):
         return figure
     percentiles = {}
-    for name in first_screen.PERCENTILES if place.has_percentiles else ():
+    for name in first_screen.percentiles(study.percentile) if place.has_percentiles else ():
         other = figure
-        if name != DEFAULT_PERCENTILE:
+        if name != study.percentile:
             other = first_screen.draw(place.illustration.with_options(percentile=name), study)
         if not isinstance(other, Failure):
             percentiles[name] = other.update_traces(customdata=None).to_json()

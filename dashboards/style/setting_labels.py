@@ -10,7 +10,7 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from dashboards.style.phrases import count
 from experiments.overview.setting_words import sized_item
-from experiments.results.estimates.peaks import CHOSEN
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import variant_of
 from experiments.results.rows import RunOrPoint, cell
 from experiments.results.storage.presentations import protocol_name
@@ -19,7 +19,7 @@ from experiments.suite import AUTO
 from experiments.suite.defaults import defaults
 from experiments.suite.run_config import DECLARED, IMPLIED, format_value
 
-_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "peak_role")]
+_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]
 
 _SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
 """What labels call these settings. Most others keep their names."""

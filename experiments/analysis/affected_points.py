@@ -9,8 +9,8 @@ from collections.abc import Sequence
 import pandas as pd
 
 from experiments.analysis.wording import Facts
-from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import POINT, varying_settings
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN, POINT, varying_settings
 from experiments.suite import AUTO
 from experiments.suite.run_config import NAMES, format_value
 

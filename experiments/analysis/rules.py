@@ -25,12 +25,12 @@ from experiments.results.bottlenecks import limits
 from experiments.results.bottlenecks.limit_detection import (
     BATCH_SHARE_MAX,
     REAL_SATURATED_SHARE,
-    WINDOW_FULL_SHARE_MAX,
 )
 from experiments.results.bottlenecks.limits import Cause
 from experiments.results.estimates.peaks import AT
 from experiments.results.metrics import offered_load
 from experiments.suite import AUTO
+from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 TOO_SHORT = "too-short"
 """The name of the only rule that is checked for each percentile."""
@@ -194,6 +194,19 @@ _ABOUT_THE_MEASUREMENT = {
         remedy_sets={"duration_s": Highest("needed_s")},
         concerns=("latency",),
         scope="percentiles",
+    ),
+    "unsteady": Rule(
+        condition="A simulation of no given length reached the limit of its cost, while its "
+        "throughput or its 99th percentile still changed by over 5% without a third of it.",
+        finds=lambda runs: (
+            (runs["run_length"] == "until_steady")
+            & (runs.filter(like="_error_share").max(axis=1) > WINDOW_ERROR_MAX)
+        ),
+        words="The results still changed when the measurement of {duration_s:g} s ended",
+        remedy="Measure longer with --set duration_s=SECONDS.",
+        remedy_sets={"duration_s": None},
+        concerns=("throughput", "latency"),
+        scope="latencies",
     ),
     "few-batches": Rule(
         condition="One batch can hold more than 10% of the measured requests.",
@@ -434,25 +447,6 @@ _ABOUT_LIMITS = {
         remedy="To put clients beside each host, use --set client_actors=NUMBER with the number of "
         "hosts.",
         remedy_sets={"client_actors": None},
-        concerns=("latency",),
-        scope="latencies",
-    ),
-    "window-between-regions": Rule(
-        condition="In a run with regions, the leader's window of open instances was full for two "
-        "thirds of the time, although it did not limit the throughput.",
-        finds=lambda runs: (
-            (runs["regions"] != "")
-            & (runs["window_full_share"] > WINDOW_FULL_SHARE_MAX)
-            & runs["limited_by"].isin([Cause.CLIENTS, Cause.OFFERED_RATE])
-        ),
-        words="The leader's window of open instances was full for {window_full_share:.0%} of the "
-        "time, so requests waited for up to a round trip between regions. The latency depends on "
-        "this setting",
-        remedy="Use a larger window.",
-        settings=(
-            AdvisedSetting("window", 64, "Try {option}."),
-            AdvisedSetting("dissemination_window", 64, "For S-Paxos, add {option}."),
-        ),
         concerns=("latency",),
         scope="latencies",
     ),

@@ -13,7 +13,13 @@ from experiments.results.rows import Run
 from experiments.results.storage.tables import failure_reason, is_valid
 from experiments.runner.suite_run import run_suite
 from experiments.suite import Suite, parse
-from experiments.suite.run_config import RunConfig, Value, first_conflict, has_peak
+from experiments.suite.run_config import (
+    UNPLANNED_WINDOWS,
+    RunConfig,
+    Value,
+    first_conflict,
+    has_peak,
+)
 from experiments.terminal import Terminal
 
 SIMULATIONS = "simulations"
@@ -64,7 +70,8 @@ def simulate_loads(
 
     Raise InputError for invalid settings, and RunFailed if a simulation fails.
     """
-    suite = parse({"name": LATENCY_SIMULATIONS, "base": _BACKEND, "cases": points})
+    base = {**_BACKEND, **UNPLANNED_WINDOWS}
+    suite = parse({"name": LATENCY_SIMULATIONS, "base": base, "cases": points})
     return _run_cases(suite, folder, console, address)
 
 

@@ -37,7 +37,7 @@ _CLUSTER = "Use Ray clusters"
 app = typer.Typer(
     cls=RootGroup,
     help="Measure and check consensus protocols for state machine replication. "
-    "Start with `paxoscope reproduce --quick` or `paxoscope run demo`.",
+    "Start with `paxoscope reproduce --quick` or `paxoscope run intro`.",
     pretty_exceptions_enable=False,
     add_completion=False,
 )
@@ -160,11 +160,19 @@ def run(
         ),
     ] = None,
     report: Annotated[bool, typer.Option(help="Write an HTML report of the results.")] = True,
+    dry_run: Annotated[
+        bool,
+        typer.Option(
+            "--dry-run", help="List the points, their planned settings and the time. Run nothing."
+        ),
+    ] = False,
 ) -> int:
     """Run a suite and store its results. Finished runs are skipped."""
     from experiments.cli import run as command
 
     overrides = options.overrides(settings, precision=precision, peak=peak)
+    if dry_run:
+        return command.dry_run(suite, overrides, out=out, parallel=parallel)
     return command.run(suite, overrides, out=out, address=address, parallel=parallel, report=report)
 
 
@@ -195,7 +203,7 @@ def dashboard(
 
     is_created_later = folder == Path("results") and not folder.exists()
     if not (folder.is_dir() or is_created_later):
-        raise InputError(f"{folder}: no such folder; `paxoscope run demo` creates results")
+        raise InputError(f"{folder}: no such folder; `paxoscope run intro` creates results")
     access = Access.parse(host, allow_host or [], prefix or "")
     server.serve(folder, access, port, follows_links=follow_links)
 

@@ -22,7 +22,7 @@ from experiments.terminal import Terminal, titled_table
 
 _FIRST_STEPS = {
     "reproduce": "Reproduce the S-Paxos paper; with --quick, in minutes",
-    "run demo": "Compare JPaxos and S-Paxos, in a minute",
+    "run intro": "Compare JPaxos and S-Paxos, in a minute",
     "dashboard": "Start sweeps, watch them and explore results, in a browser",
     "submit": "Run a suite, or the reproduction, on a Ray cluster",
     "advise": "Recommend a design for your hosts",

@@ -20,7 +20,7 @@ ROWS_MAX = 100
 _BAR_CELLS = 10
 _GAP_CELLS = 2
 _NAME_CELLS_MAX = 18
-_OPTIONAL = ("load", "bar", "detail", "limit")
+_OPTIONAL = ("load", "bar", "detail", "plan", "limit")
 """The roles of the columns that a narrow terminal loses, the least important first."""
 
 _TONES: Mapping[Tone, str] = {

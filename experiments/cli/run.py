@@ -10,12 +10,14 @@ import pandas as pd
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.analysis.result_checks import Severity, at_percentile, group_by_rule
+from experiments.analysis.result_checks import Severity, group_by_rule
 from experiments.cli import options
+from experiments.cli.dry_run import print_plan
 from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED
 from experiments.overview.study import Study
 from experiments.results.storage import store
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
 from experiments.runner.suite_run import Finished, load_runnable, run_suite
@@ -55,13 +57,25 @@ def run(
     return 0 if finished.has_succeeded else EXIT_FAILED
 
 
+def dry_run(
+    path_or_name: str, overrides: Overrides, *, out: Path | None, parallel: int | None
+) -> int:
+    """Print what `run` would do; return the exit code."""
+    console = Terminal()
+    suite = load_runnable(path_or_name, overrides, console)
+    options.note_unused(suite, overrides, parallel)
+    folder = out or suite.default_folder
+    print_plan(console, with_defaults_of_folder(suite, folder), folder, parallel)
+    return 0
+
+
 def print_outcome(console: Terminal, finished: Finished) -> Study:
     """Print the warnings and the result of a suite that has stored runs; return its study."""
     # The folder may also hold runs with earlier settings, which its report lists, too.
     study = Study(store.runs(finished.folder), finished.folder)
     _print_peaks(console, finished.suite)
     _print_shortfalls(console, finished)
-    _print_warnings(console, study.all_warnings, finished.runs)
+    _print_warnings(console, study.shown(study.all_warnings), finished.runs)
     print_result(console, study)
     return study
 
@@ -88,8 +102,7 @@ def _print_shortfalls(console: Terminal, finished: Finished) -> None:
 def _print_warnings(console: Terminal, warnings: pd.DataFrame, runs: pd.DataFrame) -> None:
     """Print the warnings about `runs`, but for notes that the marks of the table stand for."""
     about_runs = warnings[warnings["run_id"].isin(runs["run_id"])]
-    relevant = at_percentile(about_runs)  # Drops those about percentiles that are not shown.
-    relevant = relevant[~relevant["rule"].isin(_NOTES_WITH_MARKS)]
+    relevant = about_runs[~about_runs["rule"].isin(_NOTES_WITH_MARKS)]
     if len(relevant):
         title = "Notes" if (relevant["severity"] == "note").all() else "Warnings"
         console.print(warnings_table(title, relevant, runs), "")

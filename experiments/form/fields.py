@@ -9,7 +9,7 @@ from typing import NamedTuple
 from msgspec.inspect import FloatType, IntType, LiteralType
 
 from experiments.errors import InputError, brief
-from experiments.suite import AUTO, value_lists
+from experiments.suite import AUTO, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
 from experiments.suite.run_config import DECLARED, KINDS, Value, format_value, setting_unit
 from experiments.suite.self_contained import is_settable, read_self_contained, shipped_names
@@ -150,7 +150,17 @@ def _split(key: str, text: str) -> list[str]:
     items, doubt = value_lists.split_numbers(text, setting_unit(key), are_whole=are_whole)
     if doubt:
         raise ValueError(f"{brief(text)} {doubt}")
-    return items
+    return [value for item in items for value in _values_of(key, item)]
+
+
+def _values_of(key: str, item: str) -> list[str]:
+    """Return the values that an item of a list stands for: several if it is a range."""
+    if not ranges.is_range(key, item):
+        return [item]
+    try:
+        return list(map(str, ranges.expand(key, item)))
+    except ValueError as error:
+        raise ValueError(f"{brief(item)!r}: {error}") from error
 
 
 def _read_value(key: str, text: str) -> Value:

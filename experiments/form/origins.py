@@ -22,7 +22,7 @@ from experiments.suite.self_contained import check_settings
 
 DEFAULTS = Suite(name="defaults")
 
-_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure")
+_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure", "percentile")
 """The keys of a suite that have no field. The form keeps their values."""
 
 
@@ -82,10 +82,6 @@ EXAMPLE = Origin(
             "profile": "ethernet-10mbit",
             "backend": "simulation",
             "request_bytes": 1000,
-            "warmup_s": 0.5,
-            "duration_s": 2.5,
-            "window": 8,
-            "dissemination_window": 8,
         },
         axes={"protocol": ["jpaxos", "spaxos"], "clients": [3, 6, 12, 24]},
     ),

@@ -33,6 +33,7 @@ from experiments.results.storage.store import (
     arrow,
     encode,
 )
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.search.peak_search import at_peaks
 from experiments.runner.signals import with_hint
@@ -86,6 +87,7 @@ def submit(
     suite = load_suite(path_or_name, overrides)
     client = connect(destination)
     folder = out or suite.default_folder
+    suite = with_defaults_of_folder(suite, folder)
     with ResultsWriter(folder, suite) as results:
         missing = pending_runs(suite, results)
         # A missing run that is stored has failed. The job repeats it, and does not get its row.

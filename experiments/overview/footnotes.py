@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from experiments.analysis.result_checks import at_percentile, group_by_rule
+from experiments.analysis.result_checks import group_by_rule
 from experiments.analysis.rule import Change
 from experiments.overview import setting_words
 from experiments.overview.study import Study
@@ -116,7 +116,7 @@ def _of_warnings(study: Study, rules: Sequence[str]) -> Footnote:
     text = f"{'Warnings' if len(rules) > 1 else 'Warning'}: {', '.join(map(rule_name, rules))}."
     for rule in rules:
         found = study.warnings[study.warnings["rule"] == rule]
-        usual = at_percentile(found)
+        usual = study.shown(found)
         (summary,) = group_by_rule(usual if len(usual) else found)
         for change in summary.changes:
             label = f"Change the {listed(map(setting_words.noun, change), 'or')}"

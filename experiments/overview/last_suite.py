@@ -3,8 +3,8 @@
 A result folder stores only the suite that ran last. A run belongs to that suite if each setting
 that varies in the folder has a value that the suite can produce.
 
-A search for the peak chooses some settings itself. `as_asked` replaces these by placeholders, so
-that they match any search.
+The planner and a search for the peak choose some settings themselves. `as_asked` replaces these by
+placeholders, so that they match any choice.
 """
 
 import math
@@ -17,14 +17,14 @@ import numpy as np
 import pandas as pd
 
 from experiments.results.bottlenecks.limits import DELAYS
-from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import POINT, varying_settings
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN, POINT, varying_settings
 from experiments.results.rows import runs_in
 from experiments.results.storage import store
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import defaults
-from experiments.suite.revisions import BALANCED_SINCE, options_today
-from experiments.suite.run_config import NAMES, config_of, has_peak
+from experiments.suite.revisions import BALANCED_SINCE, PLANNED_SINCE, options_today
+from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
 def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
@@ -68,6 +68,8 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
         return {}
     chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
     values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
+    if suite.revision >= PLANNED_SINCE:
+        values |= {key: [CHOSEN] for key in WINDOWS}
     if suite.revision < BALANCED_SINCE:
         values["group_leaders"].append("sticky")  # Older suites lack this setting, and ran so.
     # A value in the suite replaces the default. A case precedes an axis, and an axis the base.

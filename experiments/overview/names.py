@@ -8,7 +8,7 @@ from experiments.results.comparison.cells import Ratio
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.table import ComparisonTable, Row, Values
 from experiments.results.comparison.variation import is_quantity
-from experiments.results.estimates.peaks import CHOSEN
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.rows import Point, cell
 from experiments.results.storage.presentations import protocol_name
 from experiments.suite import AUTO

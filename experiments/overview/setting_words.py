@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from experiments.overview.fault_names import fault_names
 from experiments.overview.places import place_name
-from experiments.results.estimates.peaks import CHOSEN
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.storage.presentations import protocol_name
 from experiments.suite import AUTO
 from experiments.suite.run_config import format_value, setting_unit

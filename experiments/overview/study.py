@@ -8,10 +8,11 @@ from pathlib import Path
 
 import pandas as pd
 
-from experiments.analysis.result_checks import RULES, check_results
+from experiments.analysis.result_checks import RULES, at_percentile, check_results
 from experiments.analysis.rule import Rule
 from experiments.errors import InputError
 from experiments.overview.last_suite import accepted_p99_ms, is_of_last_suite
+from experiments.results import suite_order
 from experiments.results.comparison.cells import WARNINGS
 from experiments.results.comparison.question import P99, Question
 from experiments.results.comparison.table import REGION, ComparisonTable
@@ -32,6 +33,7 @@ from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.rows import points_in
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsError
+from experiments.suite import definition
 from experiments.suite.definition import split_description
 
 
@@ -60,6 +62,15 @@ class Study:
     def p99_ms_max(self) -> float:
         """The bound on the latency with which `paxoscope tune` has made the runs, or inf."""
         return accepted_p99_ms(self.folder)
+
+    @property
+    def percentile(self) -> str:
+        """The name of the percentile that the suite shows beside the median, such as "p99"."""
+        return suite_order.named(self.all_runs).percentile
+
+    def shown(self, warnings: pd.DataFrame) -> pd.DataFrame:
+        """Return some warnings without those about percentiles that are not shown."""
+        return at_percentile(warnings, definition.PERCENTILES[self.percentile])
 
     @cached_property
     def runs(self) -> pd.DataFrame:

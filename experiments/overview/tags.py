@@ -8,13 +8,13 @@ import pandas as pd
 
 from actors.plugins.spelling import counted
 from actors.protocols.config import CPU_COSTS
-from experiments.analysis.result_checks import RULES, at_percentile
+from experiments.analysis.result_checks import RULES
 from experiments.overview import setting_words
 from experiments.overview.numbers import TIMES
 from experiments.overview.study import Study
 from experiments.results.bottlenecks.host_resources import OF_THE_MODEL
-from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import is_valid
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN, is_valid
 from experiments.results.storage.tables import OK
 
 Tone = Literal["plain", "good", "warning", "error"]
@@ -106,7 +106,7 @@ def about_runs(study: Study) -> Iterator[Tag]:
     yield from _outcomes(runs, is_undecided=_UNDECIDED in set(study.warnings["rule"]))
     if earlier := len(study.all_runs) - len(runs):
         yield Tag(f"without {counted(earlier, 'earlier run')}")
-    runs_by_rule = at_percentile(study.warnings).groupby("rule", sort=False)["run_id"].nunique()
+    runs_by_rule = study.shown(study.warnings).groupby("rule", sort=False)["run_id"].nunique()
     for name, count in runs_by_rule.items():
         if RULES[str(name)].severity == "warning" and 2 * count > len(runs) and name != _OUTAGE:
             yield Tag(rule_name(str(name)), "warning")

@@ -12,17 +12,19 @@ from experiments.overview import numbers, setting_words
 from experiments.overview.footnotes import Footnote, footnotes
 from experiments.overview.names import Names, RatioOf
 from experiments.overview.study import Study
+from experiments.overview.window_words import windows
 from experiments.results.bottlenecks.limit_detection import better_options
 from experiments.results.bottlenecks.limit_words import short_name
 from experiments.results.bottlenecks.limits import Kind, busiest_resource, is_peak
-from experiments.results.comparison.question import MEDIAN, P99
+from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
 from experiments.results.estimates.guarantees import Loss, guarantees
 from experiments.results.estimates.peaks import BEST
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import KINDS
 
-Role = Literal["setting", "protocol", "main", "ratio", "number", "detail", "load", "limit"]
+Role = Literal["setting", "protocol", "main", "ratio", "number", "detail", "load", "limit", "plan"]
 
 _AFTER_FAULTS = ("leaderless_s", "recovery_s", "catch_up_s")
 
@@ -73,11 +75,14 @@ class TextTable(NamedTuple):
 
 
 def text_table(
-    study: Study, table: ComparisonTable, rows_max: int, *, percentile: str = P99
+    study: Study, table: ComparisonTable, rows_max: int, *, percentile: str = ""
 ) -> TextTable:
-    """Return up to so many rows of a study's table, with the median and another `percentile`."""
+    """Return up to so many rows of a study's table, with the median and a `percentile`.
+
+    That is a name such as "p95", by default that of the study.
+    """
     rows = table.rows[:rows_max]
-    columns = list(_Columns(table, rows, percentile))
+    columns = list(_Columns(table, rows, PERCENTILES[percentile or study.percentile]))
     measure = table.question.measure
     values = (each.cell(measure).estimate.value for row in rows for each in (row, *row.loads))
     longest = max(filter(math.isfinite, values), default=0.0)
@@ -136,6 +141,8 @@ class _Columns:
         for measure in dict.fromkeys([MEDIAN, self._percentile]):
             if measure != main:
                 yield self._measure(measure)
+        if any(_plan(row).text for row in rows):
+            yield Column(Text("Window", "planned"), "plan", _plan)
 
     def _setting(self, key: str) -> Column:
         def write(row: Row) -> Text:
@@ -188,6 +195,10 @@ def _limit(row: Row) -> Text:
     if cause.kind is Kind.RESOURCE or not share > 0:
         return Text(name)
     return Text(name, f"{short_name(busiest_resource(row.highest))} at {share:.0%}")
+
+
+def _plan(row: Row) -> Text:
+    return Text(windows(row.highest, row.highest["planned"].split()))
 
 
 def _ratio_column(base: str, ratio_of: RatioOf) -> Column:

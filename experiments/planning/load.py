@@ -10,8 +10,8 @@ from actors.protocols.traits import Trait
 from actors.services.registry import SERVICES
 from experiments.planning import margins
 from experiments.planning.path import leader_round_trips_s, request_path, sync_s
-from experiments.results.model.capacity import capacity, open_batches
-from experiments.suite.run_config import RunConfig, settings_with
+from experiments.results.model.capacity import Capacity, capacity, open_batches
+from experiments.suite.run_config import WINDOWS, RunConfig, settings_with
 
 _CAPACITY_SETTINGS = (*HostLimits.__struct_fields__, *settings_with(Trait.CAPACITY))
 """The settings that change the capacity most. Runs that agree in them share its computation."""
@@ -34,7 +34,8 @@ def expected_load(config: RunConfig) -> Load:
     to_clients_s, to_quorum_s = leader_round_trips_s(config)
     in_hosts_s = path.in_hosts.plus(margins.UNDER_LOAD).seconds(to_quorum_s, sync_s(config))
     latency_s = to_clients_s + in_hosts_s
-    capacity_rps = _capacity_rps(config)
+    windows = {key: getattr(config, key) for key in WINDOWS}
+    capacity_rps = capacity_of(config, **windows).throughput_rps
     limits_rps = [config.clients / latency_s, config.arrival_rate_rps or math.inf, capacity_rps]
     requests_per_batch, open_batches_max = open_batches(config)
     open_s = path.in_window.plus(margins.UNDER_LOAD).seconds(to_quorum_s, sync_s(config))
@@ -47,7 +48,7 @@ def expected_load(config: RunConfig) -> Load:
     return Load(rate_rps, latency_s, rate_rps / capacity_rps)
 
 
-def _capacity_rps(config: RunConfig) -> float:
+def capacity_of(config: RunConfig, **changes: int) -> Capacity:
     """Return the computed capacity, with the defaults in place of a user's code and trace.
 
     A user's code may fail or take long. That should happen in the run, and not in this estimate.
@@ -59,4 +60,4 @@ def _capacity_rps(config: RunConfig) -> float:
     if config.service in SERVICES.shipped():
         settings["service"] = config.service
         settings["reads_from"] = config.reads_from
-    return _cached_capacity(WorkloadConfig(**settings)).throughput_rps
+    return _cached_capacity(WorkloadConfig(**settings | changes))

@@ -49,6 +49,31 @@ WINDOW_FACTOR = 1.2
 BATCHES_PER_BUSY_HOST = 2
 """A busy host works on one batch, and should have the next one waiting."""
 
+WINDOW_LOSSES_MAX = (0.03, 0.01)
+"""The share that a planned window may lose against a wider one, which is slower to simulate.
+
+The first is for batches of requests. The second is for ids, whose instances are fewer.
+"""
+
+CONVOY_LOSS = 0.3
+"""If all requests are in one batch, links and disks take turns, and lose this share of the time."""
+
+CONVOY_LOSS_OF_CPUS = 0.1
+"""The same if a CPU is the limit. It does most steps of a request, so it seldom has to wait."""
+
+
+CONVOY_LOSS_WITH_RELAYS = 1.0
+"""The same with relays, which do as much for a batch as the leader, but only after it."""
+
+CONVOY_WAIT = 0.2
+"""If all requests are in one batch, each waits for this share of the time that a batch is open."""
+
+OPEN_TIME_FACTOR = 2
+"""Under load, round trips and syncs take this many times as long as on idle hosts."""
+
+BUSY_SHARE_MAX = 0.95
+"""From this share of the capacity on, an offered load counts as an overload."""
+
 DELAY_LATENCY_SHARE = 1 / 8
 """At the peak, batches that need a delay to fill wait for at least this share of the latency."""
 
@@ -145,6 +170,9 @@ TRIALS_MEAN = 1.4
 SIMULATION_S_MAX = 300.0
 """No run is planned whose simulation is expected to take more CPU time than this."""
 
+UNTIL_STEADY_CPU_S_MAX = 15.0
+"""A run of no given length ends once it is expected to have taken so much CPU time."""
+
 # --- The length of a run with open-loop clients ---
 
 SETTLING_ROUND_TRIPS_MIN = 3
@@ -199,3 +227,18 @@ REAL_LATENCY_S = 0.4
 
 REAL_DURATION_S = 2.0
 """The measurement of the first trial on real hosts lasts this long."""
+
+# --- Windows on real hosts ---
+
+REAL_ROUND_TRIP_S = 5e-5
+"""The round trip between two processes of one machine. None is shorter."""
+
+REAL_WINDOW_MIN = 2
+"""Real hosts and their clients have cores of their own, which two batches keep busy at once."""
+
+REAL_CPU_COSTS = {
+    "cpu_us_per_client_request": 1.0,
+    "cpu_us_per_message": 25.0,
+    "cpu_ns_per_byte": 1.0,
+}
+"""About what our actors spend on real cores. Only their ratios to the round trip matter."""

@@ -12,8 +12,19 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from actors.protocols.registry import PROTOCOLS
+from actors.runtime.metrics import end_of_bin_s
+from actors.services.kv_filling import filling_requests
+from experiments.planning import margins
 from experiments.planning.load import Load, expected_load
-from experiments.results.metrics.steady_window import BURST_SHARE_MAX, ROUND_TRIPS_MIN, SLOWER_MIN
+from experiments.planning.windows import with_planned_windows
+from experiments.results.metrics import until_steady
+from experiments.results.metrics.steady_window import (
+    BINS_MAX,
+    BURST_SHARE_MAX,
+    PARTS,
+    ROUND_TRIPS_MIN,
+    SLOWER_MIN,
+)
 from experiments.results.model.capacity import batch_settings, open_batches
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -63,15 +74,28 @@ AS_NEEDED_S_MIN = 1.5
 
 def cpu_s(config: RunConfig) -> float:
     """Return the CPU time that it takes to simulate a run."""
+    config = with_planned_windows(config)
     load = expected_load(config)
+    return FIXED_S + _load_duration_s(config, load) * _cpu_s_per_virtual_s(config, load)
+
+
+def longest_s(config: RunConfig) -> float:
+    """Return after how many virtual seconds a run ends that never becomes steady."""
+    affordable_s = margins.UNTIL_STEADY_CPU_S_MAX / _cpu_s_per_virtual_s(
+        config, expected_load(config)
+    )
+    return min(max(2 * BIN_S, end_of_bin_s(affordable_s)), BINS_MAX * BIN_S)
+
+
+def _cpu_s_per_virtual_s(config: RunConfig, load: Load) -> float:
     counts = _work_per_second(config, load)
-    cpu_s_per_virtual_s = sum(count * cost_s for count, cost_s in zip(counts, CPU_S, strict=True))
-    return FIXED_S + _load_duration_s(config, load) * cpu_s_per_virtual_s
+    return sum(count * cost_s for count, cost_s in zip(counts, CPU_S, strict=True))
 
 
 @lru_cache(maxsize=1024)  # The estimate of the progress calls this with each report of a run.
 def virtual_s(config: RunConfig) -> float:
     """Return how many seconds a run simulates, until its last request is answered."""
+    config = with_planned_windows(config)
     load = expected_load(config)
     return _load_duration_s(config, load) + min(load.latency_s, config.load_s)
 
@@ -156,15 +180,26 @@ def _load_duration_s(config: RunConfig, load: Load) -> float:
     # Some workloads first write each key of the store once, which may prolong the warm-up.
     loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
     loading_s = config.kv_keys / load.rate_rps if loads_store else 0.0
-    longest_s = config.load_s + max(0.0, loading_s - config.warmup_s)
+    if config.run_length == "until_steady":
+        needs = until_steady.Needs.of(config)
+        latencies_s = until_steady.LATENCIES_MIN * load.latency_s
+        window_s = max(
+            latencies_s,
+            _window_s(load, needs.requests, needs.batch_requests, until_steady.BURST_SHARE_MAX),
+        )
+        filling_s = filling_requests(config) / load.rate_rps
+        steady_s = filling_s + end_of_bin_s(window_s) + end_of_bin_s(window_s / PARTS)
+        return loading_s + min(steady_s, longest_s(config))
+    full_s = config.load_s + max(0.0, loading_s - config.warmup_s)
     if config.run_length == "fixed":
-        return longest_s
+        return full_s
     # The run ends once it is steady. These are the rules of `steady_window`.
     warmup_s = max(loading_s, ROUND_TRIPS_MIN * load.latency_s)
-    # The measurement needs `SLOWER_MIN` requests in its slowest 1%. And the replies to one batch,
-    # which come in a burst, must be only a small share of it.
-    enough_for_p99_s = 100 * SLOWER_MIN / load.rate_rps
-    batch_requests, _ = open_batches(config)
+    window_s = _window_s(load, 100 * SLOWER_MIN, open_batches(config)[0], BURST_SHARE_MAX)
+    return min(full_s, max(AS_NEEDED_S_MIN, warmup_s + window_s))
+
+
+def _window_s(load: Load, requests: int, batch_requests: int, burst_share: float) -> float:
+    """Return the shortest measurement of so many requests, of which a burst is at most a share."""
     burst_s = min(max(1, batch_requests) / load.rate_rps, load.latency_s)
-    window_s = max(enough_for_p99_s, burst_s / BURST_SHARE_MAX)
-    return min(longest_s, max(AS_NEEDED_S_MIN, warmup_s + window_s))
+    return max(requests / load.rate_rps, burst_s / burst_share)

@@ -90,4 +90,5 @@ class SettingColumns(TypedDict):
     backend: str
     own_files: str
     tuned: str
+    planned: str
     peak_role: str

@@ -12,7 +12,8 @@ from typing import Any, NamedTuple
 import msgspec
 import pandas as pd
 
-from experiments.results.estimates.peaks import CHOSEN
+from experiments.results.estimates.points import CHOSEN
+from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import RunConfig
 
 _ORDER = "suite_order"
@@ -29,14 +30,16 @@ class _Listed(msgspec.Struct):
     base: dict[str, Any] = {}
     subject: str = ""
     measure: str = ""
+    percentile: str = ""
 
 
 class Named(NamedTuple):
-    """What a suite says about its question. All is empty for a table without a suite."""
+    """What a suite says about its question. A table without a suite has the defaults."""
 
     axes: tuple[str, ...] = ()
     subject: str = ""
     measure: str = ""
+    percentile: str = "p99"
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -52,7 +55,7 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
     if order:
         table.attrs[_ORDER] = tuple(order)
     # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
-    table.attrs[_NAMED] = listed.subject, listed.measure, *listed.axes
+    table.attrs[_NAMED] = listed.subject, listed.measure, listed.percentile, *listed.axes
 
 
 def _protocols(listed: _Listed) -> list[Any]:
@@ -65,8 +68,9 @@ def _protocols(listed: _Listed) -> list[Any]:
 
 def named(table: pd.DataFrame) -> Named:
     """Return what the suite of a table says about its question."""
-    subject, measure, *axes = table.attrs.get(_NAMED, ("", ""))
-    return Named(tuple(axes), subject, measure)
+    subject, measure, percentile, *axes = table.attrs.get(_NAMED, ("", "", ""))
+    asked = Named(tuple(axes), subject, measure)
+    return asked._replace(percentile=percentile) if percentile in PERCENTILES else asked
 
 
 def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:

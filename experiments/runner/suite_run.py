@@ -31,6 +31,7 @@ from experiments.results.storage import progress_file, store
 from experiments.results.storage.store import RUNS_FILE, ResultsWriter
 from experiments.results.storage.tables import OK, is_valid
 from experiments.runner import backends
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
@@ -78,11 +79,6 @@ def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) ->
     """Load a suite, and warn about the parts of it that cannot run as asked. Raise InputError."""
     suite, reasons = load_possible(path_or_name, overrides)
     notes = [f"left out: {reason}" for reason in reasons]
-    if suite.peak and any(point.faults for point in suite.points()):
-        notes.append(
-            "Runs with faults have no peak throughput. They use the defaults of the settings that "
-            "the suite does not set, such as window = 2."
-        )
     if suite.peak and not all(point.faults or has_peak(point) for point in suite.points()):
         notes.append(
             "Simulated hosts without a profile have no peak throughput. The search keeps their "
@@ -111,6 +107,7 @@ def run_suite(
     line of this process.
     """
     folder = folder or suite.default_folder
+    suite = with_defaults_of_folder(suite, folder)
     with Command(
         suite.name, folder, console, address=address, parallel=parallel, resume_with=command
     ) as runner:
@@ -286,7 +283,7 @@ class Command:
                 progress.begin_sweep(sweep, later)
             return self._progress
         options: dict[str, Any] = {"name": self._name, "at_once": self._at_once()}
-        assumed = partial(Corrections, self._time_factor)
+        assumed = partial(Corrections.of_this_machine, self._time_factor)
         display = ProgressDisplay(self._console, sweep.suite, [], corrections=assumed(), **options)
         monitor = ProgressWriter(self._folder, sweep.suite, [], corrections=assumed(), **options)
         self._progress = display, monitor

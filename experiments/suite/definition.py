@@ -7,7 +7,7 @@ sets of settings (`cases`). Each combination is a point, which is run `repeats` 
 import itertools
 import math
 import tomllib
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import Self
 
@@ -15,10 +15,18 @@ import msgspec
 import tomli_w
 from msgspec.structs import replace
 
-from experiments.suite.revisions import BALANCED_SINCE, REVISION, former_leaders, with_defaults_of
+from experiments.suite.revisions import (
+    BALANCED_SINCE,
+    PLANNED_SINCE,
+    REVISION,
+    former_leaders,
+    with_defaults_of,
+)
 from experiments.suite.run_config import (
     WINDOW_ERROR_MAX,
+    WINDOWS,
     RunConfig,
+    RunLength,
     Value,
     can_end_early,
     digest_own_files,
@@ -26,7 +34,7 @@ from experiments.suite.run_config import (
 )
 
 AUTO = "auto"
-"""In place of a value: the default, or what the search for the peak chooses."""
+"""In place of a value: the default, or what the planner or the search for the peak chooses."""
 
 
 MAIN_MEASURES = (
@@ -34,6 +42,15 @@ MAIN_MEASURES = (
     "latency_ms_mean", "unavailability_s", "cpu_us_per_request",
 )  # fmt: skip
 """The measures by which the table of a sweep can compare its rows."""
+
+
+PERCENTILES = {
+    "p50": "latency_ms_p50",
+    "p95": "latency_ms_p95",
+    "p99": "latency_ms_p99",
+    "p99.9": "latency_ms_p999",
+}
+"""The column of each percentile of the latency, by its name."""
 
 
 def split_description(description: str) -> tuple[str, str]:
@@ -53,6 +70,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The varied setting that its table compares along; by default the first. It changes no run."""
     measure: str = ""
     """The measure that its table compares, such as `latency_ms_p99`. It changes no run."""
+    percentile: str = "p99"
+    """The percentile of the latency that results show beside the median. It changes no run."""
     repeats: int = 1
     """The number of runs of each point."""
     precision: float = 0.0
@@ -116,10 +135,12 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         # A name such as a `profile` implies other settings. Those that are given take precedence.
         config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
 
-        # By default, a run ends when it has converged, if the precision allows the error of that.
-        tolerates_early_end = self.precision >= 100 * WINDOW_ERROR_MAX
-        if tolerates_early_end and can_end_early(config) and "run_length" not in settings:
-            config = replace(config, run_length="as_needed")
+        if "run_length" not in settings:
+            config = replace(config, run_length=self._default_run_length(config, settings))
+        if self._is_planned(config):
+            config = replace(
+                config, planned=" ".join(key for key in WINDOWS if key not in settings)
+            )
 
         # A suite of an older revision keeps the defaults that it had then.
         options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
@@ -129,6 +150,20 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         # The digests of the user's own files make a run with changed code a different run.
         return replace(config, own_files=digest_own_files(config))
+
+    def _is_planned(self, config: RunConfig) -> bool:
+        """Return whether the planner chooses what a point leaves open, and no search does."""
+        is_searched = self.peak and not config.faults
+        return self.revision >= PLANNED_SINCE and not is_searched
+
+    def _default_run_length(self, config: RunConfig, given: Collection[str]) -> RunLength:
+        """Return when a run ends. Ending early adds an error, which a precision must allow."""
+        if not can_end_early(config) or 0 < self.precision < 100 * WINDOW_ERROR_MAX:
+            return "fixed"
+        has_length = "warmup_s" in given or "duration_s" in given
+        if config.backend == "simulation" and self._is_planned(config) and not has_length:
+            return "until_steady"
+        return "as_needed" if self.precision else "fixed"
 
     def to_toml(self) -> str:
         """Return the suite as `load_suite` reads it."""

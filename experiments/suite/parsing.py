@@ -13,7 +13,7 @@ import math
 import shlex
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Annotated, Any, NamedTuple
+from typing import Annotated, Any, Literal, NamedTuple
 
 import msgspec
 from msgspec import Meta
@@ -23,8 +23,9 @@ from actors.operating_system import expand_home
 from actors.plugins.spelling import did_you_mean, find_name, parse_number
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
-from experiments.suite.definition import AUTO, MAIN_MEASURES, Suite
+from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILES, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
+from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated
 from experiments.suite.run_config import (
     KINDS,
@@ -143,6 +144,7 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     cases = {name: _without_keys(auto_keys, case) for name, case in cases.items()}
     overridden_keys -= auto_keys
 
+    settings = {key: with_ranges_expanded(key, value) for key, value in settings.items()}
     axes = _check_axes(settings)
     base = _check_settings(_without_keys(axes, settings))
     checked_settings = base | axes
@@ -230,6 +232,7 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
         "the name of a setting other than the protocol, such as replicas",
     ),
     "measure": _TopLevelKey(_one_of(MAIN_MEASURES), f"one of {', '.join(MAIN_MEASURES)}"),
+    "percentile": _TopLevelKey(Literal[*PERCENTILES], f"one of {', '.join(PERCENTILES)}"),
     "repeats": _TopLevelKey(Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
     "precision": _TopLevelKey(Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
     "repeats_max": _TopLevelKey(
@@ -248,7 +251,7 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
 """The keys at the top of a suite file. `Suite` has their defaults."""
 
 
-_TEXTS = ("name", "description", "subject", "measure")
+_TEXTS = ("name", "description", "subject", "measure", "percentile")
 
 
 def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
@@ -268,7 +271,7 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
             raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")
     for name, case in top_level["cases"].items():
         for key, value in case.items():
-            if isinstance(value, list):
+            if isinstance(value, list) or is_range(key, value):
                 raise InputError(f"case {name!r}: {key}: must be one value; lists go under [axes]")
     return top_level
 

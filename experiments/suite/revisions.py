@@ -1,7 +1,7 @@
 """Keeps old results and suites readable after the meaning of a setting has changed.
 
 Every stored run and suite carries a *revision*. The functions here translate its settings into
-those that describe the same run today. Two meanings have changed so far.
+those that describe the same run today. Three meanings have changed so far.
 
 Revision 1 changed the option `elections` of the Raft protocols. There are three election rules:
 
@@ -16,16 +16,22 @@ Revision 2 added the setting `group_leaders`. After a fault, the leadership of a
 returns to its first host ("balanced", the default), or stays with the host that was elected
 ("sticky"). Before that revision, it always stayed.
 
+Revision 3 plans the windows that a suite does not set, which had been 2. And a simulation whose
+length is not set lasts until it is steady, instead of 7.3 seconds.
+
 The module also lists which settings each release had. Older results lack the later settings.
 """
 
 from actors.protocols.config import GroupLeaders
 
-REVISION = 2
+REVISION = 3
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
 BALANCED_SINCE = 2
 """The first revision that has the setting `group_leaders`, with its default "balanced"."""
+
+PLANNED_SINCE = 3
+"""The first revision in which windows and lengths that are not set depend on the run."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""

@@ -53,6 +53,8 @@ SEEDS = 1 << 63
 
 Value = str | Annotated[int, Meta(ge=-SEEDS, le=SEEDS - 1)] | float | bool
 
+RunLength = Literal["fixed", "as_needed", "until_steady"]
+
 IMPLIED: Mapping[str, Mapping[str, Mapping[str, Value]]] = {
     "profile": PROFILES,
     "workload": WORKLOADS,
@@ -89,11 +91,11 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
         Trait.TUNED | Trait.OPEN_LOOP,
     ] = 0.3
     run_length: Annotated[
-        Literal["fixed", "as_needed"],
+        RunLength,
         Meta(
-            description="use warmup_s and duration_s in full (fixed), or as upper bounds: end "
-            "them at steady state and when the results have converged (as_needed, the default with "
-            "a precision of at least 5%)"
+            description="use warmup_s and duration_s in full (fixed), as upper bounds (as_needed, "
+            "the default with a precision of at least 5%), or not at all (until_steady, the "
+            "default in the simulator if neither is set)"
         ),
         Trait.OPEN_LOOP,
     ] = "fixed"
@@ -128,6 +130,9 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     tuned: Annotated[
         str, Meta(description="settings that the peak search chose; set by Paxoscope")
     ] = ""
+    planned: Annotated[
+        str, Meta(description="windows that were left to the planner; set by Paxoscope")
+    ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at"],
         Meta(description="trial of a peak search, or load below or at the peak; set by Paxoscope"),
@@ -157,8 +162,14 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
 SYSTEM_SETTINGS = Config.__struct_fields__
 """The settings of hosts and protocols, as against those of the load and of the measurement."""
 
-SET_BY_PAXOSCOPE = ("own_files", "tuned", "peak_role")
+SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
 """Settings that identify a run, but that no user chooses."""
+
+WINDOWS = ("window", "dissemination_window")
+"""The settings that are planned for each run, unless its suite sets them."""
+
+UNPLANNED_WINDOWS: Mapping[str, Value] = {key: getattr(RunConfig(), key) for key in WINDOWS}
+"""The windows of a suite whose numbers must not change with the planner."""
 
 ADDED_SETTINGS = tuple(key for key in RunConfig.__struct_fields__ if key not in IN_EVERY_RESULT)
 """Settings that older results of the same format do not have. Their runs had the default.
@@ -214,7 +225,8 @@ def _implied_by(key: str, name: str) -> Mapping[str, Value]:
 def identity(config: RunConfig) -> dict[str, object]:
     """Return the settings that identify a run: all but `ADDED_SETTINGS` with their former value.
 
-    A trace counts by its content, wherever it is.
+    A trace counts by its content, wherever it is. A planned window counts as such, whatever its
+    value, so a finished run stays finished if the planner changes.
     """
     settings = msgspec.structs.asdict(config)
     settings["protocol_options"] = identifying_options(config.protocol, config.protocol_options)
@@ -222,6 +234,7 @@ def identity(config: RunConfig) -> dict[str, object]:
     for key in ADDED_SETTINGS:
         if settings[key] == getattr(former_defaults, key):
             del settings[key]
+    settings |= {key: getattr(former_defaults, key) for key in config.planned.split()}
     if config.own_files:  # This has the digest of the trace, so the path of the trace can go.
         settings.pop("kv_trace", None)
     return settings
@@ -588,8 +601,10 @@ def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield "backend", f"the simulator needs a profile, or a network_delay_ms such as 0.1{within}"
     if config.backend == "simulation" and config.transport == "ray":
         yield "transport", "the simulator has no Ray calls: leave out this setting"
-    if config.run_length == "as_needed" and not can_end_early(config):
+    if config.run_length != "fixed" and not can_end_early(config):
         yield "run_length", "must be fixed with faults or with backend = null_actor"
+    if config.run_length == "until_steady" and config.backend != "simulation":
+        yield "run_length", "must be fixed or as_needed, unless backend = simulation"
     if config.backend == "null_actor" and config.is_limited:
         yield "backend", "a null actor cannot have host limits: leave out the profile"
     required_by_reason: dict[str, Mapping[str, Value]] = {}

@@ -24,7 +24,7 @@ class Subject(NamedTuple):
 
 
 SUBJECTS = (
-    Subject("First steps", ("demo",)),
+    Subject("First steps", ("intro", "demo")),
     Subject("Offloading the leader", ("designs",), "protocol_family"),
     Subject("Workloads and regions", ("regions", "ycsb", "reads"), "key_value"),
     Subject(

@@ -40,7 +40,7 @@ def split_numbers(text: str, unit: str, *, are_whole: bool) -> Reading:
 
     Raise ValueError if nothing in the text decides between several readings.
     """
-    text = plain(text).strip()
+    text = re.sub(r" *(\.\.|:) *", r"\1", plain(text).strip())  # A range is one word.
     words, signs = _words_and_signs(text.removeprefix("[").removesuffix("]"))
     if not words:
         return Reading([])

@@ -97,7 +97,7 @@ def test_the_example_of_the_readme_shows_a_figure(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(go.Figure, "show", show)
     (source,) = blocks(README, "python")
-    short = source.replace('"demo"', '"demo", clients=[3, 10], warmup_s=0.1, duration_s=0.1')
+    short = source.replace('"intro"', '"intro", warmup_s=0.1, duration_s=0.5')
     exec(short, {})  # noqa: S102 - our own text.
     assert {"JPaxos", "S-Paxos"} <= {trace.name for figure in shown for trace in figure.data}
 

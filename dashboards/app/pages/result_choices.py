@@ -13,8 +13,7 @@ from dash import ALL, Dash, Input, Output, State
 
 from dashboards.app.components import select
 from dashboards.plots.curves import PERCENTILES as COLUMNS
-from dashboards.plots.headline import DEFAULT_PERCENTILE
-from dashboards.report.first_screen import PERCENTILES
+from dashboards.report.first_screen import percentiles
 from experiments.overview.names import Names
 from experiments.overview.numbers import measure_heading
 from experiments.overview.study import Study
@@ -35,7 +34,7 @@ class Choices(NamedTuple):
     folder: str = ""
     subject: str = ""
     measure: str = ""
-    percentile: str = DEFAULT_PERCENTILE
+    percentile: str = ""
     where: Mapping[str, str] = {}
 
     @classmethod
@@ -47,7 +46,7 @@ class Choices(NamedTuple):
             folder=given.get("folder", ""),
             subject=given.get("subject", ""),
             measure=given.get("measure", ""),
-            percentile=percentile if percentile in COLUMNS else DEFAULT_PERCENTILE,
+            percentile=percentile if percentile in COLUMNS else "",
             where={k.removeprefix(WHERE): v for k, v in given.items() if k.startswith(WHERE)},
         )
 
@@ -78,7 +77,7 @@ def selector(parameter: str, label: str, names: Mapping[str, str], shown: str) -
 def percentile_switch(choices: Choices) -> Any:
     """Return the choice of the percentile that stands beside the median."""
     label: Any = {"aria-label": "Latency percentile"}
-    offered = [name for name in COLUMNS if name in (*PERCENTILES, choices.percentile)]
+    offered = percentiles(choices.percentile)
     return dmc.SegmentedControl(
         id=_id("percentile", choices.percentile),
         data=offered,

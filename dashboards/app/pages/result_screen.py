@@ -11,7 +11,6 @@ from dashboards.app.pages import result_figures
 from dashboards.app.pages.result_choices import Choices, table_selectors
 from dashboards.app.pages.result_figures import Drawn
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.curves import PERCENTILES
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
 from dashboards.style import theme
@@ -25,9 +24,10 @@ class Screen:
     def __init__(self, results: ResultIndex, name: str, choices: Choices | None = None) -> None:
         self._results = results
         self._name = name
-        self._choices = choices
         self._study = results.study(name)
-        self._chosen = choices or Choices()
+        chosen = choices or Choices()
+        self._chosen = chosen._replace(percentile=chosen.percentile or self._study.percentile)
+        self._choices = self._chosen if choices else None
         self.table = None if self._study.points.empty else self._chosen.table(self._study)
         self.figures: Sequence[Drawn] = ()
         if self.table is not None:
@@ -42,8 +42,7 @@ class Screen:
 
     def _table_card(self) -> Any:
         assert self.table is not None
-        percentile = PERCENTILES[self._chosen.percentile]
-        texts = text_table(self._study, self.table, ROWS_MAX, percentile=percentile)
+        texts = text_table(self._study, self.table, ROWS_MAX, percentile=self._chosen.percentile)
         address_of = partial(form_links.change_address, self._results, self._name)
         selectors = table_selectors(self._study, self.table) if self._choices else []
         # `markup.js` shows this. It is much faster than a component for each cell.

@@ -36,7 +36,6 @@ from dashboards.findings.summary import findings_of
 from dashboards.plots.failures import Failure
 from dashboards.plots.headline import latency, longest_wait, throughput
 from experiments.advice.answer import Advice, stored_advice
-from experiments.analysis.result_checks import at_percentile
 from experiments.overview.headline import Headline
 from experiments.overview.tags import Tag
 
@@ -106,7 +105,8 @@ def _of_sweep(
     drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
     graphs = {each.name: each.place.illustration.plot.title for each in drawn}
     yield screen.layout([*actions, export.page_menu(files, graphs)])
-    warnings = at_percentile(results.study(name).warnings)
+    study = results.study(name)
+    warnings = study.shown(study.warnings)
     is_error = warnings["severity"] == "error"
     yield warnings_alert(warnings[is_error], results.runs([name]))
     # They come with a request of their own, so that they do not delay the first screen.
@@ -131,7 +131,7 @@ def _of_advice(
         code = figure_code({results.path(name): ""}, findings.plot.__name__)
         figure = Illustration(findings.plot).draw(study)
         yield explained_graph("findings", findings.plot, figure, code)
-    warnings = at_percentile(study.all_warnings)
+    warnings = study.shown(study.all_warnings)
     yield from _foot(results, name, warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
 
 

@@ -11,7 +11,7 @@ from typing import Any
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.suite import Suite, parse
-from experiments.suite.run_config import Value
+from experiments.suite.run_config import UNPLANNED_WINDOWS, Value
 
 REPLICAS = "real_replicas"
 LINKS = "real_links"
@@ -75,6 +75,7 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
         "cores_per_host": 0 if hardware.has_quota else 1,
         "client_actors": hardware.client_actors(min(hardware.host_counts)),
         "cooldown_s": 0.1,
+        **UNPLANNED_WINDOWS,
     }
     left_out = why_left_out(hardware)
     return {

@@ -73,6 +73,11 @@ BACKLOG_SHARE_MAX = 0.5
 WINDOW_FULL_SHARE_MAX = 2 / 3
 """Share of the time for which the window may be full if the hosts are in several regions."""
 
+_FULL_SHARES = {
+    Cause.WINDOW: "window_full_share",
+    Cause.DISSEMINATION_WINDOW: "dissemination_full_share",
+}
+
 _HARNESS = {
     Cause.CLIENT_ACTOR: "cpu_cores_busiest_client_actor",
     Cause.CLIENT_LINK: "client_link_share",
@@ -198,10 +203,11 @@ def _cause_on_idle_hosts(run: Run, config: RunConfig) -> Cause:
     if setting_names.disseminates and has_few_ids and run["window_full_share"] > BACKLOG_SHARE_MAX:
         return Cause.WINDOW
     # Between regions, even a batch that is not full waits for up to a long round trip.
-    if config.regions and run["window_full_share"] > WINDOW_FULL_SHARE_MAX:
-        return Cause.WINDOW
-    if config.regions and run.get("dissemination_full_share", 0.0) > WINDOW_FULL_SHARE_MAX:
-        return Cause.DISSEMINATION_WINDOW
+    # A planned window is so wide that this wait is short.
+    for window, column in _FULL_SHARES.items() if config.regions else ():
+        is_full = column in run and cell(run, column) > WINDOW_FULL_SHARE_MAX
+        if is_full and window not in config.planned.split():
+            return window
     if config.clients > config.pending_requests_max * setting_names.hosts:
         return Cause.BACKPRESSURE
     return Cause.CLIENTS

@@ -9,7 +9,8 @@ from experiments.errors import InputError
 from experiments.results import suite_order
 from experiments.results.comparison.dimensions import Dimension, find_dimensions
 from experiments.results.comparison.variation import PROTOCOL, swept_settings, usual_load
-from experiments.results.estimates.peaks import BEST, CHOSEN, as_asked, without_lower_loads
+from experiments.results.estimates.peaks import BEST, as_asked, without_lower_loads
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import THROUGHPUT, WAIT
 from experiments.suite import AUTO

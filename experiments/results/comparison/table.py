@@ -19,7 +19,8 @@ from experiments.results.comparison.cells import Cell, Ratio, falls_short_of_pea
 from experiments.results.comparison.question import Question
 from experiments.results.comparison.variation import rows_of
 from experiments.results.estimates.gains import best_of
-from experiments.results.estimates.peaks import AT, BEST, CHOSEN, as_asked
+from experiments.results.estimates.peaks import AT, BEST, as_asked
+from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEASURES, WAIT
 from experiments.results.rows import Point, cell, points_in

@@ -12,12 +12,12 @@ import numpy as np
 import pandas as pd
 
 from experiments.results.estimates import variants
-from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import POINT, varying_settings
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN, POINT, varying_settings, without_plans
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.revisions import former_leaders
-from experiments.suite.run_config import IMPLIED, NAMES
+from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
 
 PROTOCOL = "protocol"
 
@@ -52,9 +52,8 @@ def swept_settings(
     """
     variation = Variation(table, keys)
     swept = [key for key in variation.keys if key not in spelled_out]
-    asked = as_asked(table)
-    if asked is not table:
-        needed = {"clients", *SHOWN_CHOICES, *varying_settings(asked, swept)}
+    if "tuned" in table and table["tuned"].any():
+        needed = {"clients", *SHOWN_CHOICES, *varying_settings(as_asked(table), swept)}
         swept = [key for key in swept if key in needed]
     for umbrella in UMBRELLAS:
         if umbrella in swept:
@@ -68,6 +67,8 @@ class Variation:
     def __init__(self, table: pd.DataFrame, keys: Iterable[str] = (*KEYS, "suite")) -> None:
         wanted = [key for key in dict.fromkeys(keys) if key in table]
         differing = varying_settings(table, dict.fromkeys([*wanted, PROTOCOL]))
+        if any(key in WINDOWS for key in differing):
+            table = without_plans(table)
         self._length = len(table)
         self._codes = {key: pd.factorize(table[key])[0] for key in differing}
         if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
@@ -138,6 +139,6 @@ def matching(
     table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
 ) -> pd.DataFrame:
     """Return the runs or points of a table that have the settings `keys` of one of `others`."""
-    wanted = set(rows_of(others, keys))
-    is_wanted = np.array([values in wanted for values in rows_of(table, keys)], bool)
+    wanted = set(rows_of(without_plans(others), keys))
+    is_wanted = np.array([values in wanted for values in rows_of(without_plans(table), keys)], bool)
     return table[is_wanted]

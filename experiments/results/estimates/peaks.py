@@ -14,7 +14,7 @@ import pandas as pd
 from pandas.api.types import is_numeric_dtype
 
 from experiments.results.bottlenecks.limits import DELAYS
-from experiments.results.estimates.points import POINT, is_valid, varying
+from experiments.results.estimates.points import CHOSEN, POINT, is_valid, varying, without_plans
 from experiments.suite import AUTO
 
 TRIAL = "trial"
@@ -25,16 +25,14 @@ AT = "at"
 BEST = "best"
 """The `peak_role` that a comparison gives to the best trial of `paxoscope tune`. No run has it."""
 
-CHOSEN = -1
-"""What `as_asked` has in place of a number that a search has chosen. For a text it has `AUTO`."""
-
 
 def as_asked(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs or points in which each value that a search has chosen is a placeholder.
+    """Return runs or points in which each value that Paxoscope has chosen is a placeholder.
 
     The placeholder is `CHOSEN` or `AUTO`. So rows are equal in their settings if the user has asked
     for the same. For this, `peak_role` is also emptied, and `tuned` gets a normal form.
     """
+    table = without_plans(table)
     if "tuned" not in table or not table["tuned"].any():
         return table
     tuned = table["tuned"]

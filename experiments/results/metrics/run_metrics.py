@@ -164,13 +164,16 @@ def _window_error_metrics(config: RunConfig, latency: pd.DataFrame) -> dict[str,
 
     nan if the window is too short, or if one third has all replies.
     """
-    # The three parts have whole bins, and end with the window.
+    # The parts have whole bins, and end with the window.
     end_bin = round((config.warmup_s + config.duration_s) / BIN_S)
-    bins_per_part = round(config.duration_s / BIN_S) // PARTS
-    first_bin = end_bin - PARTS * bins_per_part
+    bins = round(config.duration_s / BIN_S)
+    parts, bins_per_part = PARTS, bins // PARTS
+    if config.run_length == "until_steady" and not bins_per_part:  # Its warm-up has agreed, too.
+        parts, bins_per_part = bins + 1, 1
+    first_bin = end_bin - parts * bins_per_part
     rows = latency[latency["bin"].between(first_bin, end_bin - 1)].astype(int)
     part_of_row = (rows["bin"] - first_bin) // max(1, bins_per_part)
-    histograms = np.zeros((PARTS, latency_histogram.BUCKETS), np.int64)
+    histograms = np.zeros((parts, latency_histogram.BUCKETS), np.int64)
     np.add.at(histograms, (part_of_row, rows["bucket"]), rows["count"])
     throughput, p99 = changes_without_a_part(histograms)
     return {"throughput_error_share": throughput, "p99_error_share": p99}

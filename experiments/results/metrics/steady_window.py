@@ -81,8 +81,8 @@ class SteadyWindow:
 
     @classmethod
     def of(cls, config: RunConfig) -> "SteadyWindow | None":
-        """Return what judges a run, or None if it has a fixed length."""
-        if config.run_length == "fixed":
+        """Return what judges a run with `run_length = as_needed`; None for any other."""
+        if config.run_length != "as_needed":
             return None
         requests_per_batch, _ = open_batches(config)
         return cls(
@@ -94,9 +94,8 @@ class SteadyWindow:
 
     def is_enough(self, tables: Sequence[LatencyTable], loaded_s: float = 0.0) -> bool:
         """Return whether the run may end, if loading its store took `loaded_s` seconds."""
-        end_bin = max(len(table.completed) for table in tables) - 1  # The last may not be over.
-        replies = sum(np.pad(table.completed, (0, end_bin))[:end_bin] for table in tables)
-        replies_before_bin = np.append(0, np.cumsum(replies))
+        replies_before_bin = replies_before_bins(tables)
+        end_bin = len(replies_before_bin) - 1
         filled_bin = int(np.searchsorted(replies_before_bin, self._filling))
         if filled_bin > end_bin:
             return False
@@ -107,7 +106,7 @@ class SteadyWindow:
         is_due = max(1, GROWTH * self._bins_last_judged) <= bins <= BINS_MAX
         if self.found is None and is_due:
             self._bins_last_judged = bins
-            if window := steady_window(_histograms(tables, first_bin, end_bin), **self._needs):
+            if window := steady_window(histograms(tables, first_bin, end_bin), **self._needs):
                 self.found = window._replace(start_s=round(first_bin * BIN_S + window.start_s, 1))
         return self.found is not None
 
@@ -163,8 +162,8 @@ def steady_window(
     return Window(round(start_s, 1), round(length_s, 1))
 
 
-def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
-    """Return by which share the throughput and the 99th percentile may change without one part.
+def changes_without_a_part(parts: NDArray[np.int64], percent: float = 99) -> tuple[float, float]:
+    """Return by which share the throughput and a percentile may change without one part.
 
     `parts` has the latencies in parts of equal length; shape (parts, `BUCKETS`). nan if all replies
     are in one of them.
@@ -172,13 +171,15 @@ def changes_without_a_part(parts: NDArray[np.int64]) -> tuple[float, float]:
     whole = parts.sum(axis=0)
     without_each_part = whole - parts
     replies = without_each_part.sum(axis=1)
-    p99_s = np.array([percentile_s(histogram, 99) for histogram in without_each_part])
+    latencies_s = np.array([percentile_s(histogram, percent) for histogram in without_each_part])
     if not replies.all():
         return math.nan, math.nan
     change_of_throughput = np.abs(replies / replies.mean() - 1).max()
     # The logarithm of a ratio near 1 is the relative change. Half a bucket of it is rounding.
-    change_of_p99 = np.abs(np.log(p99_s / percentile_s(whole, 99))).max() - BUCKET_WIDTH / 2
-    return float(change_of_throughput), max(0.0, float(change_of_p99))
+    change_of_latency = (
+        np.abs(np.log(latencies_s / percentile_s(whole, percent))).max() - BUCKET_WIDTH / 2
+    )
+    return float(change_of_throughput), max(0.0, float(change_of_latency))
 
 
 def steady_from(observations: NDArray[np.float64]) -> int | None:
@@ -192,11 +193,18 @@ def steady_from(observations: NDArray[np.float64]) -> int | None:
     return best if best < half else None
 
 
-def _histograms(tables: Sequence[LatencyTable], first: int, end: int) -> NDArray[np.int64]:
+def replies_before_bins(tables: Sequence[LatencyTable]) -> NDArray[np.int64]:
+    """Return the replies of all client actors before each bin. The last bin may not be over."""
+    end_bin = max(len(table.completed) for table in tables) - 1
+    replies = sum(np.pad(table.completed, (0, end_bin))[:end_bin] for table in tables)
+    return np.append(0, np.cumsum(replies)).astype(np.int64)
+
+
+def histograms(tables: Sequence[LatencyTable], first: int, end: int) -> NDArray[np.int64]:
     """Return the latencies of all client actors in these bins; shape (end - first, `BUCKETS`)."""
-    histograms = np.zeros((end - first, BUCKETS), np.int64)
+    counts = np.zeros((end - first, BUCKETS), np.int64)
     for table in tables:
         inside = (first <= table.bins) & (table.bins < end)
         cells = table.bins[inside] - first, table.buckets[inside]
-        np.add.at(histograms, cells, table.counts[inside])
-    return histograms
+        np.add.at(counts, cells, table.counts[inside])
+    return counts

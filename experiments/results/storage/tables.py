@@ -23,6 +23,7 @@ from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.metrics.health import trouble
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.steady_window import SteadyWindow
+from experiments.results.metrics.until_steady import UntilSteady
 from experiments.results.rows import Run, as_run
 from experiments.results.storage import store
 from experiments.results.storage.history_file import to_edn
@@ -97,7 +98,8 @@ class RunResult(NamedTuple):
         """Return the configuration of the run, with the times of its measurement window."""
         planned = {"warmup_s": config.warmup_s, "duration_s": config.duration_s}
         warmup_s, duration_s = measured_window(as_run(planned | self._asdict()))
-        return replace(config, warmup_s=warmup_s, duration_s=duration_s)
+        cooldown_s = 0.0 if config.run_length == "until_steady" else config.cooldown_s
+        return replace(config, warmup_s=warmup_s, duration_s=duration_s, cooldown_s=cooldown_s)
 
     @classmethod
     def failed(cls, reason: str) -> "RunResult":
@@ -106,7 +108,9 @@ class RunResult(NamedTuple):
         return cls(" ".join(reason.split()), "", empty)
 
 
-def to_tables(measurements: RunMetrics, steady: SteadyWindow | None = None) -> RunResult:
+def to_tables(
+    measurements: RunMetrics, steady: SteadyWindow | UntilSteady | None = None
+) -> RunResult:
     """Return the measurements as tables, which `experiments.results.storage.store` describes.
 
     `steady` has the measurement window of a run that ended as soon as it was steady.

@@ -23,6 +23,7 @@ from actors.cluster.null_actor import NULL_ACTORS
 from actors.cluster.placement import PlacementConfig
 from actors.cluster.real_systems.system_cluster import SystemCluster
 from actors.cluster.real_systems.system_lifecycle import SYSTEM_ACTORS
+from actors.cluster.round_trip import round_trip_s
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults.schedule import FaultError
 from actors.plugins.spelling import counted
@@ -30,6 +31,7 @@ from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
 from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
+from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.storage.tables import OK, RunResult, to_tables
 from experiments.runner.on_ray.address_line import AddressLine
@@ -68,6 +70,8 @@ class RayBackend:
         self._is_cluster = address is not None
         self._shortages: set[tuple[int, int]] = set()
         """The pairs (hosts, nodes) about which the user has been warned."""
+        self._round_trips_s: dict[tuple[NodeSelector, ...], float] = {}
+        """By the selectors of hosts. Each is measured once, so that repeats get equal windows."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
         self._agents = NodeAgents()
@@ -110,6 +114,7 @@ class RayBackend:
             if ray_nodes.is_ray_gone():  # It may have died between two runs.
                 self._restart_ray()
             self._prepare_nodes(run.config)
+            run = run._replace(config=self._with_planned_windows(run.config))
             yield run, None
             measured = carry_out(partial(self.run, run.config, run.run_id))
 
@@ -151,6 +156,15 @@ class RayBackend:
         if self._is_cluster:
             of_clients = ray_nodes.ip_addresses([placement.client_selector])
             self._address_line.print(ray_nodes.ip_addresses(hosts), of_clients)
+
+    def _with_planned_windows(self, config: RunConfig) -> RunConfig:
+        """Return a run's settings with windows that suit the distance between its nodes."""
+        if not (config.planned and self._is_cluster):
+            return with_planned_windows(config)
+        selectors = tuple(_placement_of(config).of_hosts(config.replicas))
+        if selectors not in self._round_trips_s:
+            self._round_trips_s[selectors] = round_trip_s(selectors)
+        return with_planned_windows(config, self._round_trips_s[selectors])
 
     def _restart_ray(self) -> None:
         # The former actors died with Ray.

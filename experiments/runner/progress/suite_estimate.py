@@ -3,19 +3,17 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from actors.runtime.cores import available_cores
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.progress.time_estimate import Sweep, SweepProgress
+from experiments.runner.progress.time_estimate import Sweep, still_progress
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import RunSpec, Suite, expand
 
 
-def expected_total_s(suites: Iterable[Suite]) -> float:
+def expected_total_s(suites: Iterable[Suite], at_once: int | None = None) -> float:
     """Return how many seconds one command is expected to take for all runs of these suites."""
     no_folder = Path()
     first_sweep, *later_sweeps = [Sweep(suite, no_folder, _first_runs(suite)) for suite in suites]
-    # The clock stands still, so that the remaining time is the whole time.
-    progress = SweepProgress(runs=[], clock_s=lambda: 0.0, at_once=available_cores())
+    progress = still_progress([], at_once)
     progress.begin_sweep(first_sweep, later_sweeps)
     return progress.remaining_s()
 

@@ -16,12 +16,13 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from actors.runtime.cores import available_cores
 from experiments.planning import margins, simulation_cost
 from experiments.results.rows import Run
 from experiments.runner.observer import SweepObserver
+from experiments.runner.progress.machine_pace import slowness
 from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 
@@ -33,6 +34,11 @@ RAY_START_S = 7.0
 
 START_S = 1.5
 """Assumed time until the first simulated run begins."""
+
+SIMULATION_FACTOR = 1.5
+"""A simulation in a sweep takes so many times its own cost: cores share caches, and the experiments
+on its limit follow it.
+"""
 
 AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
 """How many trials are expected after the first of a search."""
@@ -66,13 +72,23 @@ class Kind(NamedTuple):
 class Corrections:
     """By which factors runs have taken longer than their first guess.
 
-    `assumed_factor` holds for a backend until one of its runs has been timed.
+    `assumed_factor` holds for a backend until one of its runs has been timed. For simulations, it
+    is multiplied by `simulation_factor`. Processes take `start_factor` times as long to start.
     """
 
-    def __init__(self, assumed_factor: float = 1.0) -> None:
+    def __init__(
+        self, assumed_factor: float = 1.0, simulation_factor: float = 1.0, start_factor: float = 1.0
+    ) -> None:
+        self.start_factor = start_factor
+        self._simulation_factor = simulation_factor
         self._assumed_factor = assumed_factor
         self._guessed_s: defaultdict[Kind, float] = defaultdict(float)
         self._taken_s: defaultdict[Kind, float] = defaultdict(float)
+
+    @classmethod
+    def of_this_machine(cls, assumed_factor: float = 1.0) -> Self:
+        """Return the corrections that the speed of this machine suggests, before any run."""
+        return cls(assumed_factor, SIMULATION_FACTOR * slowness(), slowness())
 
     def add(self, kind: Kind, guessed_s: float, taken_s: float) -> None:
         """Take into account a run, or a part of one."""
@@ -85,7 +101,7 @@ class Corrections:
         """Return the factor of a kind; that of its backend if none of this kind has begun."""
         measured_kind = kind if self._guessed_s.get(kind) else Kind(kind.is_simulated)
         if not self._guessed_s[measured_kind]:
-            return self._assumed_factor
+            return self._assumed_factor * (self._simulation_factor if kind.is_simulated else 1.0)
         return self._taken_s[measured_kind] / self._guessed_s[measured_kind]
 
 
@@ -97,7 +113,16 @@ def expected_s(
     Given their `suite`, that includes the runs that follow the trials of peak searches. At most
     `at_once` simulated runs run at the same time, by default one on each core.
     """
-    return SweepProgress(runs, lambda: 0.0, at_once or available_cores(), suite=suite).remaining_s()
+    return still_progress(runs, at_once, suite).remaining_s()
+
+
+def still_progress(
+    runs: Sequence[RunSpec], at_once: int | None = None, suite: Suite | None = None
+) -> "SweepProgress":
+    """Return a progress on this machine whose clock stands still, so that all its time remains."""
+    corrections = Corrections.of_this_machine()
+    at_once = at_once or available_cores()
+    return SweepProgress(runs, lambda: 0.0, at_once, suite=suite, corrections=corrections)
 
 
 @dataclass
@@ -178,8 +203,8 @@ class SweepProgress(SweepObserver):
         self._pending: dict[str, _PendingRun] = {}
         self._left_s: defaultdict[Kind, float] = defaultdict(float)
         """The sum of the first guesses of all work that is left, by kind."""
-        self._simulator = _BackendState(START_S)
-        self._ray = _BackendState(RAY_START_S)
+        self._simulator = _BackendState(self._corrections.start_factor * START_S)
+        self._ray = _BackendState(self._corrections.start_factor * RAY_START_S)
         for run in runs:
             self._add_pending(run, AFTER_FIRST_TRIAL)
         self._update_estimate()

@@ -32,6 +32,7 @@ from experiments.results.rows import Point
 from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import is_valid
 from experiments.runner.backends import backends_for
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.search.peak_search import with_points
 from experiments.runner.signals import with_hint
 from experiments.runner.suite_run import this_command
@@ -92,7 +93,7 @@ def tune(
     latency. Raise InputError if the suite leaves nothing to choose, and RunFailed if no run can
     start.
     """
-    suite = replace(suite, p99_ms_max=p99_ms, peak=False)
+    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms, peak=False), folder)
     if "backend" in suite.axes:
         raise InputError(f"{suite.name}: backend: must be one value, not a list")
     searches = [Search(protocol_suite, []) for protocol_suite in _suites_to_search(suite)]

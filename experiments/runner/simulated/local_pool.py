@@ -4,6 +4,7 @@
 fails its own call and no other.
 """
 
+import gc
 import multiprocessing
 import os
 import signal
@@ -134,7 +135,9 @@ class LocalWorkerPool(WorkerPool):
         parent_end, child_end = multiprocessing.Pipe()
         # A child that is forked from a process with threads, as Ray has, may hang.
         context = multiprocessing.get_context("spawn")
-        process = context.Process(target=_serve, args=(child_end,), daemon=True)
+        process = context.Process(
+            target=_serve, args=(child_end, gc.get_threshold()[0]), daemon=True
+        )
         # `process.start` would start the resource tracker, and that unblocks SIGINT.
         with without_users_code():
             resource_tracker.ensure_running()
@@ -165,8 +168,12 @@ class LocalWorkerPool(WorkerPool):
             yield connection, result
 
 
-def _serve(connection: Connection) -> None:
-    """Be a worker: receive calls and send back their results, until the parent process ends."""
+def _serve(connection: Connection, gc_objects: int) -> None:
+    """Be a worker: receive calls and send back their results, until the parent process ends.
+
+    It collects garbage as rarely as its parent, which speeds up the imports of its first call.
+    """
+    gc.set_threshold(gc_objects)
     Thread(target=_exit_with_parent, daemon=True).start()
     with suppress(EOFError):
         while True:

@@ -11,7 +11,10 @@ from typing import Self
 from actors.faults.schedule import FaultError
 from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
+from experiments.planning import simulation_cost
+from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
+from experiments.results.metrics.until_steady import UntilSteady
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.simulated.causes import cause
 from experiments.runner.simulated.local_pool import (
@@ -42,7 +45,8 @@ class SimulatedBackend:
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out the runs and yield what happens to them."""
-        for run, event in map_unordered(self._workers, _simulate, runs, self._at_once):
+        planned = (run._replace(config=with_planned_windows(run.config)) for run in runs)
+        for run, event in map_unordered(self._workers, _simulate, planned, self._at_once):
             if isinstance(event, Exception):  # The process has died.
                 yield run, carry_out(partial(failure, event))
             elif isinstance(event, Report):
@@ -88,16 +92,24 @@ def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = No
     `on_progress` is called again and again with the seconds that are simulated.
     """
     try:
-        steady_window = SteadyWindow.of(config)  # It ends a run whose results have converged.
+        judge, load_s, warmup_s = _length_of(config)
         measured = simulate_run(
             config.workload_config(),
-            config.load_s,
+            load_s,
             config.fault_schedule(),
-            config.warmup_s,
-            steady_window.is_enough if steady_window else None,
+            warmup_s,
+            judge.is_enough if judge else None,
             load_store_first=True,
             on_progress=on_progress,
         )
-        return to_tables(measured, steady_window)
+        return to_tables(measured, judge)
     except (SimulationError, FaultError) as error:
         raise RunFailed(str(error)) from error
+
+
+def _length_of(config: RunConfig) -> tuple[SteadyWindow | UntilSteady | None, float, float]:
+    """Return what may end a run early, its longest load, and its least warm-up, in seconds."""
+    if config.run_length != "until_steady":
+        return SteadyWindow.of(config), config.load_s, config.warmup_s
+    longest_s = simulation_cost.longest_s(config)
+    return UntilSteady(config, longest_s), longest_s, 0.0

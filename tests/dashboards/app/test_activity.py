@@ -91,20 +91,20 @@ def page_text(results: ResultIndex, path: str, query: str = "") -> str:
 def test_only_names_of_shipped_suites_are_accepted(
     client: FlaskClient, results: ResultIndex
 ) -> None:
-    path = str(shipped_suites()["demo"])
-    for name in (path, "../demo", "demo --set clients=1", "--help", "", None, ["demo"]):
+    path = str(shipped_suites()["intro"])
+    for name in (path, "../demo", "demo --set clients=1", "--help", "", None, ["intro"]):
         assert post(client, "start", name) == 400
-    as_form = client.post("/activity/start", data='{"name": "demo"}', content_type="text/plain")
+    as_form = client.post("/activity/start", data='{"name": "intro"}', content_type="text/plain")
     assert as_form.status_code == 415
     assert not results.root.exists()
 
 
 def test_a_public_server_offers_the_commands_but_starts_no_suite(results: ResultIndex) -> None:
     client = server.create(results, PUBLIC).server.test_client()
-    assert post(client, "start", "demo") == 400
+    assert post(client, "start", "intro") == 400
     assert results.background.running is None
     for path in ("/", "/start"):
-        assert "paxoscope run demo" in page_text(results, path)
+        assert "paxoscope run intro" in page_text(results, path)
         assert "Run the demo" not in page_text(results, path)
 
 
@@ -112,7 +112,7 @@ def test_nothing_starts_while_a_terminal_runs_a_sweep(
     client: FlaskClient, results: ResultIndex
 ) -> None:
     write_progress(results, "mine")
-    answer = client.post("/activity/start", json={"name": "demo"})
+    answer = client.post("/activity/start", json={"name": "intro"})
     assert answer.status_code == 400
     assert "mine" in answer.get_json()["error"]
     assert results.background.running is None
@@ -123,8 +123,8 @@ def test_one_command_runs_at_a_time_and_is_stopped_only_by_its_name(
 ) -> None:
     assert post(client, "start", "designs") == 200
     assert post(client, "start", "designs") == 200, "a second click does no harm"
-    assert post(client, "start", "demo") == 400
-    post(client, "stop", "demo")
+    assert post(client, "start", "intro") == 400
+    post(client, "stop", "intro")
     post(client, "dismiss", "designs")  # From a tab that still shows an earlier failure.
     assert results.background.running == tasks.task_named("designs")
     assert "Stop designs" in page_text(results, "/start")
@@ -148,7 +148,7 @@ def test_a_failure_stays_in_the_bar_until_it_is_dismissed(
     assert client.get("/activity").get_json()["rows"] == []
 
 
-@pytest.mark.parametrize("name", ["demo", "reads"])
+@pytest.mark.parametrize("name", ["intro", "reads"])
 def test_the_expected_duration_is_the_one_that_the_command_announces(
     name: str, tmp_path: Path
 ) -> None:
@@ -201,24 +201,24 @@ input()
 def test_a_command_that_crashed_can_be_resumed(
     results: ResultIndex, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    store_stopped(results, "demo")
+    store_stopped(results, "intro")
     monkeypatch.setattr(server_pipe, "PROGRAM", "1 / 0")  # Its exit code is that of a failed run.
-    activity.start(results, tasks.task_named("demo"))
+    activity.start(results, tasks.task_named("intro"))
     wait_for_end(results)
-    text = page_text(results, "/live", "folder=demo")
+    text = page_text(results, "/live", "folder=intro")
     assert "ZeroDivisionError" in text
     assert "Resume" in text
     assert activity.resume(results) is None, "a new server would crash it again"
 
 
 def test_a_shipped_suite_is_not_run_over_one_with_other_settings(results: ResultIndex) -> None:
-    store_stopped(results, "demo")
-    assert "Resume" in page_text(results, "/live", "folder=demo")
+    store_stopped(results, "intro")
+    assert "Resume" in page_text(results, "/live", "folder=intro")
     assert "Resume" in page_text(results, "/start")
-    suite_file = store_stopped(results, "demo", "replicas=7") / SUITE_FILE
+    suite_file = store_stopped(results, "intro", "replicas=7") / SUITE_FILE
     assert "Resume" not in page_text(results, "/start"), "the card of the shipped suite"
-    assert "Resume" in page_text(results, "/live", "folder=demo")
-    resumed = tasks.task_of_folder("demo", suite_file.parents[1])
+    assert "Resume" in page_text(results, "/live", "folder=intro")
+    resumed = tasks.task_of_folder("intro", suite_file.parents[1])
     assert any(str(argument).endswith(SUITE_FILE) for argument in resumed.arguments)
 
 

@@ -547,14 +547,20 @@ def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: 
 def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> None:
     far = judged(TOP, regions="aws-2020", window_full_share=0.9, client_actors=3)
     assert [*rules(far)] == ["full-window"]
-    for no_limit in ({"window_full_share": 0.5}, {"busiest_share": 0.95}, {"regions": ""}):
+    for no_limit in (
+        {"window_full_share": 0.5},
+        {"busiest_share": 0.95},
+        {"regions": ""},
+        {"planned": "window"},
+    ):
         assert "full-window" not in rules(judged(far, **no_limit)), no_limit
 
 
-def test_between_regions_a_full_window_adds_latency_even_if_it_is_not_the_limit() -> None:
-    far = TOP.assign(regions="aws-2020", window_full_share=0.9, limited_by="clients")
-    assert "window-between-regions" in rules(far)
-    assert "window-between-regions" not in rules(far.assign(window_full_share=0.5))
+def test_a_run_that_should_have_become_steady_and_has_not_is_named() -> None:
+    changing = TOP.assign(run_length="until_steady", p99_error_share=0.2)
+    assert "unsteady" in rules(changing)
+    assert "unsteady" not in rules(changing.assign(p99_error_share=0.02))
+    assert "unsteady" not in rules(changing.assign(run_length="fixed"))
 
 
 def test_backpressure_is_reported_like_a_full_window() -> None:

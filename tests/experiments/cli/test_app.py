@@ -482,7 +482,7 @@ def test_the_list_of_columns_has_each_unit_and_meaning() -> None:
 @pytest.mark.parametrize("argument", ["list", "--help"])
 def test_the_first_steps_come_first(argument: str) -> None:
     named = re.findall(
-        r"^\W*(?:paxoscope )?([a-z]+)(?: demo)?  ", _invoke(argument).stdout, re.MULTILINE
+        r"^\W*(?:paxoscope )?([a-z]+)(?: intro)?  ", _invoke(argument).stdout, re.MULTILINE
     )
     first = [name for name in named if name not in ("version", "help")][:7]
     assert first == ["reproduce", "run", "dashboard", "submit", "advise", "playground", "check"]

@@ -53,7 +53,7 @@ def test_a_list_with_one_reading_is_read(key: str, text: str, values: list[Value
         ("clients", "10,250, 20,500"),
         ("clients", "5.000"),
         ("clients", "1-5"),
-        ("clients", "1..5"),
+        ("clients", "5..1"),
         ("clients", "1000, 1,000"),
         ("clients", "3, auto"),
         ("request_bytes", "1, 2, 4 kB"),

@@ -31,8 +31,8 @@ def test_older_runs_count_only_as_runs_with_elections_in_turn() -> None:
     runs = store.all_runs(FOLDER)
     stored = {*runs["run_id"], *map(run_id_of, runs.to_dict("records"))}
     assert stored <= ids()
-    assert stored <= ids(f"revision={REVISION}", "protocol_options=elections=helped")
-    assert not stored & ids(f"revision={REVISION}")
+    assert stored <= ids("revision=2", "protocol_options=elections=helped")
+    assert not stored & ids("revision=2")
     assert not stored & ids("protocol_options=elections=published")
 
 

@@ -83,8 +83,9 @@ def test_points_are_all_combinations_over_the_base(tmp_path: Path) -> None:
         ("spaxos", 1),
         ("spaxos", 10),
     ]
+    shared = {"duration_s": 3.0, "planned": "window dissemination_window"}
     assert all(
-        point == RunConfig(protocol=point.protocol, clients=point.clients, duration_s=3.0)
+        point == RunConfig(protocol=point.protocol, clients=point.clients, **shared)
         for point in points
     )
 
@@ -243,8 +244,8 @@ FILE_ERRORS = {
     "[axes]\nclients = []": "clients = []: must be different values, at least one",
     "replicas = 3": "replicas: belongs under [base]",
     "repeat = 3": (
-        "repeat: must be one of name, description, subject, measure, repeats, precision, "
-        "repeats_max, peak, "
+        "repeat: must be one of name, description, subject, measure, percentile, repeats, "
+        "precision, repeats_max, peak, "
         "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
@@ -270,7 +271,7 @@ FILE_ERRORS = {
     ),
     "[cases.a]\nclients = [5, 6]": "case 'a': clients: must be one value; lists go under [axes]",
     "[case.a]\nclients = 5": (
-        "case: must be one of name, description, subject, measure, repeats, precision, "
+        "case: must be one of name, description, subject, measure, percentile, repeats, precision, "
         "repeats_max, peak, "
         "loads_below_peak, revision, p99_ms_max, base, axes, cases; did you mean cases?"
     ),

@@ -13,8 +13,8 @@ from numpy.typing import NDArray
 
 from experiments.overview import setting_words
 from experiments.results.comparison.variation import KEYS, swept_settings
-from experiments.results.estimates.peaks import CHOSEN, as_asked
-from experiments.results.estimates.points import varying_settings
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import CHOSEN, varying_settings
 from experiments.results.estimates.variants import with_variants
 from experiments.suite import AUTO
 

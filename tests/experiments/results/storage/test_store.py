@@ -88,7 +88,7 @@ def test_results_from_before_a_column_was_added_have_its_default(tmp_path: Path)
     assert store.runs(tmp_path)["regions"].tolist() == [""]
     settings = msgspec.structs.asdict(run.config)
     before = {key: value for key, value in settings.items() if key not in ADDED_SETTINGS}
-    assert identity(run.config) == before
+    assert identity(msgspec.structs.replace(run.config, planned="")) == before
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("b", regions="aws-2020"), tables())
     assert store.runs(tmp_path)["regions"].tolist() == ["", "aws-2020"]

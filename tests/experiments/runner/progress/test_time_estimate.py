@@ -20,6 +20,13 @@ CONFIG = RunConfig(warmup_s=1.0, duration_s=8.0, cooldown_s=1.0)
 RUNS = [RunSpec(f"{repeat}", CONFIG, repeat) for repeat in range(3)]
 
 
+@pytest.fixture(autouse=True)
+def _reference_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let first guesses hold as they are, whatever the speed of this machine."""
+    monkeypatch.setattr(time_estimate, "slowness", lambda: 1.0)
+    monkeypatch.setattr(time_estimate, "SIMULATION_FACTOR", 1.0)
+
+
 class Clock:
     """A clock that stands still unless moved."""
 

@@ -186,7 +186,8 @@ def test_hosts_without_limits_keep_their_clients_and_lose_their_other_limits(
 ) -> None:
     far = {"profile": "none", "network_delay_ms": 0.1, "regions": "a b 70, a c 65, b c 125"}
     far |= {"client_actors": 3, "clients": 30, "request_bytes": 20, "warmup_s": 1, "duration_s": 2}
-    (fixed,) = run(tmp_path, protocol="spaxos", window=32, **far).points.to_dict("records")
+    narrow = {"window": 32, "dissemination_window": 2}
+    (fixed,) = run(tmp_path, protocol="spaxos", **narrow, **far).points.to_dict("records")
     assert fixed["limited_by"] == "dissemination_window"
     results = run(tmp_path, protocol="spaxos", peak=True, **far)
     (tuned,) = results.points.query("tuned != ''").to_dict("records")

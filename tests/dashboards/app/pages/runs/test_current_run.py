@@ -94,7 +94,7 @@ def wait_until(page: Page, expression: str) -> None:
 def test_the_first_run_of_a_sweep_is_shown_before_there_are_results(
     page: Page, folder: Path
 ) -> None:
-    expect(page.get_by_text("paxoscope run demo")).to_be_visible()
+    expect(page.get_by_text("paxoscope run intro")).to_be_visible()
     progress_file.write(folder, progress())
     expect(page.get_by_text("1 of 4 runs, about 3 min 20 s left")).to_be_visible()
     expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
@@ -233,7 +233,7 @@ def test_pages_continue_when_the_server_answers_again(
 ) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/runs")
-        expect(page.get_by_text("paxoscope run demo")).to_be_visible()
+        expect(page.get_by_text("paxoscope run intro")).to_be_visible()
         warning = page.locator("body.unreachable")
         with site.unreachable():  # While the page waits for the first sweep.
             expect(warning).to_be_visible()

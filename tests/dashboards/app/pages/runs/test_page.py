@@ -195,7 +195,7 @@ def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path
 
 
 def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> None:
-    assert "paxoscope run demo" in texts(runs_page.layout(ResultIndex(tmp_path), ""))
+    assert "paxoscope run intro" in texts(runs_page.layout(ResultIndex(tmp_path), ""))
 
 
 @pytest.mark.long

@@ -1,0 +1,83 @@
+"""Reads ranges of numbers: `3..7`, `3..11:2` with a step, and `1..1024:x4` with a factor."""
+
+import math
+import re
+from typing import Any
+
+from msgspec.inspect import FloatType, IntType
+
+from actors.plugins.spelling import parse_number, plain
+from experiments.errors import InputError
+from experiments.suite.run_config import KINDS, setting_unit
+
+VALUES_MAX = 10_000
+
+_RANGE = re.compile(r"(?P<first>.+?)\.\.(?P<last>[^:.][^:]*)(?::\s*(?P<times>[x*])?(?P<step>.+))?")
+_FORMS = "must be a range such as 3..7, 3..11:2 or 1..1024:x4"
+_ROUNDING = 1e-9
+"""A value that exceeds the last one by at most so many steps does so by rounding."""
+
+
+def with_ranges_expanded(key: str, value: Any) -> Any:
+    """Return the value or list of a setting, with the values of each range. Raise InputError."""
+    items = value if isinstance(value, list) else [value]
+    if not any(is_range(key, item) for item in items):
+        return value
+    try:
+        lists = [expand(key, item) if is_range(key, item) else [item] for item in items]
+    except ValueError as error:
+        raise InputError(f"{key} = {value!r}: {error}") from error
+    return [item for values in lists for item in values]
+
+
+def is_range(key: str, value: object) -> bool:
+    """Return whether a value of a setting is meant as a range."""
+    is_of_numbers = isinstance(KINDS.get(key), IntType | FloatType)
+    return is_of_numbers and isinstance(value, str) and ".." in value
+
+
+def expand(key: str, text: str) -> list[float]:
+    """Return the values of a range, up to and including its end. Raise ValueError."""
+    match = _RANGE.fullmatch(plain(text).strip())
+    if match is None:
+        raise ValueError(_FORMS)
+    unit = setting_unit(key)
+    try:
+        first, last = parse_number(match["first"], unit), parse_number(match["last"], unit)
+        step = parse_number(match["step"] or "1", "" if match["times"] else unit)
+    except ValueError as error:
+        raise ValueError(_FORMS) from error
+    if first and _has_unit(match["last"]) and not _has_unit(match["first"]):
+        raise ValueError("a range needs a unit at both ends, or at neither")
+    is_counted = type(first) is type(last) is int and not _has_unit(match["last"])
+    if not (match["step"] or is_counted):
+        raise ValueError("this range needs a step, as in 0.5..2:0.5 or 1kB..4kB:1kB")
+    if not first <= last:
+        raise ValueError("a range must begin with its smaller end")
+    if match["times"]:
+        if not (step > 1 and first > 0):
+            raise ValueError("a range with a factor must begin above 0, and the factor exceed 1")
+        values = [first * step**index for index in _indices(math.log(last / first, step))]
+    elif step > 0:
+        values = [first + step * index for index in _indices((last - first) / step)]
+    else:
+        raise ValueError("the step of a range must exceed 0")
+    return [_as_typed(value) for value in values]
+
+
+def _has_unit(number: str) -> bool:
+    return not number.strip()[-1].isdigit()
+
+
+def _indices(steps: float) -> range:
+    if not steps < VALUES_MAX:
+        raise ValueError(
+            f"a range may have {VALUES_MAX:,} values; give a larger step, as in 1..9:2"
+        )
+    return range(math.floor(steps + _ROUNDING) + 1)
+
+
+def _as_typed(value: float) -> float:
+    """Return a number without the error of adding steps such as 0.1, and a whole one as an int."""
+    rounded = value if isinstance(value, int) else float(f"{value:.12g}")
+    return int(rounded) if rounded == int(rounded) else rounded

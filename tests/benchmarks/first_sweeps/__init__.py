@@ -1,0 +1,1 @@
+"""Ten ordinary suites with defaults, and what they cost."""

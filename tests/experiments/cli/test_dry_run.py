@@ -1,0 +1,52 @@
+"""`paxoscope run --dry-run` lists the points and their plans, and neither runs nor writes."""
+
+from pathlib import Path
+
+import pytest
+
+from experiments.cli import run
+from experiments.runner.progress import time_estimate
+from experiments.runner.progress.time_estimate import expected_s
+from experiments.suite import expand, load_suite
+from experiments.suite.overrides import from_texts
+
+SMALL = ["backend=simulation", "protocol=jpaxos", "warmup_s=0.1", "duration_s=0.2"]
+
+
+def printed(capsys: pytest.CaptureFixture[str], out: Path, *settings: str) -> list[list[str]]:
+    assert run.dry_run("intro", from_texts(settings), out=out, parallel=None) == 0
+    return [line.split() for line in capsys.readouterr().out.splitlines() if line.strip()]
+
+
+def test_each_point_has_a_row_with_its_window(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lines = printed(capsys, tmp_path / "out", *SMALL, "clients=1..4:x4")
+    assert [line[:2] for line in lines[2:-1]] == [["1", "2"], ["4", "4"]]
+    assert lines[-1][1] == "2"
+    assert not (tmp_path / "out").exists()
+
+
+def test_a_search_lists_its_first_trials(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lines = printed(capsys, tmp_path, "backend=simulation", "clients=auto", "peak=true")
+    assert [line[0] for line in lines[2:4]] == ["jpaxos", "spaxos"]
+
+
+@pytest.mark.slow
+def test_finished_runs_are_not_counted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    overrides = from_texts([*SMALL, "clients=1"])
+    run.run("intro", overrides, out=tmp_path, address=None, parallel=None, report=False)
+    assert printed(capsys, tmp_path, *SMALL, "clients=1..4")[-1][1] == "3"
+
+
+def test_a_slower_machine_expects_simulations_to_take_longer(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def total_s(slowness: float, *settings: str) -> float:
+        monkeypatch.setattr(time_estimate, "slowness", lambda: slowness)
+        return expected_s(expand(load_suite("intro", settings)))
+
+    assert total_s(3, *SMALL) == pytest.approx(3 * total_s(1, *SMALL))
+    assert total_s(3) - total_s(1) == pytest.approx(2 * time_estimate.RAY_START_S)
