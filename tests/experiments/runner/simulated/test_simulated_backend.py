@@ -27,6 +27,8 @@ BASE = {
     "backend": "simulation",
     "network_delay_ms": 1.0,
     "clients": 5,
+    "window": 2,
+    "dissemination_window": 2,
     "warmup_s": 0.1,
     "duration_s": 0.2,
     "cooldown_s": 0.1,
