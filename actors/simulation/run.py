@@ -34,8 +34,6 @@ SETTLE_S = 60.0
 Twice the timeout of clients is added, so that they can repeat requests that were lost.
 """
 
-JUDGED_SHARE = 0.05
-"""A run that may end early is judged again when it has grown by this share."""
 
 PROGRESS_CALLS = 100
 """How often a run reports its progress at least.
@@ -57,6 +55,7 @@ def simulate_run(
     *,
     load_store_first: bool = False,
     on_progress: Callable[[float], None] | None = None,
+    judged_share: float = 0.0,
 ) -> RunMetrics:
     """Load a system for `load_s` seconds, and wait until every request is answered.
 
@@ -65,7 +64,8 @@ def simulate_run(
     the load are postponed until the workload has loaded its store. Raises SimulationError if a node
     fails, loading is too slow, a request is not answered, or a replica lags in the end.
 
-    `on_progress` is called again and again with the seconds that are simulated.
+    `on_progress` is called again and again with the seconds that are simulated. `is_enough` is
+    asked whenever the run has grown by a bin, and by `judged_share`.
     """
     with gc_disabled():
         world = HostSimulator(config)
@@ -83,7 +83,7 @@ def simulate_run(
             to_window_s = max(0.0, window_start_s - loaded_s)
             left_s = load_s + postponed_s - loaded_s
             injector = FaultInjector(system, faults, to_window_s, left_s) if faults else None
-            _run_load(system, left_s, is_enough, loaded_s)
+            _run_load(system, left_s, is_enough, loaded_s, judged_share)
             ended_s = world.now - began_at
             _settle(system, has_faults=faults is not None)
         except SimulationError:
@@ -96,7 +96,13 @@ def simulate_run(
     return measured._replace(events=events, window_start_s=loaded_s if postponed_s else math.nan)
 
 
-def _run_load(system: System, left_s: float, is_enough: EnoughRule | None, loaded_s: float) -> None:
+def _run_load(
+    system: System,
+    left_s: float,
+    is_enough: EnoughRule | None,
+    loaded_s: float,
+    judged_share: float,
+) -> None:
     """Simulate the rest of the load: `left_s` seconds, or less if `is_enough` says so."""
     if is_enough is None:
         system.world.run(left_s)
@@ -104,8 +110,7 @@ def _run_load(system: System, left_s: float, is_enough: EnoughRule | None, loade
     bins = 0
     bins_max = round(end_of_bin_s(left_s) / BIN_S)
     while bins < bins_max:
-        # Judging takes longer as the run grows, so it happens ever more rarely.
-        step = min(max(1, int(JUDGED_SHARE * bins)), bins_max - bins)
+        step = min(max(1, int(judged_share * bins)), bins_max - bins)
         system.world.run(step * BIN_S)
         bins += step
         open_bin = round(loaded_s / BIN_S) + bins

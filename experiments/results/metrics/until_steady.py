@@ -38,6 +38,9 @@ BURST_SHARE_MAX = 0.04
 CHANCE_MAX = 0.04
 """If anything is random, the standard error of a percentile may be at most this share of it."""
 
+JUDGED_SHARE = 0.05
+"""Judging takes longer as a run grows, so it happens when the run has grown by this share."""
+
 _PERCENTILES = (50, 99)
 _BACKLOG_DEVIATIONS = 4
 """Open-loop clients that lack so many standard deviations of replies have overloaded the hosts."""

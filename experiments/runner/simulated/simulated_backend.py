@@ -14,7 +14,7 @@ from experiments.errors import RunFailed
 from experiments.planning import simulation_cost
 from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
-from experiments.results.metrics.until_steady import UntilSteady
+from experiments.results.metrics.until_steady import JUDGED_SHARE, UntilSteady
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.simulated.causes import cause
 from experiments.runner.simulated.local_pool import (
@@ -101,6 +101,7 @@ def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = No
             judge.is_enough if judge else None,
             load_store_first=True,
             on_progress=on_progress,
+            judged_share=JUDGED_SHARE if isinstance(judge, UntilSteady) else 0.0,
         )
         return to_tables(measured, judge)
     except (SimulationError, FaultError) as error:
