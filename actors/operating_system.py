@@ -22,6 +22,14 @@ from typing import NamedTuple
 PROCESS = Path("/proc/self")
 """The folder in which Linux describes this process. Other systems have none."""
 
+DEVICES = Path("/sys")
+"""The folder in which Linux describes the hardware."""
+
+_SIBLINGS = "topology/thread_siblings_list"
+
+EQUAL_CAPACITY_SHARE = 0.9
+"""Cores of one kind differ in their highest clock rate, but have this share of the best one."""
+
 SHORT_TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm")  # noqa: S108 - callers make a private one.
 """Folders for the files of Unix sockets, whose paths are limited to 108 bytes, or 104 on macOS.
 
@@ -78,6 +86,16 @@ def cpu_model() -> str:
         if line.startswith("model name"):
             return line.partition(":")[2].strip()
     return _sysctl("machdep.cpu.brand_string") or platform.machine()
+
+
+def is_virtual_interface(name: str) -> bool:
+    """Return whether no network card is known to be behind an interface, as with that of a pod."""
+
+    def has_card(folder: Path) -> bool:  # A bond or a VLAN has links to its lower interfaces.
+        return (folder / "device").exists() or any(map(has_card, folder.glob("lower_*")))
+
+    interface = DEVICES / "class/net" / name
+    return interface.exists() and not has_card(interface)
 
 
 def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:
@@ -206,12 +224,42 @@ def allowed_cores() -> set[int]:
 
 
 def physical_cores() -> list[set[int]]:
-    """Return the allowed cores, in a set for each physical core whose threads they are."""
+    """Return the allowed cores, in a set for each physical core. The `equal_cores` come first."""
+    equal = equal_cores()
+    return sorted(_threads_by_core(), key=lambda threads: threads not in equal)
+
+
+def equal_cores() -> list[set[int]]:
+    """Return the most physical cores that are equally fast, each as the set of its allowed threads.
+
+    Laptops have fast and slow cores. Linux may report the same capacity for both, if only the fast
+    ones have two threads.
+    """
+    cores = _threads_by_core()
+    capacities = [int(_about_core(min(core), "cpu_capacity") or 1) for core in cores]
+    is_single = [_about_core(min(core), _SIBLINGS).isdigit() for core in cores]
+    kinds = list(zip(capacities, is_single, strict=True))
+
+    def up_to(highest: int, *, single: bool) -> list[set[int]]:
+        return [
+            core
+            for core, (capacity, has_one_thread) in zip(cores, kinds, strict=True)
+            if has_one_thread == single and EQUAL_CAPACITY_SHARE * highest <= capacity <= highest
+        ]
+
+    fastest_first = sorted(set(kinds), key=lambda kind: (-kind[0], kind[1]))
+    return max((up_to(highest, single=single) for highest, single in fastest_first), key=len)
+
+
+def _threads_by_core() -> list[set[int]]:
     by_siblings: dict[str, set[int]] = {}
     for core in sorted(allowed_cores()):
-        path = f"/sys/devices/system/cpu/cpu{core}/topology/thread_siblings_list"
-        by_siblings.setdefault(_read_or_empty(path) or str(core), set()).add(core)
+        by_siblings.setdefault(_about_core(core, _SIBLINGS) or str(core), set()).add(core)
     return list(by_siblings.values())
+
+
+def _about_core(core: int, file: str) -> str:
+    return _read_or_empty(DEVICES / f"devices/system/cpu/cpu{core}" / file).strip()
 
 
 def pin_thread(cores: Collection[int]) -> bool:

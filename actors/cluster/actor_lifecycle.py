@@ -24,6 +24,7 @@ from actors.cluster.actor_pool import ActorKind, ActorPool
 from actors.cluster.code_version import code_digest
 from actors.cluster.node_actors import ClientActor, CoordinatorActor, ReplicaActor
 from actors.cluster.node_agent import NodeAgents
+from actors.cluster.pinning import CorePool
 from actors.cluster.placement import PlacementConfig, PlacementGroups
 from actors.cluster.topology import addresses, peers_of
 from actors.protocols.config import WorkloadConfig
@@ -72,7 +73,7 @@ class ActorLifecycle:
         self._classes = classes
         self._pool = pool
         self._kinds: dict[NodeId, ActorKind] = {}
-        self._machines: dict[NodeId, str] = {}
+        self._core_pools: dict[NodeId, CorePool] = {}
         """The machine of each actor that was pinned."""
         self._starting: set[NodeId] = set()
         self._lost_nodes: set[str] = set()
@@ -129,14 +130,14 @@ class ActorLifecycle:
         return alive
 
     async def _pin(self, addresses: Collection[NodeId]) -> None:
-        """Pin actors to cores, which depend on the hosts that share their machine."""
+        """Pin actors to cores, which depend on the hosts that share their pool of cores."""
         timeout_s = _start_timeout_s(addresses)
-        machines = await self.group.call_all(addresses, "machine", work_s=timeout_s)
-        self._machines |= machines
-        for machine in set(machines.values()):
-            on_it = [actor for actor in self._machines if self._machines[actor] == machine]
-            hosts = sorted(actor.number for actor in on_it if actor.role == "replica")
-            await self.group.call_all(machines.keys() & on_it, "pin", hosts)
+        pools = await self.group.call_all(addresses, "core_pool", work_s=timeout_s)
+        self._core_pools |= pools
+        for pool in set(pools.values()):
+            in_it = [actor for actor in self._core_pools if self._core_pools[actor] == pool]
+            hosts = sorted(actor.number for actor in in_it if actor.role == "replica")
+            await self.group.call_all(pools.keys() & in_it, "pin", hosts)
 
     async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
         """Return the arguments of the constructor of an actor."""

@@ -17,8 +17,9 @@ from typing import Literal, NamedTuple
 import ray
 from ray.util.placement_group import PlacementGroup, placement_group, remove_placement_group
 
-from actors.cluster import ray_nodes
+from actors.cluster import node_survey, ray_nodes
 from actors.cluster.errors import ClusterError
+from actors.cluster.inventory import client_nodes
 from actors.cluster.node_selector import NodeSelector, format_selectors
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId
@@ -166,13 +167,22 @@ class PlacementGroups:
         if shortage := _describe_shortage([selector] * clients, free, "CPUs"):
             raise ClusterError(f"client actors need {shortage}")
         allowed = _matching_nodes(free, selector)
-        without_hosts = allowed - hosts_on.keys()
-        if sum(free[node_id].cpus for node_id in without_hosts) >= clients:
-            choices = [without_hosts] * clients
+        spare_cores = await self._spare_cores({name: nodes[name] for name in allowed}, hosts_on)
+        preferred = client_nodes(spare_cores, hosts_on, clients)
+        if preferred and preferred != allowed:
+            choices = [preferred] * clients
             if await self._reserve("client_actors", choices, "SPREAD", CLIENTS_APART_S):
                 return True
             remove_placement_group(self._groups.pop("client_actors"))
         return await self._reserve("client_actors", [allowed] * clients, "SPREAD", RETRY_S)
+
+    async def _spare_cores(self, nodes: Nodes, hosts_on: Counter[str]) -> dict[str, float]:
+        """Return what the hosts leave of nodes: physical cores if they are pinned, or else CPUs."""
+        per_host = self._config.cores_per_host
+        if not per_host or len(nodes) == 1:  # With one node, there is no choice.
+            return {name: node.cpus - hosts_on[name] for name, node in nodes.items()}
+        described = await node_survey.describe(nodes)
+        return {name: node.cores - per_host * hosts_on[name] for name, node in described.items()}
 
     async def _reserve(
         self, name: Group, choices: Sequence[frozenset[str]], strategy: str, timeout_s: float

@@ -22,7 +22,7 @@ from actors import operating_system
 from actors.cluster.actor_logs import configure_logs
 from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.errors import ClusterError
-from actors.cluster.pinning import cores_for
+from actors.cluster.pinning import CorePool, cores_for
 from actors.protocols.clients.client_pool import Load
 from actors.protocols.clients.latency_histogram import Counts, LatencyTable
 from actors.protocols.clients.loading import loading_failure
@@ -83,14 +83,14 @@ class RunActor:
         """Begin another run after `close`, with the arguments of the constructor."""
         type(self).__init__(self, *arguments)
 
-    async def machine(self) -> str:
-        """Return the id of the machine of this actor. Several Ray nodes may have the same."""
-        return operating_system.machine_id()
+    async def core_pool(self) -> CorePool:
+        """Return the cores that this actor may be pinned to."""
+        return CorePool(operating_system.machine_id(), frozenset(operating_system.allowed_cores()))
 
-    async def pin(self, hosts_on_machine: Sequence[ReplicaId]) -> None:
+    async def pin(self, hosts_in_pool: Sequence[ReplicaId]) -> None:
         """Restrict this actor, and the processes that it starts, to its cores for this run."""
         physical_cores = operating_system.physical_cores()
-        cores = cores_for(self._me, hosts_on_machine, self._config.cores_per_host, physical_cores)
+        cores = cores_for(self._me, hosts_in_pool, self._config.cores_per_host, physical_cores)
         self._clean_up.callback(operating_system.pin_thread, operating_system.allowed_cores())
         if not operating_system.pin_thread(cores):  # This thread does all the work.
             raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")

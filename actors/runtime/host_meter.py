@@ -18,6 +18,7 @@ from actors.operating_system import (
     MachineTimes,
     allowed_cores,
     bytes_waiting_for_network,
+    is_virtual_interface,
     machine_id,
 )
 from actors.runtime.cores import QuotaUsage, cpu_quota
@@ -59,7 +60,8 @@ class Interface:
     def rate_mbit_s(self) -> float:
         """Return the rate of the link in each direction, or nan if it has none that is known."""
         rate_mbit_s = declared_link_mbit_s()
-        if rate_mbit_s is None:
+        # A virtual interface reports 10,000 Mbit/s, whatever is behind it.
+        if rate_mbit_s is None and not is_virtual_interface(self._name):
             rate_mbit_s = float(getattr(psutil.net_if_stats().get(self._name), "speed", 0))
         return rate_mbit_s or math.nan
 

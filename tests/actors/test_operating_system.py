@@ -15,6 +15,7 @@ import psutil
 import pytest
 
 from actors import operating_system
+from actors.cluster.inventory import this_node
 from experiments.results.storage import store
 from experiments.results.storage.environment import ROOT
 from tests.support.safety import assert_safe
@@ -58,6 +59,54 @@ def test_the_counters_of_a_sample_agree_with_psutil(
     assert times_s == pytest.approx(
         operating_system.busy_and_idle_s(psutil.cpu_times()._asdict()), rel=0.05
     )
+
+
+def _pretend_cores(
+    folder: Path, monkeypatch: pytest.MonkeyPatch, cores: list[tuple[int, int | None]]
+) -> None:
+    """Make up physical cores, each with its number of threads and its capacity."""
+    count = 0
+    for threads, capacity in cores:
+        siblings = range(count, count := count + threads)
+        for number in siblings:
+            about = folder / f"devices/system/cpu/cpu{number}"
+            (about / "topology").mkdir(parents=True)
+            (about / "topology/thread_siblings_list").write_text(",".join(map(str, siblings)))
+            if capacity:
+                (about / "cpu_capacity").write_text(f"{capacity}\n")
+    monkeypatch.setattr(operating_system, "DEVICES", folder)
+    monkeypatch.setattr(operating_system, "allowed_cores", lambda: set(range(count)))
+
+
+@pytest.mark.parametrize(
+    ("cores", "equal"),
+    [
+        ([(1, 1024)] * 6 + [(1, 600)] * 10, range(6, 16)),
+        ([(2, None)] * 6 + [(1, None)] * 10, range(12, 22)),
+        ([(1, 400)] * 4 + [(1, 1024)] * 4, range(4, 8)),
+        ([(2, 1024)] * 2 + [(2, 980)] * 6, range(16)),
+    ],
+    ids=["capacities", "threads", "as many fast as slow", "favoured cores"],
+)
+def test_the_most_cores_of_one_kind_come_first(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cores: list, equal: range
+) -> None:
+    _pretend_cores(tmp_path, monkeypatch, cores)
+    found = operating_system.equal_cores()
+    assert set().union(*found) == set(equal)
+    assert operating_system.physical_cores()[: len(found)] == found
+    node = this_node()
+    assert (len(node.core_ids), len(node.with_equal_cores().core_ids)) == (len(cores), len(found))
+
+
+def test_an_interface_is_virtual_unless_a_card_is_behind_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for path in ("eth0/device", "bond0/lower_eth0/device", "veth0", "br0/lower_veth0"):
+        (tmp_path / "class/net" / path).mkdir(parents=True)
+    monkeypatch.setattr(operating_system, "DEVICES", tmp_path)
+    names = "eth0", "bond0", "veth0", "br0", "en0"
+    assert list(filter(operating_system.is_virtual_interface, names)) == ["veth0", "br0"]
 
 
 def test_allocating_without_fallocate_keeps_the_content(

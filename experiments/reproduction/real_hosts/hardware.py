@@ -1,11 +1,15 @@
 """The real hosts of a measurement, and how many of them fit on some machines."""
 
 import math
+from collections import Counter
 from collections.abc import Sequence
 from enum import StrEnum
+from itertools import cycle, islice
 from typing import NamedTuple
 
 import msgspec
+
+from actors.cluster.inventory import Node, client_nodes
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
 """The numbers of hosts in the paper."""
@@ -45,6 +49,8 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     """The physical cores of all machines."""
     cpu_models: tuple[str, ...]
     keeps_cores_awake: bool = False
+    client_actors_apart: int | None = None
+    """How many client actors fit on the nodes that `hosts_apart_max` hosts leave; None for all."""
 
     @property
     def host_counts(self) -> list[int]:
@@ -60,28 +66,16 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         """Return the number of processes that the clients of so many hosts need."""
         return math.ceil(self.host_cores * client_cores(hosts))
 
+    def are_apart(self, hosts: int) -> bool:
+        """Return whether so many hosts have nodes of their own, even with all their clients."""
+        fitting = self.client_actors_apart or math.inf
+        return hosts <= self.hosts_apart_max and self.client_actors(hosts) <= fitting
+
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
-        fields = [name for name in self.__struct_fields__ if name not in ("machines", "cores")]
+        spare = "machines", "cores", "client_actors_apart"
+        fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
-
-
-class Node(NamedTuple):
-    """A Ray node, or this machine."""
-
-    machine: str
-    core_ids: frozenset[int]
-    """The physical cores that the node may run on. Other nodes of its machine may share them."""
-    quota_cores: float
-    cpu_model: str
-    link_mbit_s: float = math.nan
-    takes_hosts: bool = True
-    takes_clients: bool = True
-
-    @property
-    def cores(self) -> float:
-        """The cores that it can keep busy."""
-        return min(len(self.core_ids), self.quota_cores)
 
 
 def client_cores(hosts: int) -> int:
@@ -111,28 +105,34 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     for node in nodes:
         by_machine.setdefault(node.machine, []).append(node)
     usable_cores = sum(map(_usable_cores, by_machine.values()))
-    fitting = [hosts for hosts in HOST_COUNTS if host_cores * cores_needed(hosts) <= usable_cores]
-    apart = [hosts for hosts in fitting if _fit_apart(hosts, host_cores, nodes)]
-    pinned = [hosts for hosts in fitting if host_cores == 1 and _fit_pinned(hosts, nodes)]
-    if not (apart or pinned):
+    layouts = {
+        hosts: _Layout.of(hosts, host_cores, nodes)
+        for hosts in HOST_COUNTS
+        if host_cores * cores_needed(hosts) <= usable_cores
+    }
+    fitting = [hosts for hosts, layout in layouts.items() if layout.fits]
+    if not fitting:
         return None
-    hosts_apart_max = max(apart, default=0)
-    are_enough_apart = hosts_apart_max >= PREDICTED_HOSTS
+    apart = [hosts for hosts in fitting if layouts[hosts].is_apart]
+    hosts_max = max(apart) if max(apart, default=0) >= PREDICTED_HOSTS else max(fitting)
+    with_links = [hosts for hosts in fitting if hosts <= hosts_max and layouts[hosts].cores_apart]
     known_links = [node.link_mbit_s for node in for_hosts if node.link_mbit_s > 0]
     return Hardware(
         setup=setup,
-        hosts_max=hosts_apart_max if are_enough_apart else max(apart + pinned),
+        hosts_max=hosts_max,
         host_cores=host_cores,
-        hosts_apart_max=hosts_apart_max,
-        link_mbit_s=min(known_links) if apart and known_links else None,
+        hosts_apart_max=max(with_links, default=0),
+        link_mbit_s=min(known_links) if with_links and known_links else None,
         machines=len(by_machine),
         cores=sum(_machine_cores(on_machine) for on_machine in by_machine.values()),
         cpu_models=tuple(sorted({node.cpu_model for node in for_hosts})),
+        client_actors_apart=math.ceil(layouts[with_links[-1]].cores_apart) if with_links else None,
     )
 
 
 def on_test_bed(machine: Node) -> Hardware | None:
     """Return the most hosts of a test bed on a machine, or None if fewer than three fit."""
+    machine = machine.with_equal_cores()  # Hosts with a quota run on any core of the test bed.
     quotas = {hosts: machine.cores / cores_needed(hosts) for hosts in HOST_COUNTS}
     fitting = [hosts for hosts, quota in quotas.items() if quota >= QUOTA_MIN]
     if not fitting:
@@ -159,24 +159,35 @@ def _usable_cores(on_machine: Sequence[Node]) -> float:
     return min(_machine_cores(on_machine), sum(node.cores for node in on_machine))
 
 
-def _fit_apart(hosts: int, host_cores: float, nodes: Sequence[Node]) -> bool:
-    """Return whether each host gets a node, and the other nodes are enough for the clients."""
-    if hosts > sum(node.takes_hosts for node in nodes):
-        return False
-    # Ray chooses the nodes of the hosts, so assume that it takes those that clients need most.
-    for_both = sorted(node.cores for node in nodes if node.takes_hosts and node.takes_clients)
-    left_by_hosts = for_both[: max(0, len(for_both) - hosts)]
-    for_clients = [node.cores for node in nodes if node.takes_clients and not node.takes_hosts]
-    return sum(left_by_hosts + for_clients) >= host_cores * client_cores(hosts)
+class _Layout(NamedTuple):
+    """What comes of the placement of some hosts and their clients, at worst."""
 
+    fits: bool
+    is_apart: bool
+    """Whether no host shares its node with another, or with clients."""
+    cores_apart: float
+    """The cores for clients on nodes without hosts; 0 if hosts share nodes with each other."""
 
-def _fit_pinned(hosts: int, nodes: Sequence[Node]) -> bool:
-    """Return whether hosts that are spread evenly leave enough cores where clients may run."""
-    for_hosts = [node for node in nodes if node.takes_hosts]
-    hosts_per_node = math.ceil(hosts / len(for_hosts))
-    # A client would share the core of a host if Ray placed it on a node without a spare one.
-    if any(node.cores < hosts_per_node + int(node.takes_clients) for node in for_hosts):
-        return False
-    hosts_beside_clients = hosts_per_node * sum(node.takes_clients for node in for_hosts)
-    cores_of_client_nodes = sum(node.cores for node in nodes if node.takes_clients)
-    return cores_of_client_nodes - min(hosts, hosts_beside_clients) >= client_cores(hosts)
+    @classmethod
+    def of(cls, hosts: int, host_cores: float, nodes: Sequence[Node]) -> "_Layout":
+        # Ray spreads the hosts evenly. Assume that it first takes the nodes that clients need most.
+        for_hosts = [index for index, node in enumerate(nodes) if node.takes_hosts]
+        for_hosts.sort(key=lambda index: -nodes[index].takes_clients * nodes[index].cores)
+        hosts_on = Counter(islice(cycle(for_hosts), hosts))
+        hosts_per_node = max(hosts_on.values())
+        room_cores = min(nodes[index].with_equal_cores().cores for index in for_hosts)
+        spare_cores = {
+            index: node.cores - host_cores * hosts_on[index]
+            for index, node in enumerate(nodes)
+            if node.takes_clients
+        }
+        needed_cores = host_cores * client_cores(hosts)
+        for_clients = client_nodes(spare_cores, hosts_on, needed_cores)
+        is_apart = hosts_per_node == 1 and for_clients.isdisjoint(hosts_on)
+        fits = (
+            host_cores * hosts_per_node <= room_cores
+            and sum(spare_cores[index] for index in for_clients) >= needed_cores
+            and (is_apart or host_cores == 1)  # Only whole cores can be pinned.
+        )
+        cores_apart = sum(cores for index, cores in spare_cores.items() if index not in hosts_on)
+        return cls(fits, is_apart, cores_apart if hosts_per_node == 1 else 0.0)

@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from actors.operating_system import equal_cores, pin_thread
 from experiments.errors import InputError
 from experiments.reproduction import figures, of_real_hosts
 from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
@@ -22,6 +23,7 @@ from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardwa
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
 from experiments.reproduction.real_hosts.survey import find_hardware
 from experiments.reproduction.selection import wanted_figures
+from experiments.results.storage.reproduction_files import known_options
 from experiments.results.word_lists import listed
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import missing_runs
@@ -91,7 +93,9 @@ def plan_measurement(
         raise InputError(f"{folder}: was measured on other hardware, with {fields}; choose --out")
     hardware = earlier or hardware
     options = {"quick": quick, "evaluation": figures.ON_REAL_HOSTS}
-    lock_options(folder, {**options, HARDWARE_KEY: msgspec.to_builtins(hardware)})
+    # An earlier release has stored fewer fields.
+    stored = known_options(folder)[HARDWARE_KEY] if earlier else msgspec.to_builtins(hardware)
+    lock_options(folder, {**options, HARDWARE_KEY: stored})
     possible = suites.suites_for(hardware, quick=quick)
     missing = {}
     for suite in (possible[name] for name in wanted if name in possible):
@@ -107,6 +111,7 @@ def is_on_own_test_bed() -> bool:
 
 def run_on_test_bed(plan: Plan, arguments: Sequence[str]) -> int:
     """Build a test bed, run `paxoscope` with `arguments` on its head, and return the exit code."""
+    pin_thread(set().union(*equal_cores()))  # All processes of the test bed inherit these.
     with cores_kept_awake() if plan.hardware.keeps_cores_awake else nullcontext():
         bed = testbed.create(plan.hardware.hosts_max, UNLIMITED)
         try:

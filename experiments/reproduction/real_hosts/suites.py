@@ -8,6 +8,7 @@ what limited it, so a throughput that is no peak counts only as a lower bound.
 from collections.abc import Mapping
 from typing import Any
 
+from experiments.planning.margins import REAL_CPU_COSTS
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.suite import Suite, parse
@@ -61,6 +62,9 @@ _LARGE_REQUESTS_PER_S = 4000
 
 _LARGE_REQUEST_SIZES: tuple[int, ...] = tuple(2**exponent for exponent in range(10, 17))
 
+_MBIT_S_PER_CORE = 8e3 / REAL_CPU_COSTS["cpu_ns_per_byte"]
+"""What a core could send if it did nothing else."""
+
 
 def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
     """Return the suites that can run on some hardware, by name."""
@@ -93,6 +97,8 @@ def why_left_out(hardware: Hardware) -> dict[str, str]:
             "The hosts have no links of their own. That needs a node for each host, and another "
             "for the clients."
         )
+    elif (link_mbit_s := hardware.link_mbit_s or 0) > hardware.host_cores * _MBIT_S_PER_CORE:
+        reasons[LINKS] = f"The CPU of a host cannot fill its link of {link_mbit_s:,g} Mbit/s."
     if hardware.has_quota and hardware.setup is not Setup.TEST_BED:
         reasons[UNLOADED] = (
             f"The nodes have a CPU quota of {hardware.host_cores:g} cores, whose throttling would "
@@ -136,6 +142,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 
 def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     most_hosts = hardware.hosts_apart_max
+    client_actors = hardware.client_actors(most_hosts)
     request_bytes = large_request_bytes(hardware)
     batch_bytes = (_REQUESTS_PER_LARGE_BATCH + 1) * request_bytes  # With room for the headers.
     return {
@@ -145,7 +152,8 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             **_WITHOUT_TIMEOUTS,
             "request_bytes": request_bytes,
             "clients": _REQUESTS_PER_LARGE_BATCH * _LARGE_BATCHES_IN_FLIGHT * most_hosts,
-            "client_actors": hardware.client_actors(most_hosts),
+            # Few large requests cost the clients little, so they keep off the links of the hosts.
+            "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
             "window": _LARGE_BATCHES_IN_FLIGHT,
             "dissemination_window": _LARGE_BATCHES_IN_FLIGHT,
             "batch_bytes_max": batch_bytes,

@@ -5,19 +5,16 @@ import asyncio
 from collections.abc import Iterable, Sequence
 
 from actors import operating_system
-from actors.cluster.code_version import OTHER_CODE_ADVICE
+from actors.cluster.errors import ClusterError
+from actors.cluster.inventory import Node, this_node
 from actors.cluster.node_selector import NodeSelector
 from actors.plugins.spelling import counted
-from actors.runtime.cores import cpu_quota
-from experiments.errors import InputError, RunFailed, brief
+from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
-from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Node, Setup
+from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import cgroups, network
-
-_SURVEY_TIMEOUT_S = 120.0
-"""A node may have to start a worker first, with a small quota."""
 
 _CORES_MIN = hardware.cores_needed(min(HOST_COUNTS))
 
@@ -33,46 +30,26 @@ def find_hardware(address: str | None) -> Hardware:
     return _hardware_of_cluster(nodes_of_cluster(cluster))
 
 
-def this_node() -> Node:
-    """Return the machine of this process, as far as the process may use it."""
-    return Node(
-        machine=operating_system.machine_id(),
-        core_ids=frozenset(map(min, operating_system.physical_cores())),
-        quota_cores=cpu_quota().cores,
-        cpu_model=operating_system.cpu_model(),
-    )
-
-
 def nodes_of_cluster(cluster: str) -> list[Node]:
     """Return the nodes of a cluster, once those that it starts have joined. Raise RunFailed."""
-    import ray
-    from ray.exceptions import RayError
-    from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
-
-    from actors.cluster import autoscaler, ray_nodes
+    from actors.cluster import autoscaler, node_survey, ray_nodes
     from experiments.runner.on_ray.ray_connection import RayConnection
 
     with RayConnection(cluster):
         autoscaler.wait_for_nodes(())
         listed = asyncio.run(ray_nodes.reachable_nodes())
-        describe = ray.remote(_this_ray_node)
-        places = [NodeAffinitySchedulingStrategy(node_id, soft=False) for node_id in listed]
-        calls = [describe.options(scheduling_strategy=each, num_cpus=0).remote() for each in places]
         try:
-            nodes: list[Node] = ray.get(calls, timeout=_SURVEY_TIMEOUT_S)
-        except RayError as error:
-            reason = brief(str(error).strip().rpartition("\n")[2])
-            advice = f"see `ray status`, and {OTHER_CODE_ADVICE}"
-            raise RunFailed(f"a node did not describe itself: {reason}; {advice}") from error
+            nodes = asyncio.run(node_survey.describe(listed))
+        except ClusterError as error:
+            raise RunFailed(str(error)) from error
     for_hosts = NodeSelector.parse(RunConfig().host_labels)
     for_clients = NodeSelector.parse(RunConfig().client_labels)
     return [
         node._replace(
-            quota_cores=min(node.quota_cores, in_ray.cpus),
-            takes_hosts=for_hosts.matches(in_ray.labels),
-            takes_clients=for_clients.matches(in_ray.labels),
+            takes_hosts=for_hosts.matches(listed[node_id].labels),
+            takes_clients=for_clients.matches(listed[node_id].labels),
         )
-        for node, in_ray in zip(nodes, listed.values(), strict=True)
+        for node_id, node in nodes.items()
     ]
 
 
@@ -98,15 +75,6 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
 def _cores_in_words(nodes: Iterable[Node]) -> str:
     cores = " + ".join(f"{node.cores:g}" for node in nodes)
     return f"{cores or 'no'} cores"
-
-
-def _this_ray_node() -> Node:
-    import ray.util
-
-    from actors.runtime.host_meter import Interface, host_cores
-
-    link_mbit_s = Interface(ray.util.get_node_ip_address()).rate_mbit_s()
-    return this_node()._replace(quota_cores=host_cores(), link_mbit_s=link_mbit_s)
 
 
 def _hardware_of_this_machine() -> Hardware:

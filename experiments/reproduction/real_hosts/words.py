@@ -46,7 +46,11 @@ def _links_in_words(hardware: Hardware) -> str:
     if not hardware.hosts_apart_max:
         return "Hosts share their nodes with clients or with each other, so they have no own links."
     speed = "no speed" if hardware.link_mbit_s is None else f"{hardware.link_mbit_s:,g} Mbit/s"
-    sentence = f"Each host has a node of its own, whose link reports {speed}."
-    if hardware.hosts_apart_max < hardware.hosts_max:
-        sentence += f" In runs with more than {hardware.hosts_apart_max} hosts, they share nodes."
-    return sentence
+    sentence = f"The links of the nodes report {speed}."
+    sharing = [hosts for hosts in hardware.host_counts if not hardware.are_apart(hosts)]
+    if not sharing:
+        return f"Each host has a node of its own. {sentence}"
+    return (
+        f"With large requests, each host has a node of its own. {sentence} With small ones, "
+        f"{sharing[0]} or more hosts share nodes with clients or with each other."
+    )

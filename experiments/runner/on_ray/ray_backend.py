@@ -150,7 +150,7 @@ class RayBackend:
 
     def _prepare_nodes(self, config: RunConfig) -> None:
         """Wait for the nodes of a run, and say which addresses those of a cluster have."""
-        placement = _placement_of(config)
+        placement = placement_of(config)
         hosts = placement.of_hosts(config.replicas)
         autoscaler.wait_for_nodes(hosts)
         if self._is_cluster:
@@ -161,7 +161,7 @@ class RayBackend:
         """Return a run's settings with windows that suit the distance between its nodes."""
         if not (config.planned and self._is_cluster):
             return with_planned_windows(config)
-        selectors = tuple(_placement_of(config).of_hosts(config.replicas))
+        selectors = tuple(placement_of(config).of_hosts(config.replicas))
         if selectors not in self._round_trips_s:
             self._round_trips_s[selectors] = round_trip_s(selectors)
         return with_planned_windows(config, self._round_trips_s[selectors])
@@ -209,7 +209,7 @@ class RayBackend:
         """
         workload = config.workload_config()
         actor_classes = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
-        arguments = workload, _placement_of(config), run_id, self._agents
+        arguments = workload, placement_of(config), run_id, self._agents
         if is_system(workload.protocol):
             cluster: Cluster = SystemCluster(*arguments, SYSTEM_ACTORS)
         else:
@@ -226,6 +226,7 @@ class RayBackend:
             return await cluster.measurements()
 
 
-def _placement_of(config: RunConfig) -> PlacementConfig:
+def placement_of(config: RunConfig) -> PlacementConfig:
+    """Return the nodes that a run asks for."""
     hosts = parse_for_hosts(config.host_labels)
     return PlacementConfig(config.placement, hosts, NodeSelector.parse(config.client_labels))

@@ -3,6 +3,7 @@
 import math
 import socket
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -18,6 +19,16 @@ def test_hosts_on_the_loopback_interface_have_no_link_of_their_own(ip: str) -> N
     assert (gauges["host_cores"], gauges["own_node"]) == (host_cores(), 0)
     assert math.isnan(gauges["link_mbit_s"])
     assert "interface_bytes_out" not in counts
+
+
+@pytest.mark.parametrize("is_virtual", [True, False])
+def test_only_a_network_card_is_believed_its_speed(
+    monkeypatch: pytest.MonkeyPatch, is_virtual: bool
+) -> None:
+    stats = dict.fromkeys(host_meter.psutil.net_if_stats(), SimpleNamespace(speed=10_000))
+    monkeypatch.setattr(host_meter.psutil, "net_if_stats", lambda: stats)
+    monkeypatch.setattr(host_meter, "is_virtual_interface", lambda _: is_virtual)
+    assert math.isnan(Interface("127.0.0.1").rate_mbit_s()) == is_virtual
 
 
 def test_a_declared_rate_is_a_number_or_a_file_that_may_change(

@@ -4,8 +4,9 @@ import math
 
 import pandas as pd
 
+from actors.cluster.inventory import Node
 from experiments.reproduction.real_hosts import hardware, suites
-from experiments.reproduction.real_hosts.hardware import Hardware, Node, Setup
+from experiments.reproduction.real_hosts.hardware import Hardware, Setup
 from tests.experiments.reproduction.made_up_points import saturating, table
 
 

@@ -2,8 +2,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from actors.cluster.inventory import Node
 from experiments.reproduction.real_hosts import hardware
-from experiments.reproduction.real_hosts.hardware import Node, Setup, cores_needed
+from experiments.reproduction.real_hosts.hardware import Setup, cores_needed
 from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster, machines
 
 

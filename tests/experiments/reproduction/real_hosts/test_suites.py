@@ -1,5 +1,8 @@
+import math
+
 import pytest
 
+from experiments.reproduction.of_real_hosts import why_not_testable
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.suite import expand
@@ -29,6 +32,13 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
 def test_the_load_of_a_quick_measurement_on_two_cores_leaves_time_to_start_actors() -> None:
     planned = suites.suites_for(bed_on(2), quick=True).values()
     assert sum(run.config.load_s for suite in planned for run in expand(suite)) < 7 * 60
+
+
+@pytest.mark.parametrize(("rate", "is_run"), [(1000.0, True), (math.nan, True), (25_000.0, False)])
+def test_links_that_a_core_cannot_fill_are_left_out_beforehand(rate: float, is_run: bool) -> None:
+    hardware = cluster(link_mbit_s=rate)
+    assert (suites.LINKS in suites.suites_for(hardware, quick=False)) == is_run
+    assert ("leader-network" in why_not_testable(hardware)) != is_run
 
 
 def test_faster_links_get_larger_requests() -> None:
