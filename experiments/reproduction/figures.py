@@ -93,7 +93,7 @@ EVALUATIONS = {
         tuple(name for name in FIGURES if name not in (*_FAMILY_FIGURES, *_MEASURED_FIGURES)),
     ),
     ON_REAL_HOSTS: Evaluation(
-        "The S-Paxos evaluation, measured on real hosts",
+        "The S-Paxos evaluation, measured",
         "The claims of the S-Paxos paper (SRDS 2012) are compared with measurements of our "
         "implementation of both protocols. Nothing is modelled, and no cost is assumed.",
         _MEASURED_FIGURES,

@@ -74,7 +74,7 @@ _AT_SECOND_HAND = (
 )
 
 REAL_HOSTS = Group(
-    title="What the paper claims, on real hosts",
+    title="What the paper claims, measured",
     about=_AT_SECOND_HAND,
     sources=(_PAPER, _NOTES, _README, _EXCERPT),
     claimant="Paper",

@@ -16,9 +16,9 @@ from experiments.reproduction.measurements import Source, sources
 from experiments.reproduction.paper_rules import (
     LIGHT_LOAD_PERCENT_MAX,
     grade_latency,
-    hosts_with_highest_ratio,
     judge_growth,
     judge_ratio,
+    judged_hosts,
     latency_evidence,
     ratios_by_hosts,
 )
@@ -74,7 +74,7 @@ def _format_increases(increases: Mapping[int, float]) -> str:
 
 def _judge_ratio(points: Points) -> Finding:
     finding = judge_ratio(points, _REPLICAS)
-    hosts = hosts_with_highest_ratio(points, _REPLICAS)
+    hosts = judged_hosts(points, _REPLICAS)
     # If a CPU limits, the ratio of the peaks is that of the CPU times at the busiest hosts.
     jpaxos_us = _cpu_times_us("jpaxos")
     spaxos_us = _cpu_times_us("spaxos")

@@ -46,7 +46,7 @@ def _judge_spaxos_ratio(points: Points) -> Finding:
     with suppress(NotMeasuredError):  # A quick reproduction has no runs on Ray.
         reason += f" On Ray actors it is {format_ratio(ratio_with_backend(points, 'ray'))}."
     by_share = _ratios_by_share(points)
-    extremes = _extremes(by_share, rules.hosts_with_highest_ratio(points, _REPLICAS))
+    extremes = _extremes(by_share, rules.judged_hosts(points, _REPLICAS))
     dependence = _dependence_on_share([(share, format_ratio(ratio)) for share, ratio in extremes])
     return finding._replace(
         reason=reason,

@@ -175,7 +175,7 @@ CLAIMS = (
     _on_real_hosts("jpaxos-followers", partial(rules.judge_followers, suite=CLIENTS), CLIENTS),
     Claim(
         claim_id=f"{PREFIX}model",
-        claim="Calibrated on 3 and 5 real hosts, the model predicts the peaks of 7",
+        claim="Calibrated on 3 and 5 hosts, the model predicts the peaks of 7",
         paper=f"within {CLOSE_SHARE:.0%}",
         suites=(REPLICAS,),
         judge=_judge_model,

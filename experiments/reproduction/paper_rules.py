@@ -80,17 +80,18 @@ def ratios_by_hosts(points: Points, suite: str) -> dict[int, Bounded]:
     return ratios_by("replicas", measured(points, suite, "spaxos"), jpaxos)
 
 
-def hosts_with_highest_ratio(points: Points, suite: str) -> int:
-    """Return the number of hosts by which the main claim is judged."""
-    ratios = ratios_by_hosts(points, suite)
-    claimed_host_counts = [replicas for replicas in ratios if replicas <= CLAIMED_TO_GROW_UP_TO]
-    return max(claimed_host_counts, key=lambda replicas: ratios[replicas].value)
+def judged_hosts(points: Points, suite: str) -> int:
+    """Return the number of hosts by which the main claim is judged: the most that it is about.
+
+    It follows from the suite alone. The highest of several noisy ratios would be too high.
+    """
+    return max(hosts for hosts in ratios_by_hosts(points, suite) if hosts <= CLAIMED_TO_GROW_UP_TO)
 
 
 def judge_ratio(points: Points, suite: str) -> Finding:
     """Judge whether S-Paxos reaches up to 5 times the peak of JPaxos."""
     ratios = ratios_by_hosts(points, suite)
-    hosts = hosts_with_highest_ratio(points, suite)
+    hosts = judged_hosts(points, suite)
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=_RATIO,

@@ -20,7 +20,7 @@ def place_of_reproduction(folder: Path) -> str:
 
 def place_of_hardware(hardware: Hardware) -> str:
     """Return the place of real hosts, such as "on 12 machines", with their quota."""
-    place = "on Ray, on one machine"
+    place = "emulated on one machine"
     if hardware.machines > 1:
         place = f"on {hardware.machines} machines"
     if hardware.has_quota:

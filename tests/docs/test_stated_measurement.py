@@ -6,14 +6,14 @@ from experiments.reproduction.claim import format_ratio
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
-from experiments.reproduction.real_hosts.suites import REPLICAS
+from experiments.reproduction.real_hosts.suites import LINKS
 from tests.docs.pages import PAGES, ROOT, name_of, read, rows, section
 
 SHIPPED = shipped_measurement()
 
 
 def test_the_findings_have_its_peaks_and_ratios() -> None:
-    table = rows(section(read("explanations/findings.md"), "On real hosts"))
+    table = rows(section(read("explanations/findings.md"), "On emulated hosts"))
     peaks = peak_rows(SHIPPED.points)
     assert [list(row[-4:]) for row in table] == [
         [hosts, of_jpaxos[3].split()[0], rate.split()[0], gain]
@@ -22,7 +22,7 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
 
 
 def test_the_readme_has_its_main_ratio() -> None:
-    ratio = ratios_by_hosts(SHIPPED.points, REPLICAS)[SHIPPED.hardware.hosts_max]
+    ratio = ratios_by_hosts(SHIPPED.points, LINKS)[SHIPPED.hardware.hosts_max]
     without_interval = format_ratio(ratio._replace(ends=None))
     assert f"{without_interval} the peak" in (ROOT / "README.md").read_text(encoding="utf-8")
 

@@ -40,7 +40,7 @@ def study(points: Points) -> Source:
     ]
     fitted = [peak for peak in peaks if peak.usage]
     return Source(
-        name="Our JPaxos and S-Paxos on real hosts",
+        name="Our JPaxos and S-Paxos on emulated hosts",
         source="Our measurement with `paxoscope reproduce measured`",
         about=f"Requests of {SMALL_REQUEST_BYTES} bytes saturate the CPUs. One set of costs is "
         "fitted to the CPU time of both protocols on 3 and 5 hosts.",

@@ -98,6 +98,11 @@ def test_a_verdict_holds_for_the_whole_interval(ratio: float, share: float, verd
     assert row["evidence"].series[0].intervals == (pytest.approx((low, high)),)
 
 
+def test_the_ratio_is_judged_with_the_most_hosts_even_if_another_is_higher() -> None:
+    rows = table("replicas", (3, 5, 7), jpaxos=[100] * 3, spaxos=[200, 440, 230])
+    assert score("real-spaxos-ratio", {suites.REPLICAS: rows})["ours"].startswith("2.3 ")
+
+
 def test_an_interval_around_a_claimed_range_does_not_refute_it() -> None:
     rows = with_interval(table("replicas", (3, 7), jpaxos=[100, 105]), 0.3)
     assert score("real-jpaxos-replicas", {suites.REPLICAS: rows})["verdict"] == "undecided"
