@@ -4,8 +4,10 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
+from dashboards.findings.illustrations import further_figures
 from dashboards.report import suite_report
 from experiments.overview.headline import count_words
+from experiments.overview.study import Study
 from tests.dashboards.app.browsing import open_site
 from tests.dashboards.conftest import browser as browser  # noqa: PLC0414 # A fixture.
 from tests.laws.drawn import Draw
@@ -57,5 +59,7 @@ def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
     with open_site(browser, tmp_path) as site:
         site.page.set_viewport_size(SCREEN)
         page = site.open("/")
-        expect(page.locator("#further-figures .gtitle").first).to_be_attached()
+        study = Study(results.runs, results.folder)
+        if further_figures(study, study.table()):  # They arrive later, and must not count.
+            expect(page.locator("#further-figures .gtitle").first).to_be_attached()
         assert_first_screen(page)

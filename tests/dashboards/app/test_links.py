@@ -46,6 +46,7 @@ def test_a_run_links_to_all_points_of_its_results(
 @pytest.mark.long
 def test_the_report_link_downloads_the_report_of_the_folder(site: Site) -> None:
     page = site.open("/", folder=NAME)
+    page.get_by_role("button", name="Export", exact=True).click()
     with page.expect_download() as download:
-        page.get_by_role("link", name="Report").click()
+        page.get_by_role("menuitem", name="Report").click()
     assert download.value.suggested_filename.startswith("paxoscope-slow er")

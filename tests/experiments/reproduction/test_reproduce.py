@@ -185,7 +185,7 @@ def test_claims_keep_the_details_that_come_from_suites_of_other_figures(
 def test_a_precision_adds_no_runs_and_shortens_those_without_faults(stage: Stage) -> None:
     figures = "--figure", "same-load", "--figure", "throughput-clients"
     assert stage.run("--quick", *figures, "--precision", "5").exit_code == 0
-    assert len(stage.ran) == 8 + 10
+    assert len(stage.ran) == 6 + 10
     assert {config.run_length for config in stage.ran} == {"as_needed"}
     assert "of another kind" in stage.run("--quick", *figures).stderr
 

@@ -84,7 +84,7 @@ def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim
 
 @pytest.mark.long
 def test_a_job_measures_the_nodes_of_its_cluster_as_they_are(bed: Testbed, tmp_path: Path) -> None:
-    bed.set_limits(Limits(rate_mbit_s=20, cores=0.3))
+    bed.set_limits(Limits(rate_mbit_s=8, cores=0.3))  # On a slow machine, 0.3 cores fill no more.
     command = Command(
         *("submit", "reproduction-measured", "--quick", "--claim=real-leader-network", "--follow"),
         *("--dependencies=cluster", f"--remote-dir={bed.folder}", f"--out={tmp_path}"),
@@ -99,7 +99,7 @@ def test_a_job_measures_the_nodes_of_its_cluster_as_they_are(bed: Testbed, tmp_p
     assert ended.code == 0, ended
     hardware = summarise(tmp_path).hardware
     assert (hardware.setup, hardware.hosts_max) == (Setup.CLUSTER, 3)
-    assert (hardware.host_cores, hardware.link_mbit_s) == (0.3, 20)
+    assert (hardware.host_cores, hardware.link_mbit_s) == (0.3, 8)
     assert set(store.runs(tmp_path / suites.LINKS)["nodes"]) == {3}
     verdicts = {row["id"]: row["verdict"] for row in read_scores(tmp_path)}
     assert verdicts == {"real-leader-network": "reproduced", "real-latency": "not testable"}

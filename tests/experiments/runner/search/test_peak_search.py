@@ -15,7 +15,7 @@ from experiments.results.estimates.estimate import AT_LEAST
 from experiments.results.storage import store
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import parse
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig
 from tests.benchmarks import peaks as benchmark
 from tests.support.command import Command
 
@@ -56,7 +56,6 @@ def found(tmp_path_factory: pytest.TempPathFactory):
     return run(tmp_path_factory.mktemp("peaks"), peak=True, loads_below_peak=3)
 
 
-@pytest.mark.long
 def test_the_peaks_are_what_the_links_can_carry(found) -> None:
     assert rates(found) == pytest.approx({"jpaxos": LINK_RPS / 2, "spaxos": LINK_RPS}, rel=0.05)
     peaks = found.points[found.points["peak_role"] == "at"]
@@ -141,7 +140,7 @@ def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -
 @pytest.mark.long
 def test_the_printed_command_leads_from_a_full_window_to_the_peaks(tmp_path: Path) -> None:
     small = {"batch_bytes_max": 8192, "dissemination_batch_bytes_max": 8192}
-    results = run(tmp_path, clients=[100, 200], duration_s=8, **small)
+    results = run(tmp_path, clients=[100, 200], duration_s=8, **small, **UNPLANNED_WINDOWS)
     busiest = results.points.query("clients == 200")
     assert set(busiest["limited_by"]) == {"window", "dissemination_window"}
     arguments = ["run", str(tmp_path / "zones.toml"), "--set", "duration_s=8", *advised(results)]

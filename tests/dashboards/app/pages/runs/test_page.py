@@ -83,14 +83,14 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
     with open_site(browser, tmp_path) as site:
         page = open_page(site, figure="throughput_by_clients", rows="replicas")
         expect(page.locator("#runs-count")).to_have_text("72 rows")
-        choose(page, "Window shown", "window = 5")
+        choose(page, "Window shown", "window 5")
         page.wait_for_url("**where=window%3D5*")
         choose(page, "Horizontal axis", "Replicas")  # The rows give it up.
         page.wait_for_url(lambda url: "x_axis=replicas" in url and "rows=" not in url)
         choose(page, "Vertical scale", "logarithmic")
         page.wait_for_url("**y_scale=log*")
         page.reload()
-        expect(page.locator(".annotation-text", has_text="window = 5")).to_be_visible()
+        expect(page.locator(".annotation-text", has_text="window 5")).to_be_visible()
 
         page.get_by_role("button", name="Export the figure runs").click()
         page.get_by_role("menuitem", name="For a paper").click()
@@ -99,7 +99,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         with page.expect_download() as download:
             page.get_by_role("button", name="SVG", exact=True).click()
         image = Path(download.value.path()).read_text()
-        assert "window = 5" in image
+        assert "window 5" in image
         assert re.search(r'<svg[^>]* width="317', image)
         page.get_by_label("Column width").fill("wide")
         expect(page.get_by_role("alert").filter(has_text="such as 8.4cm")).to_be_visible()
