@@ -26,8 +26,9 @@ class Node(NamedTuple):
 
     @property
     def cores(self) -> float:
-        """The cores that it can keep busy."""
-        return min(len(self.core_ids), self.quota_cores)
+        """The cores that it can keep busy: whole ones, to which actors are pinned, or a share."""
+        cores = min(len(self.core_ids), self.quota_cores)
+        return math.floor(cores) or cores
 
     def with_equal_cores(self) -> Self:
         """Return the part of this node that hosts may use."""

@@ -20,14 +20,14 @@ _described: dict[str, Node] = {}
 """By the id of a node, which Ray never gives to another."""
 
 
-async def describe(nodes: Mapping[str, RayNode]) -> dict[str, Node]:
+async def describe(nodes: Mapping[str, RayNode], timeout_s: float = TIMEOUT_S) -> dict[str, Node]:
     """Return the hardware of nodes by their ids. Each is asked only once. Raise ClusterError."""
     unknown = [node_id for node_id in nodes if node_id not in _described]
     places = [NodeAffinitySchedulingStrategy(node_id, soft=False) for node_id in unknown]
     task = ray.remote(_this_ray_node)
     calls = [task.options(scheduling_strategy=place, num_cpus=0).remote() for place in places]
     try:
-        answers: list[Node] = await asyncio.to_thread(ray.get, calls, timeout=TIMEOUT_S)
+        answers: list[Node] = await asyncio.to_thread(ray.get, calls, timeout=timeout_s)
     except RayError as error:
         reason = str(error).strip().rpartition("\n")[2]
         advice = f"see `ray status`, and {OTHER_CODE_ADVICE}"

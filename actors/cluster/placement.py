@@ -181,7 +181,7 @@ class PlacementGroups:
         per_host = self._config.cores_per_host
         if not per_host or len(nodes) == 1:  # With one node, there is no choice.
             return {name: node.cpus - hosts_on[name] for name, node in nodes.items()}
-        described = await node_survey.describe(nodes)
+        described = await node_survey.describe(nodes, PLACE_TIMEOUT_S / 2)
         return {name: node.cores - per_host * hosts_on[name] for name, node in described.items()}
 
     async def _reserve(

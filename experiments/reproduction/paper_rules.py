@@ -83,7 +83,7 @@ def ratios_by_hosts(points: Points, suite: str) -> dict[int, Bounded]:
 def judged_hosts(points: Points, suite: str) -> int:
     """Return the number of hosts by which the main claim is judged: the most that it is about.
 
-    It follows from the suite alone. The highest of several noisy ratios would be too high.
+    It does not depend on the results. The highest of several noisy ratios would be too high.
     """
     return max(hosts for hosts in ratios_by_hosts(points, suite) if hosts <= CLAIMED_TO_GROW_UP_TO)
 

@@ -52,6 +52,12 @@ def test_pods_with_cores_of_their_own_add_up() -> None:
     assert (found.hosts_max, found.cores) == (9, 24)
 
 
+def test_the_rest_of_a_core_holds_no_further_actor() -> None:
+    pods = [pod._replace(quota_cores=2.5) for pod in machines(4, 16)]
+    found = hardware.on_nodes(pods, Setup.CLUSTER)
+    assert (found.hosts_max, found.client_actors_apart) == (3, 2)
+
+
 def test_a_spare_machine_makes_no_difference() -> None:
     assert cluster(30).differences(cluster(29)) == []
     assert "hosts_max" in cluster(12).differences(cluster(11))

@@ -75,7 +75,7 @@ class SpreadingScheduler(Scheduler):
             for name, box in self._boxes.items()
         }
 
-    async def _describe(self, nodes: Mapping[str, RayNode]) -> dict[str, Node]:
+    async def _describe(self, nodes: Mapping[str, RayNode], _timeout_s: float) -> dict[str, Node]:
         return {name: self._boxes[name].node for name in nodes}
 
     def _make(self, bundles: list[object], **options: Any) -> Group:
