@@ -31,6 +31,7 @@ from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
 from actors.cluster.run_actors import drain_timeout_s
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
 from actors.faults.schedule import FaultSchedule
+from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import client_range
@@ -263,7 +264,14 @@ class Cluster:
                 reason = f"{client} still has outstanding requests after the run"
                 if conflict := timeout_conflict(self._config):
                     reason += f"; {conflict}"
-                raise ClusterError(f"the service never recovered: {reason}")
+                raise ClusterError(f"{NEVER_RECOVERED}: {await self._excess() or reason}")
+
+    async def _excess(self) -> str:
+        """Return the `excess_of_crashes` among the hosts as they are now."""
+        replicas = self._group.with_role("replica")
+        recovered = await self._group.call_all(replicas, "wait_recovered", 0.0)
+        recovering = sum(not has_recovered for has_recovered in recovered.values())
+        return excess_of_crashes(self._config, up=len(recovered), recovering=recovering)
 
     async def _end_load_when(self, is_enough: EnoughRule, loaded_s: float) -> None:
         """Poll the latencies of the clients, and end the load as soon as `is_enough` says so."""

@@ -12,6 +12,7 @@ from collections.abc import Callable
 import numpy as np
 
 from actors.faults.schedule import FaultSchedule
+from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.loading import loading_failure
@@ -132,7 +133,11 @@ def _settle(system: System, *, has_faults: bool) -> None:
     if system.settle(settle_s):
         return
     reason = f"{_describe_unfinished_work(system)} {settle_s:g} s after the load"
-    if conflict := timeout_conflict(config):
+    statuses = system.statuses.values()
+    recovering = sum(status.is_recovering for status in statuses)
+    if excess := excess_of_crashes(config, up=len(statuses), recovering=recovering):
+        reason = f"{NEVER_RECOVERED}: {excess}"
+    elif conflict := timeout_conflict(config):
         reason += f"; {conflict}: raise it"
     elif not has_faults and system.statuses[0].view:  # A view change, although nothing failed.
         reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
@@ -200,7 +205,7 @@ def _describe_unfinished_work(system: System) -> str:
     waiting = sum(clients.outstanding for clients in system.clients)
     if not waiting:
         return "a replica lags behind"
-    return f"the service never recovered: {waiting} requests are still unanswered"
+    return f"{NEVER_RECOVERED}: {waiting} requests are still unanswered"
 
 
 def describe_failure(error: Exception) -> str:

@@ -28,6 +28,10 @@ class SystemCluster(Cluster):
     async def _settle(self) -> None:
         """Do nothing: no replicas are compared."""
 
+    async def _excess(self) -> str:
+        """Return nothing, because the quorums of a real system are not known."""
+        return ""
+
     async def measurements(self) -> RunMetrics:
         """Return what was measured, with the most frequent error, and the logs if it is unsafe."""
         measured = await super().measurements()

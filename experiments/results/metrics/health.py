@@ -18,6 +18,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from actors.faults.tolerance import NEVER_RECOVERED
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
 from experiments.results.metrics.window_latency import histogram, window_bins
@@ -76,7 +77,7 @@ def outage(config: RunConfig, tables: Tables, frequent_error: str = "") -> str:
         return ""
     span = f"{gap.length_s:.1f} s of {config.duration_s:g} s"
     if gap.is_last:
-        observed = f"{gap.words} in the last {span}, so the service never recovered"
+        observed = f"{gap.words} in the last {span}, so {NEVER_RECOVERED}"
     else:
         observed = f"{gap.words} for {span}"
     error = f"the most frequent error was {frequent_error}" if frequent_error else ""
