@@ -18,6 +18,7 @@ from actors.checker.failures import describe_failure, describe_stall
 from actors.checker.faults import FAULTS_S, FaultScheduler
 from actors.checker.groups import partition
 from actors.checker.history import History
+from actors.checker.leader_search import LeaderSearch
 from actors.checker.memory import memory, memory_during_fault
 from actors.checker.nemesis import FaultGenerator
 from actors.checker.progress import availability, leadership, liveness
@@ -84,6 +85,7 @@ class CaseRun:
         self._fault_scheduler.begin(skipped_faults)
         self._inspector = JournalInspector(system)
         self._inspector.begin()
+        self._leader_search = LeaderSearch(system)
         self._healed_at_s = 0.0
         self._stall: str | None = None
         """What the system has waited for in phase 3, if the clients did not get their replies."""
@@ -110,7 +112,7 @@ class CaseRun:
         """Return the description of each fault, by its number."""
         return [fault.description for fault in self._nemesis.faults]
 
-    def coverage(self, *, has_groups: bool) -> Counter[str]:
+    def coverage(self) -> Counter[str]:
         """Return how often the run has reached each kind of event."""
         tally: Counter[str] = Counter(requests=self._system.completed)
         for replica in self._system.replicas.values():
@@ -120,7 +122,7 @@ class CaseRun:
             tally["views started"] += int(counts.get("views_begun", 0))
             tally["ids ordered twice"] += int(counts.get("ids_repeated", 0))
         tally["local reads"] = int(self._system.reads.sum())
-        tally["cases with groups"] = int(has_groups)
+        tally["cases with groups"] = int(self._config.group_count > 1)
         tally["restarts"] = self._nemesis.restarts
         tally["crashes"] = self._crashes
         finished = self._fault_scheduler.attacks_finished
@@ -220,9 +222,12 @@ class CaseRun:
         goals = self._system.acknowledged + REPLIES_AFTER_FAULTS + 1
         for client_actor in self._system.clients:
             cast(RecordedClients, client_actor).end_after(goals)
-        return self._world.wait(
-            lambda: all(self._system.acknowledged >= goals), RECOVERY_DEADLINE_S, STEP_S
-        )
+
+        def have_finished() -> bool:
+            self._leader_search.observe()
+            return all(self._system.acknowledged >= goals)
+
+        return self._world.wait(have_finished, RECOVERY_DEADLINE_S, STEP_S)
 
     # --- 4. All replicas ---
 
@@ -311,6 +316,7 @@ class CaseRun:
         whole = self._history_of_all_groups(histories)
         gap_s = _InSuspectTimeouts.GAP_BETWEEN_REPLIES * self._config.suspect_timeout_ms / 1e3
         yield from availability(whole, flow.since_s, flow.until_s, gap_s)
+        yield from self._leader_search.violations
         yield from self._inspector.violations
         yield from self._recorder.violations
 

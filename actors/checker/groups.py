@@ -32,10 +32,15 @@ from actors.simulation.process import DrainObserver, Process, WriteState
 class GroupsRecorder(Recorder):
     """Records a history for each group. Its own `history` has only what all clients saw."""
 
-    def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, config: WorkloadConfig, clock: Callable[[], float], *, varies_snapshots: bool = False
+    ) -> None:
         super().__init__(config, clock)
         self._groups = groups_of(config)
-        self._recorders = [Recorder(group.member_config(), clock) for group in self._groups]
+        self._recorders = [
+            Recorder(group.member_config(), clock, varies_snapshots=varies_snapshots)
+            for group in self._groups
+        ]
 
     def record_sent(self, message: Message) -> None:
         """Record a message of a client actor."""

@@ -22,7 +22,7 @@ from typing import cast
 
 from actors.checker.monitor import LogStep, Monitor, Proposal
 from actors.checker.raft_specification import RaftSpecification
-from actors.checker.specification import ReplicatedLogSpecification
+from actors.checker.specification import VOUCHING, Rejoin, ReplicatedLogSpecification
 from actors.protocols.config import ReadsFrom, WorkloadConfig
 from actors.protocols.log.durable_state import (
     AcceptRecord,
@@ -45,12 +45,14 @@ from actors.protocols.messages import (
     PrepareOk,
     Propose,
     ReadIndex,
+    RecoveryResponse,
     Replies,
     RequestVote,
     VoteGranted,
     VoteWithEntries,
 )
 from actors.protocols.node import Effect, Send
+from actors.protocols.quorums import bits
 from actors.protocols.raft.entries import term_of, value_of
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.spaxos.batch_ids import decode_ids
@@ -87,6 +89,19 @@ class _Incarnation:
     """The first instance whose decision is not recorded yet."""
     unsynced: deque[Propose | None] = field(default_factory=deque)
     """For each promise and vote that waits for the disk, the proposal that goes ahead of it."""
+    responders: set[tuple[ReplicaId, int]] = field(default_factory=set)
+    """The replicas whose responses to its recovery have arrived, each with its incarnation."""
+
+    def note_responses(self) -> None:
+        """Fill `responders` from now on."""
+        handle = self.ordering._handlers[RecoveryResponse]
+
+        def note(sender: ReplicaId, response: RecoveryResponse, now: float) -> None:
+            if response.epoch == self.ordering.journal.epoch:
+                self.responders.add((sender, response.epochs[sender]))
+            handle(sender, response, now)
+
+        self.ordering._handlers[RecoveryResponse] = note
 
 
 class PaxosMonitor(Monitor):
@@ -125,6 +140,7 @@ class PaxosMonitor(Monitor):
             journal.observer = partial(self._note_step, watched)
         if ordering.is_recovering:
             self.steps.append(LogStep(self._clock(), host, StartRecord(journal.epoch)))
+            watched.note_responses()
         elif not (process.has_sent or process.disk.records):
             # Earlier incarnations have neither sent nor stored anything, so their steps are undone.
             self.steps = [step for step in self.steps if step.host != host]
@@ -180,7 +196,7 @@ class PaxosMonitor(Monitor):
         no message has revealed them.
         """
         if not watched.has_joined:
-            watched.has_joined = not watched.ordering.is_recovering
+            self._observe_recovery(watched, effects)
         for effect in effects:
             if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
                 self._note_message(watched, effect.message)
@@ -193,6 +209,20 @@ class PaxosMonitor(Monitor):
             for instance in range(first, log.first_undecided):
                 self.steps.append(self._decision(watched.host, instance, log.entry(instance)))
             watched.decided = log.first_undecided
+
+    def _observe_recovery(self, watched: _Incarnation, effects: Sequence[Effect]) -> None:
+        """Record what a replica vouches for while it recovers, or else that it has rejoined."""
+        host, epoch = watched.host, watched.ordering.journal.epoch
+        if watched.ordering.is_recovering:
+            for effect in effects:
+                if isinstance(effect, Send) and isinstance(effect.message, VOUCHING):
+                    self.steps.append(LogStep(self._clock(), host, effect.message))
+            return
+        watched.has_joined = True
+        if self._config.crash_model == "epoch" and epoch > 1:
+            known = watched.ordering.known_incarnation
+            current = bits(other for other, number in watched.responders if number >= known(other))
+            self.steps.append(LogStep(self._clock(), host, Rejoin(current)))
 
     def _decision(self, host: ReplicaId, instance: Instance, entry: Entry) -> LogStep:
         return LogStep(self._clock(), host, LearnRecord(instance, entry.value))

@@ -23,7 +23,7 @@ from actors.protocols.types import Instance, View
 
 SEEDS_MAX = 20_000
 """The number of cases after which the search for one mutant gives up."""
-HUNT_S = 180.0
+HUNT_S = 600.0
 """The CPU time after which the search for one mutant gives up."""
 
 # Values for the argument `protocols` of `mutant`. They are tuples, so they can be joined with `+`.

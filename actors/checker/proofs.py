@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 
 from actors.checker.history import ExecutionLog, History, Invocation, Response
 from actors.checker.monitor import LogStep
+from actors.checker.specification import Rejoin
 from actors.checker.tags import Request
 from actors.checker.violations import Fact, Violation, proof_of
 from actors.protocols.groups.group import Group
@@ -97,7 +98,7 @@ def facts_of_wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) ->
     """Return the last of `steps`, which a specification forbids for `reason`, with its context.
 
     The context is the votes and the skip in the same instance, and the latest promise of the same
-    replica. If the wrong step is a vote, the latest promises of all replicas are included.
+    replica. For a vote or a rejoin, the latest promises of all replicas are included.
     """
     *earlier, wrong = steps
     instance = _instance_of(wrong, reason)
@@ -116,8 +117,8 @@ def facts_of_wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) ->
                     promises[step.host] = step
             case PromiseRecord() | StartRecord():
                 promises[step.host] = step
-    is_vote = isinstance(wrong.record, AcceptRecord | AcceptNoOpsRecord)
-    relevant = [step for step in promises.values() if is_vote or step.host == wrong.host]
+    concerns_all = isinstance(wrong.record, AcceptRecord | AcceptNoOpsRecord | Rejoin)
+    relevant = [step for step in promises.values() if concerns_all or step.host == wrong.host]
     return list(_describe_steps([*relevant, *votes[-VOTES_MAX:], wrong]))
 
 
@@ -183,8 +184,17 @@ def _describe_steps(steps: Sequence[LogStep]) -> Iterator[Fact]:
             case StartRecord():
                 text = "restarts without its votes"
             case other:
-                text = f"{'sends' if isinstance(other, Message) else 'stores'} {outline(other)}"
+                text = _describe_other(other)
         yield Fact(step.at_s, f"replica {step.host} {text}", step.host)
+
+
+def _describe_other(step: object) -> str:
+    if isinstance(step, Rejoin):
+        others = [
+            host for host in range(step.responders.bit_length()) if step.responders >> host & 1
+        ]
+        return f"rejoins with current responses of replicas {others}"
+    return f"{'sends' if isinstance(step, Message) else 'stores'} {outline(step)}"
 
 
 def _name_value(value: bytes) -> str:

@@ -1,5 +1,6 @@
 """Records what a replica executes, by a wrapper around its service."""
 
+import zlib
 from collections.abc import Callable, Iterator
 from typing import NamedTuple, cast
 
@@ -18,7 +19,15 @@ from actors.protocols.request_batch import (
 from actors.protocols.types import RemoteProtocolError, ReplicaId
 from actors.simulation.process import WriteState
 
-_SNAPSHOT_DECODER = msgspec.msgpack.Decoder(tuple[bytes, list[bytes]])
+
+class _Snapshot(msgspec.Struct, array_like=True, omit_defaults=True):
+    state: bytes
+    commands: list[bytes]
+    is_reversed: bool = False
+    """Whether the last command comes first."""
+
+
+_SNAPSHOT_DECODER = msgspec.msgpack.Decoder(_Snapshot)
 
 
 class _ReplacedLog(NamedTuple):
@@ -73,14 +82,19 @@ class RecordedService:
         """Return the state and the commands that led to it."""
         text = f"takes a snapshot of {len(self.commands)} requests"
         self._last_snapshot = Fact(self._clock(), text)
-        return msgspec.msgpack.encode((self.state(), self.commands))
+        return msgspec.msgpack.encode(self._snapshot())
+
+    def _snapshot(self) -> _Snapshot:
+        return _Snapshot(self.state(), self.commands)
 
     def restore(self, snapshot: bytes) -> None:
         """Install state and commands. Raises RemoteProtocolError if this is not a snapshot."""
         try:
-            state, commands = _SNAPSHOT_DECODER.decode(snapshot)
+            decoded = _SNAPSHOT_DECODER.decode(snapshot)
         except msgspec.MsgspecError as error:
             raise RemoteProtocolError(f"not a snapshot with its commands: {error}") from error
+        state = decoded.state
+        commands = decoded.commands[::-1] if decoded.is_reversed else decoded.commands
         now = self._clock()
         how = "restarts from a checkpoint" if now == self._started_s else "installs a snapshot"
         self._restores.append(Fact(now, f"{how} of {len(commands)} requests"))
@@ -140,3 +154,14 @@ class RecordedService:
             yield ExecutionLog(
                 host, incarnation, commands, moments, times_s=times_s, is_replaced=True
             )
+
+
+class VaryingService(RecordedService):
+    """A service whose snapshots of one state differ in their order, like those of a pickled set."""
+
+    has_canonical_snapshots = False
+
+    def _snapshot(self) -> _Snapshot:
+        if zlib.crc32(repr(self._clock()).encode()) % 2:
+            return super()._snapshot()
+        return _Snapshot(self.state(), self.commands[::-1], is_reversed=True)

@@ -7,12 +7,13 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 
 from actors.checker.history import ExecutionLog, History, Invocation, Moment, Response
 from actors.checker.monitor import Monitor
-from actors.checker.recorded_service import RecordedService
+from actors.checker.recorded_service import RecordedService, VaryingService
 from actors.checker.specifications import find_monitor
 from actors.checker.tags import Request, TaggedWorkload, request_of
 from actors.checker.violations import Fact
 from actors.protocols.clients.arrivals import ClosedLoop
 from actors.protocols.clients.client_pool import ClientPool
+from actors.protocols.clients.router import Router
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.groups.group import Group
 from actors.protocols.groups.nodes import routing_type
@@ -34,7 +35,9 @@ from actors.simulation.process import DrainObserver, Process, WriteState
 class Recorder:
     """Records the history of a run. `clock` returns the simulated time in seconds."""
 
-    def __init__(self, config: WorkloadConfig, clock: Callable[[], float]) -> None:
+    def __init__(
+        self, config: WorkloadConfig, clock: Callable[[], float], *, varies_snapshots: bool = False
+    ) -> None:
         self.silent_hosts: set[ReplicaId] = set()
         """Hosts that have not served a client since they were added to this set."""
         self.reads: set[Request] = set()
@@ -50,6 +53,7 @@ class Recorder:
         """The service of each incarnation, by host."""
         self._protocol = PROTOCOLS.find(config.protocol)
         self._monitor: Monitor | None = None
+        self._service_type = VaryingService if varies_snapshots else RecordedService
 
     # --- Clients ---
 
@@ -84,7 +88,7 @@ class Recorder:
     def service(self, host: ReplicaId, group: int = 0) -> RecordedService:
         """Create the service for a new incarnation of a replica, in the only group."""
         assert not group, group
-        recorded = RecordedService(self._create_service(), lambda: self._moment, self._clock)
+        recorded = self._service_type(self._create_service(), lambda: self._moment, self._clock)
         self._services[host].append(recorded)
         return recorded
 
@@ -159,6 +163,13 @@ class RecordedClients(ClientPool):
         """Return the hosts that `ask_again` reaches: those of the groups that were used last."""
         groups = {*self._requests.groups[self._share].tolist()}
         return {host for number in groups for host in Group(number, self._config).hosts}
+
+    def tried_leader(self) -> ReplicaId | None:
+        """Return the host at which waiting clients seek the leader, until it has replied."""
+        router = self._router
+        if isinstance(router, Router) and router._leader_choice.is_switching:
+            return router._leader_choice.leader if router._waits_for_leader.any() else None
+        return None
 
     def end_after(self, requests: U32s) -> None:
         """Stop each client after a total number of requests."""

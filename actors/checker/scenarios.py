@@ -17,6 +17,7 @@ from actors.checker.nemesis.general import GENERAL
 from actors.checker.recorder import Recorder
 from actors.checker.settings import draw_config
 from actors.checker.violations import worst_first
+from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator, gc_disabled
@@ -76,8 +77,8 @@ class Case(NamedTuple):
     @property
     def has_groups(self) -> bool:
         """Whether the case runs several groups (Multi-Raft) instead of a single log."""
-        draws_groups = self.scenario in CATALOGUE and "groups" in CATALOGUE[self.scenario].settings
-        return draws_groups and PROTOCOLS.find(self.protocol).can_form_groups
+        _, _, config = _draw_settings(self)
+        return config.group_count > 1
 
 
 class Outcome(NamedTuple):
@@ -99,16 +100,22 @@ def run_case(case: Case, log: Log | None = None, recording: Recording | None = N
     except Exception as error:  # A replica cannot be created.
         return Outcome([describe_failure(error, case.protocol)], faults=[], coverage=Counter())
     problems = worst_first(run.execute())
-    return Outcome(problems, run.faults(), run.coverage(has_groups=case.has_groups))
+    return Outcome(problems, run.faults(), run.coverage())
+
+
+def _draw_settings(case: Case) -> tuple[random.Random, str, WorkloadConfig]:
+    """Return the source of all further draws, the name of the scenario, and the settings."""
+    # Seed 7 is a different case for each protocol and number of replicas.
+    rng = random.Random(f"{case.seed} {case.protocol} {case.replicas} {case.scenario}")  # noqa: S311 - reproducible by design.
+    name = _draw_scenario(rng) if case.scenario == "all" else case.scenario
+    settings = CATALOGUE[name].settings
+    return rng, name, draw_config(case.seed, case.protocol, case.replicas, settings, rng)
 
 
 def _set_up(case: Case, log: Log | None, recording: Recording | None) -> CaseRun:
     """Draw the settings, the network and the faults of a case."""
-    # Seed 7 is a different case for each protocol and number of replicas.
-    rng = random.Random(f"{case.seed} {case.protocol} {case.replicas} {case.scenario}")  # noqa: S311 - reproducible by design.
-    name = _draw_scenario(rng) if case.scenario == "all" else case.scenario
+    rng, name, config = _draw_settings(case)
     scenario = CATALOGUE[name]
-    config = draw_config(case.seed, case.protocol, case.replicas, scenario.settings, rng)
     # Encoding every message tests that it fits a frame, but is slow. So only some cases do.
     is_encoded = case.seed % 16 == 0 or scenario.is_encoded
     world = Simulator(
@@ -120,7 +127,7 @@ def _set_up(case: Case, log: Log | None, recording: Recording | None) -> CaseRun
         messages=PROTOCOLS.find(case.protocol).messages,
     )
     recorder_type = Recorder if config.group_count == 1 else GroupsRecorder
-    recorder = recorder_type(config, lambda: world.now)
+    recorder = recorder_type(config, lambda: world.now, varies_snapshots=scenario.varies_snapshots)
     system = System(config, world=world, recorder=recorder)
     nemesis = FaultGenerator(system, name, rng)
     return CaseRun(system, recorder, nemesis, case.requests, case.skipped_faults)

@@ -171,6 +171,24 @@ GROUPS = {
 TWO_GROUPS = {"groups": lambda config: 2 if _can_form_groups(config) else 1}
 """Settings for two groups on all hosts, if the protocol can form groups."""
 
+SWARM: Settings = {
+    "crash_model": CRASH_MODELS,
+    "suspect_timeout_ms": (30, 60, 120, 400),
+    "heartbeat_interval_ms": lambda config: (15, config.suspect_timeout_ms / 2),
+    "client_timeout_ms": (20, 40, 80, 200),
+    "frame_bytes_max": (1000, 3000, 16 << 20),
+    "batch_bytes_max": lambda config: _fitting_a_frame(config, 20, 90, 65507),
+    "dissemination_batch_bytes_max": lambda config: _fitting_a_frame(config, 50, 200, 65507),
+    "journal_bytes_max": (1, 500, 5000, 1 << 20),
+    "kv_keys": (1, 3, 8),
+    "kv_get_fraction": (0.0, 0.5, 0.95),
+    "reads_from": lambda config: _any_reads(config) if config.service == "kv" else "log",
+    "regions": ("", "aws-2021"),
+    "group_replicas": lambda config: (0, 0, 3, config.replicas) if _can_form_groups(config) else 0,
+    "groups": GROUPS["groups"],
+}
+"""Settings of which each is drawn independently of the others, as far as they are valid."""
+
 
 def draw_config(
     seed: int, protocol: str, replicas: int, changes: Settings, rng: random.Random
@@ -196,6 +214,10 @@ def _draw_value(setting: object, config: WorkloadConfig, rng: random.Random) -> 
     if isinstance(setting, tuple):
         return rng.choice(setting)
     return setting
+
+
+def _fitting_a_frame(config: WorkloadConfig, *sizes_bytes: int) -> tuple[int, ...]:
+    return tuple(size for size in sizes_bytes if 3 * size <= config.frame_bytes_max)
 
 
 def _can_form_groups(config: WorkloadConfig) -> bool:
@@ -267,6 +289,13 @@ def backpressure_network(rng: random.Random) -> Network:
     """
     network = any_network(rng, back_pressure=True)
     network.coalesced_delivery = rng.choice((0.0, 0.5, 0.5, 0.5))
+    return network
+
+
+def swarm_network(rng: random.Random) -> Network:
+    """Draw any network, with or without backpressure. Late messages may all survive a restart."""
+    network = any_network(rng, back_pressure=rng.random() < 0.3)
+    network.delivery_after_restart = rng.choice((0.0, 0.3, 1.0))
     return network
 
 

@@ -11,6 +11,7 @@ step breaks. A set of replicas is an int with one bit for each.
 
 from collections import defaultdict
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from actors.protocols.log.durable_state import (
     AcceptRecord,
@@ -21,22 +22,39 @@ from actors.protocols.log.durable_state import (
     StartRecord,
 )
 from actors.protocols.messages import (
+    Accept,
     Accepted,
+    Alive,
     Lease,
     Message,
     Prepare,
     PrepareOk,
     Propose,
     ReadIndex,
+    RecoveryResponse,
     Replies,
 )
 from actors.protocols.quorums import Quorums, bits
+from actors.protocols.spaxos.messages import BatchAck, BatchStatus
 from actors.protocols.types import Instance, ReplicaId, View, leader_of
 
 LEASE_SHARE = 0.8
 """The share of a lease that a leader relies on."""
 NEVER = 1 << 62
 """The promise of a replica that has forgotten its votes. It casts none until it rejoins."""
+
+VOUCHING = (
+    *(Prepare, PrepareOk, Propose, Accept, Lease, ReadIndex),
+    *(Alive, RecoveryResponse, BatchAck, BatchStatus),
+)
+"""The messages by which others rely on what their sender knows or stores."""
+
+
+class Rejoin(NamedTuple):
+    """A replica ends its recovery."""
+
+    responders: int
+    """The others that have responded, and have not restarted since as far as it knows."""
 
 
 class ReplicatedLogSpecification:
@@ -64,8 +82,15 @@ class ReplicatedLogSpecification:
         """The lowest view in which each instance was decided."""
         self._first_undecided: Instance = 0
 
-    def broken_by(self, replica: ReplicaId, step: AnyRecord | Message, at_s: float = 0.0) -> str:
+    def broken_by(
+        self, replica: ReplicaId, step: AnyRecord | Message | Rejoin, at_s: float = 0.0
+    ) -> str:
         """Apply a step of a replica. Return the first rule that it breaks, or an empty string."""
+        if isinstance(step, Rejoin):
+            is_quorum = self._quorums.can_promise(step.responders)
+            return "" if is_quorum else "rejoins without a quorum of current responses"
+        if isinstance(step, VOUCHING) and self._promised[replica] == NEVER:
+            return f"sends {type(step).__name__} before it has recovered"
         if isinstance(step, Message):
             return next(self._apply_message(replica, step, at_s), "")
         return next(self._apply_record(replica, step), "")
@@ -109,7 +134,7 @@ class ReplicatedLogSpecification:
             case Propose(view, instance, value):
                 yield from self._propose(replica, instance, view, value)
             case ReadIndex(_, end):
-                if self._promised[replica] == NEVER or end < self._end_of_votes(replica):
+                if end < self._end_of_votes(replica):
                     yield f"reports that its log ends at instance {end}, but has voted beyond it"
             case Lease(view) if replica != self._leader_of(view):
                 if view < self._promised[replica]:

@@ -254,19 +254,21 @@ class PreVoteOk(Message, frozen=True, tag=58):
 class SnapshotQuery(Message, frozen=True, omit_defaults=True, tag=40):
     """Requests so many `chunks` from byte `offset` on.
 
-    The snapshot is the one after `batches` batches, or any (0).
+    The snapshot is the one with this `checksum` after `batches` batches, or any (0).
     """
 
     batches: int
     offset: int
     chunks: int = 1
+    checksum: int = 0
 
 
 class SnapshotChunk(Message, frozen=True, omit_defaults=True, tag=41):
     """A part of a snapshot of `total_bytes`, from byte `offset` on.
 
     The snapshot covers all instances below `instance`, and `batches` batches. Nothing in it was
-    decided in a view above `view`. If it `is_from_leader`, its sender leads that view.
+    decided in a view above `view`. If it `is_from_leader`, its sender leads that view. `checksum`
+    is that of the whole snapshot.
     """
 
     view: View
@@ -276,6 +278,7 @@ class SnapshotChunk(Message, frozen=True, omit_defaults=True, tag=41):
     total_bytes: int
     part: bytes
     is_from_leader: bool = False
+    checksum: int = 0
 
 
 class RecoveryQuery(Message, frozen=True, tag=42):

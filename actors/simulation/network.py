@@ -7,11 +7,12 @@ TCP connection does. `Network` holds the faults, which may be changed while the 
 
 import math
 import random
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import product
 from typing import Literal
 
+from actors.protocols.messages import Message
 from actors.protocols.types import NodeId
 
 DelayShape = Literal["uniform", "exponential", "long_tailed"]
@@ -19,6 +20,9 @@ TAIL_MAX = 100.0
 """The longest "long_tailed" delay, in multiples of the range between the two bounds."""
 
 Pair = tuple[NodeId, NodeId]
+
+Filter = Callable[[Pair, Message, Sequence[float]], Sequence[float]]
+"""Gets a link, a message and the delay of each of its copies, and returns other delays."""
 
 
 # Each maps a uniform draw from [0, 1) to its distribution. The formulas are those of
@@ -60,6 +64,8 @@ class Network:
     """Pairs (sender, receiver) whose messages are lost."""
     slowed_s: dict[Pair, float] = field(default_factory=dict)
     """Additional delay by pair (sender, receiver)."""
+    filters: list[Filter] = field(default_factory=list)
+    """Each message between two hosts passes them in turn."""
 
     def partition(
         self, one: Iterable[NodeId], other: Iterable[NodeId], *, one_way: bool = False
@@ -82,6 +88,7 @@ class Network:
     def heal(self) -> None:
         """Remove all faults. From now on each message arrives once."""
         self.reconnect()
+        self.filters.clear()
         self.loss = self.duplication = self.reordering = 0.0
 
 
@@ -96,7 +103,7 @@ class NetworkPath:
         self._keeps_order = network.in_order > 0 and rng.random() < network.in_order
         self._last_arrival = 0.0
 
-    def delays_s(self, now: float) -> tuple[float, ...]:
+    def delays_s(self, now: float) -> Sequence[float]:
         """Return the delay of each copy of a message sent now: none, one or two."""
         network = self._network
         if network.cut and self._pair in network.cut:

@@ -361,11 +361,15 @@ class Simulator:
             # The decoder takes a frame, which is an array of messages.
             (message,), _ = self._decoder.decode(bytes([ARRAY_OF_ONE]) + encoded)
         routes, order, deliver = sender.routes, self._order, self._deliver
+        filters = self.network.filters
         for address in effect.to:
             receiver, path = routes.get(address) or self._route(sender, address)
             # One delay for each copy that arrives: none if the message is lost. Within a host there
             # is no path, and no delay.
             delays_s = path.delays_s(now) if path else (0.0,)
+            if path and filters:
+                for apply in filters:
+                    delays_s = apply((sender.address, address), message, delays_s)
             if not delays_s and type(message) is self.never_lost:
                 delays_s = (self.network.delay_min_s,)
             if self._recording is not None:

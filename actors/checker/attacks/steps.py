@@ -319,7 +319,7 @@ class AttackSteps:
 
     def _grows(self, host: ReplicaId, measure: Callable[[ReplicaNode], float]) -> Condition:
         """Wait until `measure` of a replica is larger than when the wait began."""
-        return _rises(lambda: measure(replica) if (replica := self._replica(host)) else None)
+        return rises(lambda: measure(replica) if (replica := self._replica(host)) else None)
 
     def _installs_snapshot(self, host: ReplicaId) -> Condition:
         return self._grows(host, lambda replica: replica.counts().get("snapshots_installed", 0))
@@ -332,19 +332,19 @@ class AttackSteps:
 
     def _is_sent(self, kind: type[Message]) -> Condition:
         """Wait until a message of this type is sent."""
-        return _rises(lambda: self._world.sent[kind])
+        return rises(lambda: self._world.sent[kind])
 
 
-def _rises(measure: Callable[[], float | None]) -> Condition:
+def rises(measure: Callable[[], float | None]) -> Condition:
     """Wait until `measure` returns more than its first value. A result of None is ignored."""
     seen: list[float] = []
 
-    def rises() -> bool:
+    def has_risen() -> bool:
         if (value := measure()) is not None:
             seen.append(value)
         return bool(seen) and seen[-1] > seen[0]
 
-    return rises
+    return has_risen
 
 
 def _direction(one_way: bool) -> str:

@@ -9,12 +9,13 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors.checker.mutant import BOTH, RAFT, SPAXOS, mutant
+from actors.protocols.clients.router import Router
 from actors.protocols.log.burst import Burst
 from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.postponed import Postponed
 from actors.protocols.log.retention import Retention
 from actors.protocols.log.retransmission import Retransmitter
-from actors.protocols.log.snapshot_transfer import SnapshotTransfer
+from actors.protocols.log.snapshot_transfer import SnapshotId, SnapshotTransfer
 from actors.protocols.messages import LogTruncated, Message, SnapshotChunk
 from actors.protocols.spaxos.backlog import Backlog
 from actors.protocols.spaxos.fetching import Fetcher
@@ -44,10 +45,10 @@ def snapshot_without_its_leader(
 
 
 @mutant(SnapshotTransfer._reset, "transfers", protocols=BOTH + RAFT)
-def chunks_of_two_snapshots(self: SnapshotTransfer, batches: int) -> None:
+def chunks_of_two_snapshots(self: SnapshotTransfer, expected: SnapshotId) -> None:
     """Chunks that have overtaken others are kept for the snapshot of the next source."""
     early = dict(self._early)
-    chunks_of_two_snapshots.original(self, batches)
+    chunks_of_two_snapshots.original(self, expected)
     self._early = early
 
 
@@ -59,6 +60,13 @@ def same_holder_asked_again(
     heard = [holder for holder in holders if holder not in self._peers.suspects(now)]
     receiver: NodeId = same_holder_asked_again.original(self, key, (heard or holders)[:1], now)
     return receiver
+
+
+@mutant(Router._leader_timeout_s, "crash", replicas=(5,))
+def dead_host_awaited(self: Router) -> float:
+    """Clients that look for the leader wait for twenty timeouts at a dead host."""
+    timeout_s: float = dead_host_awaited.original(self)
+    return 20 * timeout_s if self._leader_choice.is_switching else timeout_s
 
 
 # --- Memory and work ------------------------------------------------------------------------------

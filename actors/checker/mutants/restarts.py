@@ -24,12 +24,13 @@ from actors.protocols.log.durable_state import (
 )
 from actors.protocols.log.log import Log
 from actors.protocols.log.recovery import Recovery, RejoinCondition
-from actors.protocols.log.snapshot_transfer import SnapshotTransfer, StateSnapshot
+from actors.protocols.log.snapshot_transfer import SnapshotId, SnapshotTransfer, StateSnapshot
 from actors.protocols.messages import CatchUpQuery, PrepareOk, RecoveryResponse, SnapshotChunk
 from actors.protocols.node import Effect, Send
 from actors.protocols.paxos.paxos import NO_OP, Paxos
 from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
+from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.types import Instance, ReplicaId, View
 from actors.services.kv import KvService
 from actors.simulation.process import Process
@@ -166,6 +167,28 @@ def late_promise_counted(self: Paxos, sender: ReplicaId, message: PrepareOk, now
     late_promise_counted.original(self, sender, replace(message, epochs=known), now)
 
 
+@mutant(Recovery._is_stale, "swarm", replicas=(5,))
+def response_of_former_life(_self: Recovery, _sender: ReplicaId, _: RecoveryResponse) -> bool:
+    """A replica rejoins on the response of another one that has restarted since (epoch)."""
+    return False
+
+
+@mutant(SPaxosReplica._may_vouch, "swarm", protocols=SPAXOS)
+def acknowledged_while_recovering(self: SPaxosReplica) -> bool:
+    """A replica acknowledges batches before it knows who else has restarted (epoch)."""
+    if self.ordering.is_recovering and self._dissemination._ack_since is not None:
+        self._dissemination._acknowledge()
+    return not self.ordering.is_recovering
+
+
+@mutant(SPaxosReplica._may_vouch, "swarm", protocols=SPAXOS)
+def stable_while_recovering(self: SPaxosReplica) -> bool:
+    """A replica tells its coordinator of stable batches before it has recovered (epoch)."""
+    if self.ordering.is_recovering:
+        self._dissemination._ack_since = None
+    return True
+
+
 @mutant(Recovery._holds_all, "plots-epoch", protocols=SPAXOS)
 def payloads_not_recovered(_self: Recovery, _wanted: list[int], _held: list[int]) -> bool:
     """A replica rejoins before it has fetched the payloads it had stored (epoch)."""
@@ -258,6 +281,12 @@ def snapshot_cut_short(
     only = replace(message, total_bytes=len(message.part))
     snapshot: StateSnapshot | None = snapshot_cut_short.original(self, sender, only, now)
     return snapshot
+
+
+@mutant(StateSnapshot.identify, "swarm", protocols=BOTH + RAFT, replicas=(3,))
+def snapshots_spliced(self: StateSnapshot) -> SnapshotId:
+    """A replica joins the chunks of two snapshots that were taken after equally many batches."""
+    return SnapshotId(self.batches)
 
 
 @mutant(SnapshotTransfer._stop, "snapshots", protocols=BOTH)

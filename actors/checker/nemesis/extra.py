@@ -14,6 +14,7 @@ from actors.checker.attacks.steps import Interval
 from actors.checker.faults import Fault
 from actors.checker.nemesis.general import PHASE_S, GeneralScenarios
 from actors.checker.nemesis.scenario import Catalogue
+from actors.checker.nemesis.swarm import SwarmFaults
 from actors.checker.settings import (
     BACKPRESSURE,
     GROUPS,
@@ -25,10 +26,12 @@ from actors.checker.settings import (
     SMALL_FRAMES,
     STABLE_VIEWS,
     STEADY_LOAD,
+    SWARM,
     TWO_GROUPS,
     backpressure_network,
     regions_in_turn,
     steady_network,
+    swarm_network,
     timely_network,
     unreliable_network,
 )
@@ -55,8 +58,13 @@ def _orders_ids_by_paxos(protocol: Protocol) -> bool:
     return protocol.specification == "paxos" and protocol.orders_ids
 
 
-class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
+class ExtraScenarios(GeneralScenarios, SwarmFaults, OwnerAttacks, DelayAttacks, LoadAttacks):
     """Each method draws the faults of one scenario."""
+
+    @EXTRA.add(**SWARM, network=swarm_network, varies_snapshots=True)
+    def swarm(self) -> Iterator[Fault]:
+        """Any settings and faults, each drawn independently of the others."""
+        return self._swarm()
 
     @EXTRA.add(**STABLE_VIEWS, crash_model="full", network=timely_network)
     def unsynced(self) -> Iterator[Fault]:

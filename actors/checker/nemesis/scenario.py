@@ -24,6 +24,8 @@ class Scenario(NamedTuple):
     """Returns whether a protocol runs this extra scenario by default."""
     is_encoded: bool = False
     """Whether every case encodes its messages, and checks that they fit into a frame."""
+    varies_snapshots: bool = False
+    """Whether the service writes one state as different bytes, as a pickled set does."""
     awaits_leader: bool = False
     """Whether a leader must be elected within a few timeouts after the faults."""
     awaits_catch_up: bool = False

@@ -10,6 +10,7 @@ clients left it since the last retry timer, or if it failed less than twice `cli
 - After an ignored redirect, one client *probes*: it retransmits its request at each retry timer.
   After `client_timeout_ms`, all clients switch to the next host.
 - A reply unblocks its host. A reply of the host that all clients use unblocks all others, too.
+- If a host that has timed out replies before any of the next ones, the clients return to it.
 - If redirects still name a host that has been silent for `suspect_timeout_ms`, it may have
   restarted and lead again. So the probing client also sends its request there, while the others
   keep away.
@@ -41,6 +42,7 @@ class LeaderChoice:
         self._timeout_s = config.client_timeout_ms / 1e3
         self._blocked_until: dict[ReplicaId, float] = {}  # Redirects to these hosts are ignored.
         self._ignored_redirect: ReplicaId | None = None  # The blocked host that was named.
+        self._timed_out: set[ReplicaId] = set()  # Left as silent, since a leader last replied.
         self._suspect_s = config.suspect_timeout_ms / 1e3
 
     def switch_to(self, host: ReplicaId, now: float) -> None:
@@ -73,21 +75,26 @@ class LeaderChoice:
             self._blocked_until[self.leader] = retry_at
         return True
 
-    def on_replies(self, hosts: set[ReplicaId]) -> bool:
-        """Unblock the hosts that have replied. Return whether the leader may now redirect to one.
+    def on_replies(self, hosts: set[ReplicaId]) -> ReplicaId | None:
+        """Unblock the hosts that have replied. Return the host to switch to, if any.
 
-        Others may have replied for a dead leader.
+        That is one which was only slow. Any other may have replied for a dead leader, so the
+        clients ask the presumed leader again, to get a redirect that can now be followed.
         """
-        if not self._blocked_until:
-            return False
+        if not (self._blocked_until or self._timed_out):
+            return None
         if self.leader in hosts:
             self._blocked_until.clear()
+            self._timed_out.clear()
             self._ignored_redirect = None
-            return False
+            return None
         unblocks_a_host = not self._blocked_until.keys().isdisjoint(hosts)
         for host in hosts:
             self._blocked_until.pop(host, None)
-        return unblocks_a_host and self._ignored_redirect is not None
+        if slow_hosts := self._timed_out & hosts:
+            self._timed_out.clear()
+            return min(slow_hosts)
+        return self.leader if unblocks_a_host and self._ignored_redirect is not None else None
 
     def on_disconnect(self, host: ReplicaId, now: float) -> bool:
         """Return whether the leader has failed, because the connection to `host` has broken."""
@@ -124,4 +131,5 @@ class LeaderChoice:
             return True
         if is_silent:
             self._block_leader(now)
+            self._timed_out.add(self.leader)
         return is_silent

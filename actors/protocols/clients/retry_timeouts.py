@@ -49,9 +49,9 @@ class RetryTimeouts:
         self._reply_s += 0.1 * (min(reply_s, self.timeout_s) - self._reply_s)
         self._replies += count
 
-    def find_late(self, is_waiting: NDArray[np.bool_], now: float) -> U32s:
+    def find_late(self, is_waiting: NDArray[np.bool_], now: float, timeout_s: float) -> U32s:
         """Return which of the waiting clients may retransmit: those that have waited longest."""
-        timeouts_s = np.maximum(self.shortest_s * self._factors, self.timeout_s)
+        timeouts_s = np.maximum(self.shortest_s * self._factors, timeout_s)
         late = np.flatnonzero(is_waiting & (now - self.sent_at >= timeouts_s)).astype(U32)
         allowed = max(RETRIES_MIN, self._replies)
         if len(late) > allowed:

@@ -217,12 +217,9 @@ class Router:
         """Record that these clients have received their replies."""
         self._now = now
         choice = self._leader_choice
-        # Redirects to a host that seems dead are ignored. If such a host has now replied, ask the
-        # presumed leader again, to get a redirect that can be followed.
-        needs_new_redirect = choice.on_replies(self._repliers)
-        if needs_new_redirect:
-            self._begin_switch(choice.leader)
-        elif choice.is_switching and choice.leader in self._repliers:
+        if (host := choice.on_replies(self._repliers)) is not None:
+            self._begin_switch(host)
+        if choice.is_switching and choice.leader in self._repliers:
             self._finish_switch()
         self._repliers.clear()
         self._aligns_frames = False
@@ -248,30 +245,41 @@ class Router:
         uses_own_hosts = self._reads_bypass_leader or not self._follows_leader
         if uses_own_hosts:
             self._repeat_at_failed_hosts()
-        silent_since = now - self._timeouts.timeout_s
         if self._follows_leader:
-            self._retry_at_leader(silent_since)
-        self._retry_at_own_hosts(silent_since)
+            self._retry_at_leader()
+        self._retry_at_own_hosts()
         self._timeouts.end_interval()
 
-    def _retry_at_leader(self, silent_since: float) -> None:
-        """Retransmit late requests to the leader. If it is silent, look for another one instead.
-
-        A host is silent if it has replied to no client after `silent_since`.
-        """
-        late_clients = self._timeouts.find_late(self._waits_for_leader, self._now)
-        replied_at = self._own_hosts.replied_at[self._leader_choice.leader]  # Kept for all hosts.
+    def _retry_at_leader(self) -> None:
+        """Retransmit late requests to the leader. If it is silent, look for another one instead."""
+        choice, timeouts = self._leader_choice, self._timeouts
+        timeout_s = self._leader_timeout_s()
+        late_clients = timeouts.find_late(self._waits_for_leader, self._now, timeout_s)
+        silent_since = self._now - timeout_s
+        replied_at = self._own_hosts.replied_at[choice.leader]  # Kept for all hosts.
         is_silent = self._host_count > 1 and bool(replied_at <= silent_since)
-        self._find_leader(is_leader_unresponsive=is_silent and len(late_clients) > 0)
+        is_leader_new = self._now - choice.switched_at < timeout_s
+        is_unresponsive = is_silent and len(late_clients) > 0 and not is_leader_new
+        self._find_leader(is_leader_unresponsive=is_unresponsive)
         if not is_silent:
             self._retransmit_late(late_clients)
 
-    def _retry_at_own_hosts(self, silent_since: float) -> None:
+    def _leader_timeout_s(self) -> float:
+        """Return how long the presumed leader may be silent.
+
+        The slow replies of one host are no reason to wait longer for the next, which may be dead.
+        """
+        if self._leader_choice.is_switching:
+            return self._timeouts.shortest_s
+        return self._timeouts.timeout_s
+
+    def _retry_at_own_hosts(self) -> None:
         """Retransmit late requests to the clients' own hosts, or to others if these have failed."""
-        late_clients = self._timeouts.find_late(self._waits_for_own_host, self._now)
+        timeout_s = self._timeouts.timeout_s
+        late_clients = self._timeouts.find_late(self._waits_for_own_host, self._now, timeout_s)
         if len(late_clients):
             have_retried = self._timeouts.have_retried(late_clients)
-            self._own_hosts.leave(late_clients, silent_since, have_retried)
+            self._own_hosts.leave(late_clients, self._now - timeout_s, have_retried)
             self._retransmit_late(late_clients)
 
     def _retransmit_late(self, clients: U32s) -> None:
@@ -326,8 +334,8 @@ class Router:
         if choice.is_probing(self._now):
             self._retransmit(probing_client)
             return
-        is_leader_new = self._now - choice.switched_at < self._timeouts.timeout_s
-        if choice.give_up_leader(self._now, is_silent=is_leader_unresponsive and not is_leader_new):
+        if choice.give_up_leader(self._now, is_silent=is_leader_unresponsive):
+            self._repliers.clear()  # Repeated replies complete nothing, so these may be old.
             self._begin_switch((choice.leader + 1) % self._host_count)
 
     # --- What clients wait for ---

@@ -19,7 +19,7 @@ class Service(Protocol):
         """
 
     def snapshot(self) -> bytes:
-        """Return the whole state. Equal states give equal bytes."""
+        """Return the whole state. Equal states may give different bytes."""
 
     def restore(self, snapshot: bytes) -> None:
         """Replace the state by a snapshot."""

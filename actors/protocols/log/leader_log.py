@@ -113,7 +113,7 @@ class LeaderLog(Learner):
         }
         self._timers |= {
             HEARTBEAT: self._on_heartbeat,
-            RECOVER: self._recovery.send_queries,
+            RECOVER: self._on_recovery_timer,
             **self._leadership.timers,
         }
         self._restore(journal.recovered_records)
@@ -248,6 +248,10 @@ class LeaderLog(Learner):
         """Whether this replica has restarted and not rejoined yet."""
         return self._recovery.in_progress
 
+    def known_incarnation(self, replica: ReplicaId) -> int:
+        """Return the latest incarnation number of a replica that this one knows."""
+        return self._epochs[replica]
+
     def suspect_leader(self, now: float) -> None:
         """Start this replica's own next view, unless it has granted a lease."""
         self._leadership.suspect_leader(now)
@@ -360,13 +364,19 @@ class LeaderLog(Learner):
 
     # --- Recovery ---
 
+    def _on_recovery_timer(self, now: float) -> None:
+        self._recovery.send_queries(now)
+        self.reads.drop_retries()  # There are no heartbeats yet.
+
     def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
+        # A late copy may arrive when its sender has rejoined, and leads.
+        is_news = message.epoch > self._epochs[sender]
         if not self._epochs.learn(sender, message.epoch):
             return  # Sent by a former incarnation.
         self._log_retention.record_contact(sender, now)
-        if sender == self.leader:
+        if is_news:
             self._leadership.on_restart(sender, now)
-        elif self.leader != self._me or self.is_leader:
+        if self.is_leader or self.leader not in (sender, self._me):
             # A candidate does not answer, because it does not know yet which instances are open.
             next_instance = self._consensus.next_instance if self.is_leader else 0
             self._recovery.respond(sender, self.view, next_instance, self._held_payloads())

@@ -224,15 +224,16 @@ class LocalReads(Part):
         A former leader may have left an instance undecided. If reads wait for such an instance, the
         present leader has to fill it with a no-op. So the query names the highest awaited index.
         """
-        if any(self._queues()):
-            self._drop_retries()
+        self.drop_retries()
         if self._reads_from == "any_replica" and (self._asking or self._waiting):
             awaited = max((index for index, _ in self._waiting), default=0)
             self._consensus.fill_up_to(awaited, now)
             self._out.broadcast(self._others, ReadIndexQuery(self._query, awaited))
 
-    def _drop_retries(self) -> None:
+    def drop_retries(self) -> None:
         """Keep the first copy of each client's latest read. Without a quorum, retries pile up."""
+        if not any(self._queues()):
+            return
         latest_sequence = np.zeros(self._config.clients, U32)  # By client.
         for _, frame in chain(*self._queues()):
             reads = RequestBatch.decode(frame)

@@ -10,6 +10,7 @@ The rules are those of EpochSS in JPaxos. docs/internals/recovery.md explains wh
   former incarnation may have voted. Responses of former incarnations do not count.
 - Before it rejoins, it executes all instances below the next one of this leader. In S-Paxos it also
   stores all batches that the responding replicas store.
+- Until then it vouches for nothing: it sends no vote, promise, lease or acknowledgement.
 """
 
 from itertools import zip_longest

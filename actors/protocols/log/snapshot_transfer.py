@@ -1,8 +1,8 @@
 """Transfers snapshots to replicas that need instances which others have truncated.
 
 A replica that is asked for such instances *offers* a snapshot instead. The lagging replica, the
-*receiver*, then fetches it from one *source*. A snapshot is identified by the number of batches of
-requests that were executed before it.
+*receiver*, then fetches it from one *source*. A snapshot is identified by its content, because two
+snapshots of one state may differ in their bytes.
 
 - The source takes a snapshot on request and sends it in chunks. The receiver requests several
   chunks at a time (a `burst`), and the next ones when these have arrived.
@@ -19,6 +19,7 @@ requests that were executed before it.
   whenever another one needs a newer snapshot.
 """
 
+import zlib
 from collections.abc import Callable, Set
 from math import inf
 from typing import NamedTuple
@@ -36,12 +37,23 @@ SNAPSHOT = "snapshot"
 SNAPSHOT_BYTES_MAX = 1 << 34
 
 
+class SnapshotId(NamedTuple):
+    """Identifies a snapshot. The default stands for any."""
+
+    batches: int = 0
+    checksum: int = 0
+
+
 class StateSnapshot(NamedTuple):
     """The state after executing all instances below `instance`, in `batches` batches."""
 
     instance: Instance
     batches: int
     state: bytes
+
+    def identify(self) -> SnapshotId:
+        """Return its id in a transfer, for which all its bytes are read."""
+        return SnapshotId(self.batches, zlib.crc32(self.state))
 
 
 class SnapshotTransfer:
@@ -56,10 +68,11 @@ class SnapshotTransfer:
         self._chunks_max = responses_max(config)
         # As a source: the snapshot of each receiver, and the receivers that were sent all of it.
         self._outgoing: dict[ReplicaId, StateSnapshot] = {}
+        self._outgoing_ids: dict[ReplicaId, SnapshotId] = {}
         self._sent_last_chunk: set[ReplicaId] = set()
         # As the receiver:
         self._source: ReplicaId | None = None
-        self._incoming_id = 0  # A snapshot's id is its number of batches; 0 = any snapshot.
+        self._incoming_id = SnapshotId()
         self._incoming_instance: Instance = 0
         self._parts: list[bytes] = []  # The chunks received so far, from the first, without gaps.
         self._early: dict[int, bytes] = {}  # Chunks that have overtaken others, by offset.
@@ -97,19 +110,19 @@ class SnapshotTransfer:
         wants_another = message.offset == 0 and sender in self._sent_last_chunk
         if snapshot is None or snapshot.instance < start or wants_another:
             snapshot = self._outgoing[sender] = take()
+            self._outgoing_ids[sender] = snapshot.identify()
             self._sent_last_chunk.discard(sender)
         # A query for another snapshot gets the first chunk of this one. If it caused a new snapshot
-        # instead, two series of queries could keep replacing each other's. Snapshots after equally
-        # many batches are interchangeable, so that number is all that must match.
+        # instead, two series of queries could keep replacing each other's.
         offset, chunks = 0, 1
-        if message.batches == snapshot.batches:
+        if _id_of(message) == self._outgoing_ids[sender]:
             offset = message.offset
             chunks = min(message.chunks, self._chunks_max)
-        state = snapshot.state
+        state, (batches, checksum) = snapshot.state, self._outgoing_ids[sender]
         for _ in range(chunks):
             part = state[offset : offset + self._chunk_bytes_max]
             chunk = SnapshotChunk(
-                view, snapshot.batches, snapshot.instance, offset, len(state), part, is_leader
+                view, batches, snapshot.instance, offset, len(state), part, is_leader, checksum
             )
             self._out.send(NodeId("replica", sender), chunk)
             offset += len(part)
@@ -139,7 +152,7 @@ class SnapshotTransfer:
             self._drop(receiver)
 
     def _drop(self, receiver: ReplicaId) -> None:
-        del self._outgoing[receiver]
+        del self._outgoing[receiver], self._outgoing_ids[receiver]
         self._sent_last_chunk.discard(receiver)
 
     # --- Receiver ---
@@ -186,11 +199,11 @@ class SnapshotTransfer:
         if sender != self._source:
             return None
 
-        # Is it of the right snapshot? Only the first chunk of a newer one restarts the transfer.
-        if message.batches != self._incoming_id:
-            if message.offset > 0 or message.batches < self._incoming_id:
+        # Is it of the right snapshot? Only the first chunk of another restarts the transfer.
+        if _id_of(message) != self._incoming_id:
+            if message.offset > 0 or message.batches < self._incoming_id.batches:
                 return None
-            self._reset(message.batches)
+            self._reset(_id_of(message))
 
         # Is it the next chunk? Keep one that has overtaken others, and drop a duplicate.
         if message.offset != self._received_bytes:
@@ -200,17 +213,23 @@ class SnapshotTransfer:
 
         if not self._parts:
             # Chunks with the same id may name different instances, because a no-op is an instance
-            # but no batch. Use the instance of the first chunk: in Raft, that chunk also holds the
-            # term of the last entry, and the two must match.
+            # but no batch.
             self._incoming_instance = message.instance
         self._append(message.part)
         if self._received_bytes < message.total_bytes:
             self._await_more_chunks(sender, now)
             return None
-        self._queries.complete(SNAPSHOT, now)
+        return self._complete(sender, now)
+
+    def _complete(self, source: ReplicaId, now: float) -> StateSnapshot:
+        """End the transfer, and return its snapshot. Raise RemoteProtocolError if it is damaged."""
         state = b"".join(self._parts)
-        snapshot = StateSnapshot(self._incoming_instance, message.batches, state)
-        self._rely_on(sender, snapshot.instance, now)
+        snapshot = StateSnapshot(self._incoming_instance, self._incoming_id.batches, state)
+        if snapshot.identify() != self._incoming_id:
+            self._finish()
+            raise RemoteProtocolError(f"the snapshot of replica {source} has a wrong checksum")
+        self._queries.complete(SNAPSHOT, now)
+        self._rely_on(source, snapshot.instance, now)
         self._finish()
         return snapshot
 
@@ -250,12 +269,13 @@ class SnapshotTransfer:
         self._queried.add(source)
         self._burst.begin(now, is_repeated=self._queries.is_queried(SNAPSHOT))
         self._awaited_parts = len(self._parts) + self._burst.responses
-        query = SnapshotQuery(self._incoming_id, self._received_bytes, self._burst.responses)
+        batches, checksum = self._incoming_id
+        query = SnapshotQuery(batches, self._received_bytes, self._burst.responses, checksum)
         self._out.send(self._queries.choose_receiver(SNAPSHOT, [source], now), query)
 
-    def _reset(self, batches: int) -> None:
-        """Drop the received chunks, and expect the snapshot with this number of batches."""
-        self._incoming_id = batches
+    def _reset(self, expected: SnapshotId) -> None:
+        """Drop the received chunks, and expect another snapshot."""
+        self._incoming_id = expected
         self._parts.clear()
         self._early.clear()
         self._awaited_parts = 1
@@ -271,4 +291,8 @@ class SnapshotTransfer:
         self._source = None
         self._burst.reset()
         self._queries.cancel(SNAPSHOT)
-        self._reset(0)
+        self._reset(SnapshotId())
+
+
+def _id_of(message: SnapshotQuery | SnapshotChunk) -> SnapshotId:
+    return SnapshotId(message.batches, message.checksum)

@@ -110,7 +110,7 @@ class SPaxosReplica(OrderingLayer):
         self._order()
         self.ordering.finish_step(self._now)
 
-        if self._dissemination.has_news:
+        if self._dissemination.has_news and self._may_vouch():
             # An acknowledgement waits to share the frames of a broadcast. It stops waiting if one
             # leaves now, or if no instance is open, because then none is to be expected.
             is_broadcasting = self._out.broadcasts > self._broadcasts_at_last_drain
@@ -126,6 +126,13 @@ class SPaxosReplica(OrderingLayer):
             if self.ordering.is_leader:
                 self._propose()  # A full queue may have stopped it.
         return self._out.drain()
+
+    def _may_vouch(self) -> bool:
+        """Return whether to tell others who stores batches.
+
+        Until it has recovered, a replica does not know who else has restarted and lost them.
+        """
+        return not self.ordering.is_recovering
 
     def _skip_restored(self) -> None:
         """Skip the batches that a restored snapshot covers, and reply to their clients."""

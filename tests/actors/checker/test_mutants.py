@@ -8,7 +8,7 @@ from pkgutil import resolve_name
 import pytest
 
 import paxoscope
-from actors.checker.mutant import JPAXOS, Mutant, cases, find_failing_seed
+from actors.checker.mutant import HUNT_S, JPAXOS, Mutant, cases, find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import checker_of
@@ -86,6 +86,7 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
 
 
 @pytest.mark.long
+@pytest.mark.timeout(4 * HUNT_S)  # That is CPU time, and other tests share the cores.
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:
     assert find_failing_seed(mutant) is not None
@@ -195,6 +196,18 @@ def test_several_cases_of_the_default_check_find_a_mutant_of_an_extra_scenario(n
     with mutant.patched():
         failed = [*itertools.islice((case for case in likely if run_case(case).problems), 3)]
     assert [run_case(case).problems for case in failed] == [[], [], []]
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("name", ["acknowledged-while-recovering", "stable-while-recovering"])
+def test_the_general_generator_finds_a_mutant_that_no_scenario_was_written_for(name: str) -> None:
+    assert _named(name).scenarios == ("swarm",)
+    assert find_failing_seed(_named(name), SEEDS_MAX, seconds=math.inf) is not None
+
+
+def test_clients_that_linger_at_a_dead_host_are_found_although_they_get_their_replies() -> None:
+    catch = find_failing_seed(_named("dead-host-awaited"), SEEDS_MAX, seconds=math.inf)
+    assert "client actor" in catch.problem
 
 
 def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from actors.checker.specification import ReplicatedLogSpecification
+from actors.checker.specification import Rejoin, ReplicatedLogSpecification
 from actors.protocols.log.durable_state import (
     AcceptRecord,
     AnyRecord,
@@ -23,6 +23,7 @@ from actors.protocols.messages import (
     Replies,
 )
 from actors.protocols.quorums import Grid, Majority, Quorums
+from actors.protocols.spaxos.messages import BatchAck, BatchStatus
 from actors.protocols.types import Instance, ReplicaId, View
 from tests.support.mentions import mentions
 
@@ -203,3 +204,15 @@ def test_only_a_leader_with_a_quorum_answers_clients() -> None:
     steps: list[Step] = [*promise(1, view=1), (1, Prepare(1, 0))]
     assert facts(broken([*steps, (1, Replies(b""))])) == {"answers", "view 1"}
     assert not broken([*steps, (2, PrepareOk(1, 0, [], [])), (1, Replies(b""))])
+
+
+@pytest.mark.parametrize("message", [BatchAck([1, 0, 0], [1, 2, 1]), BatchStatus(1, [1, 1, 0])])
+def test_a_replica_vouches_for_batches_only_once_it_has_recovered(message: Message) -> None:
+    restart = 1, StartRecord(2)
+    assert type(message).__name__ in broken([restart, (1, message)])
+    assert not broken([restart, *promise(1, view=0), (1, message)])
+
+
+def test_a_replica_rejoins_only_with_current_responses_of_a_majority() -> None:
+    assert broken([(0, Rejoin(0b00110))], replicas=5)
+    assert not broken([(0, Rejoin(0b10110))], replicas=5)

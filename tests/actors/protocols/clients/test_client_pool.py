@@ -484,7 +484,6 @@ def test_all_clients_switch_together_when_the_leader_times_out() -> None:
     assert client_actor.pass_time(TIMEOUT_S * 0.75) == {}, (
         "the timeout starts again for the next host"
     )
-    assert client_actor.reply(replica(0), (0, 2)) == {replica(1): [(0, 3)]}
 
 
 def test_redirects_to_a_host_that_has_just_timed_out_are_ignored() -> None:
@@ -519,6 +518,35 @@ def test_most_clients_wait_for_the_first_reply_of_a_new_leader() -> None:
     assert client_actor.reply(replica(2), (0, 1)) == {replica(2): [*others, (0, 2)]}
 
 
+def test_clients_return_at_once_to_a_leader_that_was_only_slow() -> None:
+    client_actor = ClientActor("replica")
+    client_actor.start()
+    assert client_actor.pass_time(TIMEOUT_S).keys() == {replica(1)}
+    sent = client_actor.reply(replica(0), (0, 1))
+    assert sent.keys() == {replica(0)}
+    assert sorted(sent[replica(0)]) == [(0, 2), *((client, 1) for client in range(1, 6))]
+
+
+def test_an_old_repeated_reply_does_not_bring_clients_back_to_a_dead_host() -> None:
+    client_actor = ClientActor("replica")
+    client_actor.start()
+    client_actor.reply(replica(0), (0, 1))
+    client_actor.reply(replica(0), (0, 1))
+    assert replica(2) in client_actor.pass_time(2.25 * TIMEOUT_S)
+    assert client_actor.reply(replica(1), (1, 1)).keys() == {replica(1)}
+
+
+def test_the_slow_replies_of_a_leader_do_not_lengthen_the_wait_for_a_dead_successor() -> None:
+    client_actor = ClientActor("replica", clients=1)
+    client_actor.start()
+    for sequence in range(1, 40):
+        client_actor.pass_time(0.9 * TIMEOUT_S)
+        client_actor.reply(replica(0), (0, sequence))
+    while replica(1) not in client_actor.pass_time(TIMEOUT_S / 4):
+        pass
+    assert replica(2) in client_actor.pass_time(1.25 * TIMEOUT_S)
+
+
 def test_a_slow_leader_does_not_receive_all_requests_again() -> None:
     """It still has those of the clients that have not asked another host."""
     client_actor = ClientActor("replica", clients=3 * RETRIES_MIN)
@@ -526,9 +554,8 @@ def test_a_slow_leader_does_not_receive_all_requests_again() -> None:
     client_actor.pass_time(TIMEOUT_S)
     client_actor.give(replica(1), Redirect(0))
     first = [(client, 1) for client in range(RETRIES_MIN)]
-    assert client_actor.reply(replica(0), (99, 1)) == {replica(1): [*first, (99, 2)]}
-    assert client_actor.give(replica(1), Redirect(0)) == {replica(0): first}
-    assert client_actor.reply(replica(0), (0, 1)) == {replica(0): [(99, 2), (0, 2)]}
+    assert client_actor.reply(replica(0), (99, 1)) == {replica(0): [*first, (99, 2)]}
+    assert client_actor.reply(replica(0), (0, 1)) == {replica(0): [(0, 2)]}
 
 
 def test_redirects_to_a_failed_host_are_followed_again_after_two_timeouts() -> None:
@@ -585,14 +612,6 @@ def test_a_redirect_back_is_followed_if_the_host_has_replied_in_between() -> Non
     client_actor.give(replica(0), Redirect(1))
     client_actor.reply(replica(1), (0, 1))
     assert client_actor.give(replica(1), Redirect(0)) == {replica(0): [(0, 2)]}
-
-
-def test_redirects_to_a_host_are_followed_again_after_its_late_reply() -> None:
-    client_actor = ClientActor("replica", clients=2)
-    client_actor.start()
-    client_actor.pass_time(TIMEOUT_S)
-    assert client_actor.reply(replica(0), (0, 1)) == {replica(1): [(0, 2)]}
-    assert client_actor.give(replica(1), Redirect(0)) == {replica(0): [(0, 2), (1, 1)]}
 
 
 def test_a_redirect_of_the_leader_to_itself_resends_all_requests() -> None:

@@ -1,5 +1,7 @@
 """Each crash model stores certain records, before the messages that depend on them."""
 
+import zlib
+
 import pytest
 
 from actors.protocols.config import Config, CrashModel
@@ -317,7 +319,7 @@ def test_a_checkpoint_replaces_the_journal_before_new_decisions_are_stored() -> 
     lagging_replica = started("jpaxos", 2, n=5)
     exchange(lagging_replica, R0, Propose(0, 0, overruled, 0))
     exchange(lagging_replica, R1, LogTruncated(1))
-    snapshot = SnapshotChunk(0, 1, 1, 0, len(state), state)
+    snapshot = SnapshotChunk(0, 1, 1, 0, len(state), state, checksum=zlib.crc32(state))
     lagging_replica.on_message(R1, snapshot, 0.0)
     effects: list[Effect] = []
     while more := lagging_replica.drain():

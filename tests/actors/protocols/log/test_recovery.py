@@ -16,14 +16,22 @@ from actors.protocols.messages import (
     Prepare,
     PrepareOk,
     Propose,
+    Reads,
     RecoveryQuery,
     RecoveryResponse,
 )
 from actors.protocols.node import EffectBuffer, SetTimer
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload
 from actors.protocols.spaxos.replica import SPaxosReplica
-from actors.protocols.types import BatchId, RemoteProtocolError, ReplicaId
-from tests.actors.protocols.manual_network import coordinator, replica, replied, requests
+from actors.protocols.types import BatchId, NodeId, RemoteProtocolError, ReplicaId
+from tests.actors.protocols.manual_network import (
+    Envelope,
+    Loss,
+    coordinator,
+    replica,
+    replied,
+    requests,
+)
 from tests.actors.protocols.restartable_system import RestartableSystem, commands
 
 R0, R1, R2, R3, R4 = map(replica, range(5))
@@ -543,3 +551,78 @@ def test_a_recovering_replica_catches_up_after_a_heartbeat() -> None:
     nodes.settle()
     assert nodes.executed(2) == commands(*REQUESTS)
     assert nodes.replicas[2].ordering.is_recovering, "it does not know yet that nothing is missing"
+
+
+# --- A recovering replica vouches for nothing -----------------------------------------------------
+
+
+def _only(*sides: set[int]) -> Loss:
+    """Lose all messages that do not stay within one of these sets of hosts."""
+    return lambda sent: not any({sent.sender.number, sent.receiver.number} <= s for s in sides)
+
+
+def test_no_write_is_acknowledged_through_a_holder_that_has_forgotten_a_restart() -> None:
+    nodes = system("spaxos", replicas=5)
+    nodes.ask(0, (7, 1))
+    nodes.settle_for_clients(_only({0, 1}))
+    nodes.restart(R1)  # It rejoins without the batch, unknown to host 0.
+    nodes.pass_time(4, _only({0}, {1, 2, 3, 4}))
+    nodes.restart(R3)  # It forgets that restart, and fetches the batch.
+    nodes.pass_time(0.5, _only({0, 3}, {1, 2, 4}))
+
+    def without_3_and_payloads(sent: Envelope) -> bool:
+        return _only({0, 1, 2, 4})(sent) or type(sent.message) is BatchPayload
+
+    nodes.pass_time(0.1, without_3_and_payloads)
+    nodes.replicas[0].suspect_leader(nodes.now)
+    nodes.drain(R0)
+    assert replied(nodes.settle_for_clients(without_3_and_payloads)) == []
+    for address in (R0, C0, R3, coordinator(3)):
+        nodes.crash(address)
+    nodes.pass_time(5)
+    nodes.ask(1, (8, 1))
+    assert replied(nodes.pass_time(5)) == [(8, 1)]
+
+
+def test_a_coordinator_keeps_a_batch_that_only_a_former_incarnation_has_acknowledged() -> None:
+    nodes = system("spaxos")
+    nodes.ask(1, (7, 1))
+    nodes.deliver(BatchPayload, to=R2)
+    late_ack = nodes.lose(BatchAck, to=R1)
+    nodes.lose()
+    nodes.restart(R2)
+    nodes.settle_for_clients()
+    nodes.restart(R1)  # It forgets that replica 2 has restarted.
+    nodes.arrive(late_ack)
+    nodes.pass_time(0.25, lambda sent: R1 in sent[:2] and C1 not in sent[:2])
+    assert nodes.nodes[C1].gauges()["unstable_batches"] == 1
+    nodes.restart(R1)
+    assert (7, 1) in replied(nodes.pass_time(5))
+
+
+def test_a_recovering_replica_keeps_only_one_copy_of_a_retried_read() -> None:
+    nodes = system(reads_from="any_replica")
+    nodes.restart(R2)
+    for _ in range(50):
+        nodes.give(NodeId("client_actor", 0), R2, Reads(requests((7, 1))))
+    nodes.pass_time(1, lambda _: True)
+    assert nodes.replicas[2].ordering.is_recovering
+    assert nodes.replicas[2].gauges()["pending_requests"] == 1
+
+
+@pytest.mark.parametrize("restarted_later", [(), (R2,)])
+def test_a_late_copy_of_its_query_does_not_depose_a_recovered_leader(
+    restarted_later: tuple,
+) -> None:
+    nodes = system()
+    nodes.restart(R1)
+    late_copies = nodes.on_wire(RecoveryQuery)
+    nodes.pass_time(1)
+    nodes.restart(*restarted_later)
+    nodes.pass_time(1)
+    nodes.replicas[1].suspect_leader(nodes.now)
+    nodes.drain(R1)
+    nodes.pass_time(1)
+    nodes.arrive(late_copies)
+    nodes.pass_time(1)
+    assert [replica.ordering.view for replica in nodes.replicas.values()] == [1, 1, 1]

@@ -1,5 +1,6 @@
 """Snapshots are sent in chunks to replicas that need dropped instances."""
 
+import zlib
 from collections import deque
 from typing import Any
 
@@ -108,6 +109,20 @@ def test_a_snapshot_arrives_unchanged_in_any_number_of_chunks(state_bytes: int) 
     source, target = Endpoint(state=bytes(range(state_bytes))), Endpoint()
     assert transfer(source, target, *target.fetch()) == source.state
     assert source.snapshots.sent_count == 1
+
+
+def test_two_snapshots_of_one_state_are_not_joined() -> None:
+    """The source restarts, and its service writes the same state in another order."""
+    target, restarted = Endpoint(), Endpoint(state=STATE[::-1])
+    target.take(Endpoint().give(*target.fetch()))
+    assert transfer(restarted, target, *target.sent()) == restarted.state
+
+
+def test_a_damaged_snapshot_is_not_installed() -> None:
+    target = Endpoint()
+    chunk = Endpoint(state=b"state").give(*target.fetch())
+    with pytest.raises(RemoteProtocolError, match="checksum"):
+        target.take(msgspec.structs.replace(chunk, part=b"stale"))
 
 
 def test_chunks_are_requested_one_after_the_other() -> None:
@@ -611,7 +626,7 @@ def test_invalid_snapshots_are_rejected(protocol: str) -> None:
     nodes.give(R1, R2, LogTruncated(5))
     assert nodes.on_wire(SnapshotQuery, to=R1)
     with pytest.raises(RemoteProtocolError):
-        nodes.give(R1, R2, SnapshotChunk(0, 9, 7, 0, 4, b"junk"))
+        nodes.give(R1, R2, SnapshotChunk(0, 9, 7, 0, 4, b"junk", checksum=zlib.crc32(b"junk")))
 
 
 @BOTH

@@ -567,11 +567,11 @@ def test_a_slow_network_gets_no_copies_once_its_round_trips_are_known(round_trip
 
 @pytest.mark.parametrize("n", [3, 5])
 @pytest.mark.parametrize("accept_to", ["all", "leader"])
-@pytest.mark.long
-def test_replicas_agree_under_any_network_fault(n: int, accept_to: AcceptTo) -> None:
+@pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 60), marks=pytest.mark.long)])
+def test_replicas_agree_under_any_network_fault(seeds: range, n: int, accept_to: AcceptTo) -> None:
     """Messages are lost, repeated, reordered and delayed. Replicas start views at random."""
     deciding = 0
-    for seed in range(60):
+    for seed in seeds:
         rng = random.Random(seed)
         nodes = cluster(n, accept_to, window=3)
         values = itertools.count()
@@ -600,7 +600,7 @@ def test_replicas_agree_under_any_network_fault(n: int, accept_to: AcceptTo) -> 
                 nodes.expire(*name)
             _assert_agreement(nodes, n)
         deciding += any(nodes.ordered(i) for i in range(n))
-    assert deciding > 55
+    assert deciding > 0.9 * len(seeds)
 
 
 def _assert_agreement(nodes: OrderingCluster, n: int) -> None:
