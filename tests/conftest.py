@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 from hypothesis import settings
 
+from actors.faults.tolerance import NEVER_RECOVERED
 from tests import file_scheduling, selection
 from tests.file_scheduling import FileScheduling
 from tests.support import shared_browser
@@ -62,7 +63,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """Leave out long tests, mark those that need a browser, and run the slowest files first.
 
     Tests with real processes depend on the load of the machine. If one fails, it runs once more,
-    and the summary names it. A violation of safety fails at once, and so does any other test.
+    and the summary names it. A violation of safety or a service that never recovers fails at once,
+    and so does any other test.
     """
     is_named = any("::" in each for each in config.args)
     if not (config.getoption("--long") or is_named):
@@ -74,7 +76,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         if "browser" in getattr(item, "fixturenames", ()):
             item.add_marker("browser")
         if any(item.get_closest_marker(name) for name in ("browser", "ray", "testbed")):
-            item.add_marker(pytest.mark.flaky(reruns=1, rerun_except=[SafetyViolation]))
+            item.add_marker(
+                pytest.mark.flaky(reruns=1, rerun_except=[SafetyViolation, NEVER_RECOVERED])
+            )
 
 
 @pytest.hookimpl(wrapper=True)

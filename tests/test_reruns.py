@@ -33,9 +33,9 @@ from tests.support.safety import assert_safe
 
 pytestmark = pytest.mark.ray
 
-def store_run(folder, verdict):
+def store_run(folder, verdict, outcome="ok"):
     suite = Suite(name="s", base=dict(duration_s=0.3))
-    backend = FakeBackend(lambda config: measured(config)._replace(safety=verdict))
+    backend = FakeBackend(lambda config: measured(config)._replace(safety=verdict, outcome=outcome))
     with ResultsWriter(folder / "out", suite) as writer, backend:
         run_all(suite, expand(suite), backend=backend, results=writer, observers=[])
 
@@ -63,6 +63,15 @@ def test_late_with_safe_results(tmp_path):
     store_run(tmp_path, "ok")
     raise TimeoutError("the safety check was not executed in time")
 
+STALL = "the service never recovered: client-actor-0 still has outstanding requests after the run"
+
+def test_stall():
+    assert STALL == "ok"
+
+def test_stall_behind_an_exit_code(tmp_path):
+    store_run(tmp_path, "", STALL)
+    raise AssertionError("exit code 1")
+
 def test_late_without_a_verdict():
     assert_safe("")
 """
@@ -79,6 +88,8 @@ def test_a_violation_is_never_rerun_and_any_other_failure_once(pytester: pytest.
         **{f"test_violation[{number}]": 1 for number in range(len(VERDICTS))},
         "test_violation_in_a_fixture": 1,
         "test_violation_behind_an_exit_code": 1,
+        "test_stall": 1,
+        "test_stall_behind_an_exit_code": 1,
         "test_late_with_an_intended_violation": 2,
         "test_late_with_safe_results": 2,
         "test_late_without_a_verdict": 2,

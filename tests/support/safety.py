@@ -1,7 +1,8 @@
-"""The one assertion on safety verdicts. A test that fails by it is never run again."""
+"""Failures after which a test is never run again: violations of safety, and stalls."""
 
 from pathlib import Path
 
+from actors.faults.tolerance import NEVER_RECOVERED
 from actors.protocols.verdict.safety_check import OK
 
 
@@ -20,7 +21,7 @@ def assert_safe(*verdicts: str) -> None:
 
 
 def assert_no_stored_violation(folder: Path) -> None:
-    """Raise SafetyViolation if any result folder below `folder` has a run that violated safety."""
+    """Raise an error if a result folder below `folder` has a run that was unsafe, or stalled."""
     from experiments.results.storage import store  # Imports pandas, which many tests do not need.
 
     for path in sorted(folder.rglob(store.RUNS_FILE)):
@@ -29,6 +30,8 @@ def assert_no_stored_violation(folder: Path) -> None:
         except store.ResultsError:  # No run has ended yet, or the test has damaged the folder.
             continue
         _assert_no_violation(*runs["safety"])
+        for reason in (*runs["outcome"], *runs["outage"]):
+            assert NEVER_RECOVERED not in str(reason), reason
 
 
 def _assert_no_violation(*verdicts: str) -> None:

@@ -55,11 +55,10 @@ def out(tmp_path: Path) -> Path:
 def _assert_no_foreign_output(ended: Ended) -> None:
     """Check that nothing in the output comes from Ray or Python."""
     assert ended.err == ""
-    without_own = ended.out.replace(" on Ray ", " ").replace(" on the Ray cluster at ", " ")
+    without_own = re.sub(r" on (Ray\b|the Ray cluster at)", "", ended.out)
     assert not re.search(r"(?i:\bray\b|raylet|pid=|Traceback)|Warning:", without_own)
 
 
-@pytest.mark.long
 def test_a_terminated_sweep_is_completed_by_the_next_run(
     suite: Path, out: Path, decoys: Path
 ) -> None:

@@ -96,7 +96,6 @@ def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> 
     assert (cpu_s > 0).all()
 
 
-@pytest.mark.long
 def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
     config = RunConfig(
         protocol="tests.support.deliberate_bugs:STALE_PROTOCOL",
