@@ -21,7 +21,7 @@ from actors.protocols.log.durable_state import (
     PayloadRecord,
 )
 from actors.protocols.log.log import Log
-from actors.protocols.messages import Propose, Redirect, Replies, Requests
+from actors.protocols.messages import Propose, RecoveryResponse, Redirect, Replies, Requests
 from actors.protocols.node import Effect, EffectBuffer, Send
 from actors.protocols.registry import PROTOCOLS, ReplicaNode, replicated_protocols
 from actors.protocols.request_batch import U32, ByteStringArray, RequestBatch
@@ -229,6 +229,7 @@ class FakeOrdering:
         self.log = Log()
         self.is_recovering = False
         self.views_per_term = 1
+        self._handlers = {RecoveryResponse: None}
         self.journal = DurableState(WorkloadConfig(), EffectBuffer(), ())
 
 

@@ -40,7 +40,7 @@ def test_all_scenarios_take_turns() -> None:
 
 def test_a_protocol_runs_only_the_extra_scenarios_that_concern_it() -> None:
     common = {"unsynced", "promises", "checkpoints", "idle", "lasting"}
-    common |= {"lagging", "transfers", "detours"}
+    common |= {"lagging", "transfers", "detours", "swarm"}
     groups = {"groups", "groups-restarts", "balancing", "successor"}
     raft = {"split-votes", "terms", "late-answers"}
     assert set(extra_scenarios("spaxos")) == common | {"out-of-sequence"}

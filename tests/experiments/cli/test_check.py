@@ -186,7 +186,7 @@ def test_the_full_range_of_seeds_can_be_checked(
     monkeypatch.setattr(workers, "results_of", lambda *_: iter([CheckResult(20)]))
     seeds = check.parse_seeds(f"0..{case_options.SEED_MAX}")
     assert check.run_seeds(["jpaxos"], [3], seeds, "all", None) == 0
-    assert "20 of 14,493,870,343,628,933,408 cases" in capsys.readouterr().out
+    assert "20 of 14,933,078,535,860,113,208 cases" in capsys.readouterr().out
 
 
 def test_a_surviving_mutant_is_reported(

@@ -32,7 +32,7 @@ def test_a_claim_is_not_measured_if_one_of_its_points_has_no_valid_run() -> None
     [
         ([200e3, 400e3, 500e3], "reproduced", "reproduced", "reproduced"),
         ([170e3, 260e3, 300e3], "trend", "trend", "reproduced"),
-        ([170e3, 400e3, 300e3], "trend", "reproduced", "trend"),
+        ([170e3, 400e3, 300e3], "trend", "trend", "trend"),
         ([60e3, 61e3, 60e3], "not reproduced", "not reproduced", "not reproduced"),
     ],
 )
