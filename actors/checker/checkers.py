@@ -12,7 +12,7 @@ from actors.checker.history import History, Invocation, Moment, Response
 from actors.checker.linearizability import reads, real_time, replies, state
 from actors.checker.tags import Request, request_of, untag_command
 from actors.checker.violations import Fact, Violation, checker, checker_of, format_bytes, proof_of
-from actors.protocols.types import ReplicaId
+from actors.protocols.quorums import members
 
 
 def check_all(history: History) -> list[str]:
@@ -80,7 +80,7 @@ def quorums(history: History) -> Iterator[str]:
     for replicas in range(everyone + 1):  # Each set of replicas, with one bit for each member.
         others = everyone - replicas
         if history.quorums.can_decide(replicas) and history.quorums.can_promise(others):
-            yield f"the quorums {_members(replicas)} and {_members(others)} do not intersect"
+            yield f"the quorums {members(replicas)} and {members(others)} do not intersect"
             return
 
 
@@ -218,11 +218,6 @@ def _lost_requests(history: History, acknowledged: list[Response]) -> Iterator[s
                         *proofs.facts_of_last_execution(log),
                     ],
                 )
-
-
-def _members(replicas: int) -> list[ReplicaId]:
-    """Return the replicas whose bits are set."""
-    return [replica for replica in range(replicas.bit_length()) if replicas >> replica & 1]
 
 
 def _format_command(command: bytes) -> str:

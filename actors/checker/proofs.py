@@ -30,6 +30,7 @@ from actors.protocols.log.durable_state import (
     TermRecord,
 )
 from actors.protocols.messages import Message
+from actors.protocols.quorums import members
 from actors.protocols.types import Instance, ReplicaId
 
 VOTES_MAX = 8
@@ -190,10 +191,7 @@ def _describe_steps(steps: Sequence[LogStep]) -> Iterator[Fact]:
 
 def _describe_other(step: object) -> str:
     if isinstance(step, Rejoin):
-        others = [
-            host for host in range(step.responders.bit_length()) if step.responders >> host & 1
-        ]
-        return f"rejoins with current responses of replicas {others}"
+        return f"rejoins with current responses of replicas {members(step.responders)}"
     return f"{'sends' if isinstance(step, Message) else 'stores'} {outline(step)}"
 
 

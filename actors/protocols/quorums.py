@@ -27,6 +27,11 @@ def bits(replicas: Iterable[ReplicaId]) -> int:
     return sum(1 << replica for replica in replicas)
 
 
+def members(replicas: int) -> list[ReplicaId]:
+    """Return the replicas whose bits are set. This is the inverse of `bits`."""
+    return [replica for replica in range(replicas.bit_length()) if replicas >> replica & 1]
+
+
 class Quorums(Protocol):
     """Says which sets of replicas are enough for phase 1, and which for phase 2.
 
