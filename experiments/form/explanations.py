@@ -11,10 +11,10 @@ from experiments.form.destination import Destination
 from experiments.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
 from experiments.form.origins import DEFAULTS, Origin
 from experiments.form.review import Review
-from experiments.results.estimates.precision import is_random
 from experiments.results.word_lists import listed
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.suite import Suite
+from experiments.suite.randomness import is_random
 from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with
 
 

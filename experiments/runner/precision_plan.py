@@ -28,6 +28,7 @@ from experiments.results.storage.tables import is_valid
 from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.time_estimate import SweepProgress, run_s
 from experiments.suite import RunSpec, Suite, repeats
+from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig
 
 
@@ -60,7 +61,7 @@ class PointPlan:
         """Compute from the rows how exact each measure is, and which is the least exact."""
         self._valid_rows = [row for row in self._rows if is_valid(row)]
         leader_changes = max((row["leader_changes"] for row in self._valid_rows), default=0)
-        self._is_random = precision.is_random(self.config, leader_changes)
+        self._is_random = is_random(self.config, leader_changes)
         # If all repeats have the same result, one is enough.
         self._fewest_runs = self._repeats_min if self._is_random else 1
         self._exactness_by_measure = {

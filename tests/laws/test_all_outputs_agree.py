@@ -39,18 +39,18 @@ def shown(results: Results) -> dict[str, str]:
         "its LaTeX": _cell(runs_page.as_text(rows, columns, "tex"), "p99"),
         "its CSV": AT_LEAST * bool(csv.get("p99 (ms), is lower bound"))
         + format_significant(csv["p99 (ms)"]),
-        "paper": _cell(results.latex_table(), "Latency p99"),
+        "paper": _cell(results.latex_table(), "Latency p99|99th percentile latency"),
         "compare": compare(runs, runs)[f"{P99}_b_text"][0],
     }
     return {name: _plain(text) for name, text in texts.items()}
 
 
 def _cell(latex: str, title: str) -> str:
-    """Return the number in a column of a table with one row."""
+    """Return the cell of a table with one row whose title has a pattern; "" if there is none."""
     lines = latex.splitlines()
     heads = re.sub(r"\\multicolumn\{2\}\{c\}(\{.*?\})", r"\1 & ", lines[2]).split("&")
-    at = [each.strip(" {}\\") for each in heads].index(title)
-    return lines[-3].split("&")[at].removesuffix(r"\\")
+    cells = zip(heads, lines[-3].removesuffix(r"\\").split("&"), strict=False)
+    return next((cell for head, cell in cells if re.fullmatch(title, head.strip(" {}\\"))), "")
 
 
 def _plain(text: str) -> str:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from experiments.results.estimates.precision import is_random
 from experiments.results.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
+from experiments.suite.randomness import is_random
 from experiments.suite.run_config import KINDS
 from tests.laws.drawn import Draw, brief, other_value
 from tests.support.simulated import point

@@ -30,8 +30,16 @@ def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
     settings |= dict.fromkeys(PATIENT, timeout_ms)
     # Between regions, the throughput depends on which host wins an election.
     host = settings["replicas"] - 1 if "regions" in settings else draw.choice((0, 1))
-    expected = rate(settings | {"hosts_down": str(host)})
-    assert rate_after(f"0 kill host {host}", settings) == pytest.approx(expected, rel=0.1), settings
+    # Few clients can keep one of several rhythms, whose throughputs differ by a fifth. A failover
+    # may leave them in another one than a start does, and so may some jitter.
+    in_rhythms = (
+        settings | {"jitter_ms": share * settings["network_delay_ms"]} for share in (0, 0.3)
+    )
+    ratios = (
+        rate_after(f"0 kill host {host}", each) / rate(each | {"hosts_down": str(host)})
+        for each in in_rhythms
+    )
+    assert any(ratio == pytest.approx(1, rel=0.1) for ratio in ratios), settings
 
 
 @pytest.mark.sampled(every=3, first=1)

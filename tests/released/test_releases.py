@@ -92,6 +92,7 @@ def test_a_released_program_reads_the_figures_that_its_release_has_stored(
 
 @pytest.mark.slow
 @pytest.mark.long
+@pytest.mark.timeout(1800)  # Alone, it takes half of the usual limit. Other tests share the cores.
 def test_released_programs_work_on_released_results() -> None:
     path = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
     command = ["bash", str(HERE / "program" / "check.sh")]

@@ -19,10 +19,11 @@ import numpy as np
 import pandas as pd
 
 from actors.protocols.traits import Trait
-from experiments.results.estimates.precision import is_random, outside, student_t_975
+from experiments.results.estimates.precision import outside, student_t_975
 from experiments.results.estimates.variants import Variant
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.rows import RunOrPoint, cell
+from experiments.suite.randomness import is_random
 from experiments.suite.revisions import options_today
 from experiments.suite.run_config import RunConfig, settings_with
 

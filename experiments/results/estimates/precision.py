@@ -34,14 +34,10 @@ from numpy.typing import ArrayLike, NDArray
 
 from actors.plugins.spelling import counted
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
-from actors.protocols.registry import PROTOCOLS
-from actors.protocols.traits import Trait
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.results.metrics import offered_load
 from experiments.results.metrics.window_latency import is_lower_bound
 from experiments.results.rows import Run, cell
-from experiments.suite.revisions import elects_in_turn
-from experiments.suite.run_config import RunConfig, settings_with
 
 Floats = NDArray[np.float64]
 
@@ -61,10 +57,6 @@ alone needs a factor of 1.25.
 MEASURES: Mapping[str, str] = {"throughput_rps": "throughput", "latency_ms_p99": "p99"}
 """The measures that must be exact, with their names."""
 
-_DEFAULTS_WITHOUT_RANDOMNESS = {
-    key: getattr(RunConfig(), key) for key in settings_with(Trait.RANDOM)
-}
-"""The settings that can make a run random, each with its default, with which it is not."""
 
 _DEGREES_OF_FREEDOM = np.array([math.inf, 30, 15, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1.5, 1])
 _T_975 = (
@@ -143,28 +135,6 @@ def rounding(run: Run | pd.DataFrame, measure: str) -> Any:
     if measure == "throughput_rps":
         return np.nan_to_num(run.get("burst_share", 0.0))
     return BUCKET_WIDTH / 2 if "_ms_p" in measure else 0.0
-
-
-def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
-    """Return whether repeats with other seeds can have other results.
-
-    The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
-    even an election that nobody wins may matter. Nothing is known about a protocol of the user's
-    own, so it counts as random.
-    """
-    protocol = PROTOCOLS.shipped().get(config.protocol)
-    if protocol is None:
-        return True
-    is_raft = protocol.specification == "raft"
-    has_random_timeouts = is_raft and not elects_in_turn(config.protocol_options)
-    return (
-        config.backend != "simulation"
-        or any(getattr(config, key) != value for key, value in _DEFAULTS_WITHOUT_RANDOMNESS.items())
-        # A disk that is not modelled takes a random time from 0 to 2 ms to sync.
-        or (config.crash_model != "crash_stop" and not config.models_disk)
-        or ".." in config.faults  # A fault at a random time, as in "1..2 kill host 0".
-        or (has_random_timeouts and (leader_changes > 0 or bool(config.faults)))
-    )
 
 
 class Exactness(NamedTuple):

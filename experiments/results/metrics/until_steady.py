@@ -20,10 +20,10 @@ from actors.protocols.clients.latency_histogram import (
     percentile_s,
 )
 from actors.services.kv_filling import filling_requests
-from experiments.results.estimates.precision import is_random
 from experiments.results.metrics import steady_window
 from experiments.results.metrics.steady_window import PARTS, Window
 from experiments.results.model.capacity import open_batches
+from experiments.suite.randomness import is_random
 from experiments.suite.run_config import BIN_S, RunConfig
 
 CHANGE_MAX = 0.02

@@ -113,7 +113,7 @@ def test_results_so_far_are_shown_if_a_task_is_lost_repeatedly(
     assert result.exit_code == 1
     assert result.stderr.endswith(f": lost {workers.TRIES} times\n")
     assert "20 cases in " in result.stdout
-    assert "20 of 84 cases, no failure" in result.stdout
+    assert "20 of 86 cases, no failure" in result.stdout
 
 
 def test_mutants_tested_so_far_are_shown_if_a_task_is_lost_repeatedly(

@@ -250,6 +250,6 @@ def test_a_run_that_was_not_steady_in_time_says_so(sweeps: Sweeps) -> None:
 @pytest.mark.long
 def test_long_simulations_start_first(sweeps: Sweeps) -> None:
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
-    axes = {"protocol": ["jpaxos", "spaxos", "pigpaxos"], "replicas": [9]}
-    ran = sweeps.run(measured, replace(SUITE, base=base, axes=axes))
-    assert ran[0] == "spaxos", "its hosts have a coordinator, too"
+    hosts = {"jpaxos": 3, "spaxos": 9, "pigpaxos": 3}
+    cases = {name: {"protocol": name, "replicas": count} for name, count in hosts.items()}
+    assert sweeps.run(measured, replace(SUITE, base=base, axes={}, cases=cases))[0] == "spaxos"

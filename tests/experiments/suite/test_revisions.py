@@ -14,7 +14,7 @@ from experiments.results.storage import store
 from experiments.runner.sweep import pending_runs
 from experiments.suite import load_suite
 from experiments.suite.expansion import expand, run_id_of
-from experiments.suite.revisions import FORMER_PUBLISHED, REVISION
+from experiments.suite.revisions import BALANCED_SINCE, FORMER_PUBLISHED, REVISION
 from tests import released
 from tests.laws import drawn
 
@@ -66,5 +66,5 @@ def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) ->
     assert is_of_last_suite(runs, tmp_path).all()
     with store.ResultsWriter(tmp_path, suite) as writer:
         assert pending_runs(suite, writer) == []
-        (again,) = pending_runs(replace(suite, revision=REVISION), writer)
+        (again,) = pending_runs(replace(suite, revision=BALANCED_SINCE), writer)
     assert (again.config.groups, again.config.group_leaders) == (3, "balanced")

@@ -5,7 +5,8 @@ import pandas as pd
 import pytest
 
 from experiments.results.estimates.points import medians
-from experiments.results.estimates.precision import Exactness, exactness, is_random, reaches_apart
+from experiments.results.estimates.precision import Exactness, exactness, reaches_apart
+from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig
 from tests.benchmarks.precision.coverage import DEVIATIONS, HARD_SCATTERS, SCATTERS, coverage
 

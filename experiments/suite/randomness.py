@@ -1,0 +1,33 @@
+"""Tells from the settings of a run whether its seed matters."""
+
+from actors.protocols.registry import PROTOCOLS
+from actors.protocols.traits import Trait
+from experiments.suite.revisions import elects_in_turn
+from experiments.suite.run_config import RunConfig, settings_with
+
+_DEFAULTS_WITHOUT_RANDOMNESS = {
+    key: getattr(RunConfig(), key) for key in settings_with(Trait.RANDOM)
+}
+"""The settings that can make a run random, each with its default, with which it is not."""
+
+
+def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
+    """Return whether repeats with other seeds can have other results.
+
+    The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
+    even an election that nobody wins may matter. Nothing is known about a protocol of the user's
+    own, so it counts as random.
+    """
+    protocol = PROTOCOLS.shipped().get(config.protocol)
+    if protocol is None:
+        return True
+    is_raft = protocol.specification == "raft"
+    has_random_timeouts = is_raft and not elects_in_turn(config.protocol_options)
+    return (
+        config.backend != "simulation"
+        or any(getattr(config, key) != value for key, value in _DEFAULTS_WITHOUT_RANDOMNESS.items())
+        # A disk that is not modelled takes a random time from 0 to 2 ms to sync.
+        or (config.crash_model != "crash_stop" and not config.models_disk)
+        or ".." in config.faults  # A fault at a random time, as in "1..2 kill host 0".
+        or (has_random_timeouts and (leader_changes > 0 or bool(config.faults)))
+    )
