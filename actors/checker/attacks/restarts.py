@@ -11,8 +11,7 @@ from itertools import pairwise
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Condition, Fault, always
-from actors.protocols.messages import Accept, PrepareOk, SnapshotChunk, SnapshotQuery
-from actors.protocols.registry import LEADER
+from actors.protocols.messages import PrepareOk, SnapshotChunk, SnapshotQuery
 from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId
 
@@ -30,33 +29,6 @@ class RestartAttacks(AttackSteps):
         yield self._crash(candidate, 0.0, self._have_joined([voter], candidate))
         yield self._force_election(voter, self._short_delay(0.01))
         yield from self._restart(candidate, self._short_delay(0.03))
-
-    def _voter_between_rivals(self) -> Iterator[Fault]:
-        """Let two candidates start at once. A voter reaches one, restarts and reaches the other."""
-        first, second, voter, *rest = self._shuffle_hosts()
-        yield self._cut_clients(self._hosts)  # So the logs are equal, and either can win.
-        yield self._partition([second], self._others(second), after_s=0.02)
-        yield self._partition([first, voter], rest)
-        yield self._force_election(first)
-        yield self._force_election(second)
-        yield self._partition([first], [voter], one_way=True, when=self._is_sent(PrepareOk))
-        yield self._crash(NodeId("replica", voter), self._short_delay(0.01))
-        yield from self._repartition([first])
-        yield from self._restart(voter, self._short_delay(0.005))
-        yield self._heal(self._rng.uniform(0.04, 0.08))
-
-    def _restart_after_vote(self) -> Iterator[Fault]:
-        """Restart a replica right after a vote that nobody else in the next quorum knows."""
-        former, leader, voter, *rest = self._shuffle_hosts()
-        side = [leader, *rest[: self._majority - 2]]
-        yield self._make_leader(former)
-        yield self._partition(side, self._others(*side), when=self._leads(former))
-        yield self._crash(NodeId("replica", voter), self._short_delay(0.01), self._is_sent(Accept))
-        yield from self._repartition([voter, *side])
-        yield from self._restart(voter, self._short_delay(0.005))
-        # In Raft, only the voter can win the election, because its log is the longest.
-        yield self._force_election(voter if self.can_split_votes else leader)
-        yield self._heal(self._rng.uniform(0.02, 0.05))
 
     def _snapshot_breaks_off(self) -> Iterator[Fault]:
         """Crash a lagging host, or the host that it asks, during a snapshot transfer."""
@@ -87,19 +59,6 @@ class RestartAttacks(AttackSteps):
         yield self._partition([host], others)
         yield self._crash(source, self._short_delay(0.002), self._is_sent(SnapshotChunk))
         yield self._heal()
-
-    def _source_changes(self) -> Iterator[Fault]:
-        """Let a lagging host get a part of a snapshot from one leader, and then reach the next."""
-        host, successor, *_ = self._rng.sample(self._others(LEADER), len(self._hosts) - 1)
-        yield self._partition([host], self._others(host))
-        yield self._heal(self._rng.uniform(0.1, 0.2))
-        yield self._partition([host], self._others(host, LEADER))
-        yield self._wait("a snapshot is sent", self._is_sent(SnapshotChunk))
-        # A burst is in flight, and the gaps that it leaves are never filled.
-        yield self._heal(self._rng.uniform(0.005, 0.04), self._is_sent(SnapshotChunk))
-        yield self._partition([host], [LEADER])
-        yield self._force_election(successor)
-        yield self._heal(self._rng.uniform(0.1, 0.2))
 
     def _restart_while_cut_off(self) -> Iterator[Fault]:
         """Restart a coordinator, fill its window while it is cut off, and restart its replica."""

@@ -14,7 +14,6 @@ from actors.checker.attacks.steps import Interval
 from actors.checker.faults import Fault
 from actors.checker.nemesis.general import PHASE_S, GeneralScenarios
 from actors.checker.nemesis.scenario import Catalogue
-from actors.checker.nemesis.swarm import SwarmFaults
 from actors.checker.settings import (
     BACKPRESSURE,
     GROUPS,
@@ -58,7 +57,7 @@ def _orders_ids_by_paxos(protocol: Protocol) -> bool:
     return protocol.specification == "paxos" and protocol.orders_ids
 
 
-class ExtraScenarios(GeneralScenarios, SwarmFaults, OwnerAttacks, DelayAttacks, LoadAttacks):
+class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
     """Each method draws the faults of one scenario."""
 
     @EXTRA.add(**SWARM, network=swarm_network, varies_snapshots=True)
@@ -82,10 +81,10 @@ class ExtraScenarios(GeneralScenarios, SwarmFaults, OwnerAttacks, DelayAttacks, 
         network=timely_network,
     )
     def checkpoints(self) -> Iterator[Fault]:
-        """A replica restarts from a checkpoint that it wrote right after a vote (full)."""
+        """Any faults, while replicas write a checkpoint after every vote (full)."""
         if not self._has_leader:
             return self._draw_attacks(self._restart_after_skip, self._revokers_in_turn)
-        return self._draw_attacks(*[self._restart_after_vote] * 3, self._voter_between_rivals)
+        return self._swarm()
 
     @EXTRA.add(**LONG_TIMEOUTS, **GROUPS, network=timely_network)
     def idle(self) -> Iterator[Fault]:
@@ -104,8 +103,8 @@ class ExtraScenarios(GeneralScenarios, SwarmFaults, OwnerAttacks, DelayAttacks, 
         crash_model="full", suspect_timeout_ms=120, retransmit_timeout_ms=20, suits=_may_use_raft
     )
     def split_votes(self) -> Iterator[Fault]:
-        """Two candidates compete, and a voter restarts between their requests (full)."""
-        return self._draw_attacks(self._voter_between_rivals)
+        """Any faults, with quick elections and votes that must survive restarts (full)."""
+        return self._swarm()
 
     @EXTRA.add(**SMALL_FRAMES, network=timely_network, suits=_may_use_raft)
     def terms(self) -> Iterator[Fault]:
@@ -196,10 +195,11 @@ class ExtraScenarios(GeneralScenarios, SwarmFaults, OwnerAttacks, DelayAttacks, 
         service="kv",
         kv_get_fraction=0.0,
         network=unreliable_network,
+        varies_snapshots=True,
     )
     def transfers(self) -> Iterator[Fault]:
-        """Chunks of a snapshot are lost and reordered, and another source takes over."""
-        return self._long_attack(self._source_changes)
+        """Any faults, while the chunks of long snapshots are lost and reordered."""
+        return self._swarm()
 
     @EXTRA.add(**STEADY_LOAD, network=steady_network, awaits_catch_up=True)
     def detours(self) -> Iterator[Fault]:

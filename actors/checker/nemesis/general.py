@@ -49,11 +49,11 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
     @GENERAL.add(network=partial(any_network, is_lossy=True))
     def network(self) -> Iterator[Fault]:
         """Lost, duplicated and reordered messages; cut and slow links."""
-        return self._draw_faults(
-            self._cut_link,
-            self._cut_link,
-            self._slow_host,
-            self._random_election,
+        return self._preset(
+            self._cut_off,
+            self._cut_off,
+            self._hold_back_messages,
+            self._election,
             at_least=2,
             at_most=6,
         )
@@ -61,15 +61,13 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
     @GENERAL.add()
     def views(self) -> Iterator[Fault]:
         """Frequent view changes, caused by false suspicions and cut links."""
-        return self._draw_faults(
-            self._random_election, self._random_election, self._cut_link, at_least=4, at_most=12
-        )
+        return self._preset(self._election, self._election, self._cut_off, at_least=4, at_most=12)
 
     @GENERAL.add()
     def crash(self) -> Iterator[Fault]:
         """Up to f hosts crash and do not restart."""
-        yield from self._crashes_for_good()
-        yield from self._draw_faults(self._random_election, self._cut_link, at_least=0, at_most=4)
+        yield from self._crashes()
+        yield from self._preset(self._election, self._cut_off, at_least=0, at_most=4)
 
     @GENERAL.add(crash_model="epoch")
     def epoch(self) -> Iterator[Fault]:
@@ -80,24 +78,21 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
     def full(self) -> Iterator[Fault]:
         """Hosts crash and restart from their journals, sometimes all at once (crash_model full)."""
         if self._any_may_crash and self._rng.random() < 0.4:
-            at_s = self._draw_time()
-            yield Fault(at_s, "crash all hosts", partial(self._system.crash, *self._hosts))
-            for host in self._hosts:
-                yield from self._restart_later(host, at_s)
-        for _ in range(self._rng.randint(1, 4)):
-            yield from self._crash_and_return()
-        yield from self._draw_faults(
-            self._random_election, self._random_election, self._cut_link, at_least=0, at_most=5
+            yield from self._preset(self._crash_all, at_least=1, at_most=1)
+        crashes = self._crash_host, self._crash_host, self._crash_process
+        yield from self._preset(*crashes, at_least=1, at_most=4)
+        yield from self._preset(
+            self._election, self._election, self._cut_off, at_least=0, at_most=5
         )
 
     @GENERAL.add()
     def slow(self) -> Iterator[Fault]:
         """Paused hosts, slow hosts and clock drift."""
-        return self._draw_faults(
-            self._pause_host,
-            self._overload_host,
-            self._skew_clock,
-            self._random_election,
+        return self._preset(
+            self._pause,
+            self._overload,
+            self._drift,
+            self._election,
             at_least=2,
             at_most=6,
         )
@@ -114,9 +109,9 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
             self._snapshot_breaks_off,
             at_most=2,
         )
-        yield from self._draw_faults(self._random_election, at_least=0, at_most=3)
+        yield from self._preset(self._election, at_least=0, at_most=3)
         if self._rng.random() < 0.2:
-            yield from self._crashes_for_good()
+            yield from self._crashes()
 
     @GENERAL.add(crash_model="epoch")
     def plots_epoch(self) -> Iterator[Fault]:
@@ -138,9 +133,7 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
         else:
             attacks += [self._forgotten_promise, self._forgotten_promise, self._late_holder_crashes]
         yield from self._draw_attacks(*attacks)
-        yield from self._draw_faults(
-            self._random_election, self._crash_and_return, at_least=0, at_most=1
-        )
+        yield from self._preset(self._election, self._crash_host, at_least=0, at_most=1)
 
     @GENERAL.add(
         accept_to="leader",
@@ -159,7 +152,7 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
             yield from self._draw_attacks(self._decisions_of_a_later_view)
             return  # A further election would spoil the attack.
         yield from self._draw_attacks(self._snapshot_breaks_off, self._source_crashes)
-        yield from self._draw_faults(self._random_election, at_least=0, at_most=1)
+        yield from self._preset(self._election, at_least=0, at_most=1)
 
     @GENERAL.add(
         crash_model=("epoch", "full"),
@@ -191,30 +184,25 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
     )
     def tight(self) -> Iterator[Fault]:
         """Small limits on frames, logs and queues."""
-        crash_model = self._system.config.crash_model
-        crashes = () if crash_model == "crash_stop" else (self._crash_and_return,) * 2
-        kinds = self._random_election, self._cut_link, self._cut_link, self._slow_host, *crashes
-        # These are drawn even if they are not used, because every later draw depends on that.
-        faults = list(self._draw_faults(*kinds, at_least=2, at_most=8))
         if self._down_max > 1 and self._rng.random() < 0.5:
-            yield from self._long_gap()
-        else:
-            yield from faults
+            return self._long_gap()
+        kinds = self._election, self._cut_off, self._cut_off, self._hold_back_messages
+        return self._preset(*kinds, *self._restarts(), at_least=2, at_most=8)
 
     @GENERAL.add(regions=regions_in_turn)
     def isolated(self) -> Iterator[Fault]:
         """A minority stays partitioned, and the majority must make progress."""
-        yield from self._draw_faults(self._random_election, self._cut_link, at_least=1, at_most=4)
+        yield from self._preset(self._election, self._cut_off, at_least=1, at_most=4)
         self._lasting_cuts = self._draw_cuts_of_a_minority()
 
     @GENERAL.add(regions=regions_in_turn)
     def connections(self) -> Iterator[Fault]:
         """Connections break, with or without a crash of their host."""
-        yield from self._draw_faults(
-            self._random_disconnect,
-            self._random_disconnect,
-            self._random_election,
-            self._cut_link,
+        yield from self._preset(
+            self._disconnection,
+            self._disconnection,
+            self._election,
+            self._cut_off,
             at_least=3,
             at_most=10,
         )
@@ -247,16 +235,8 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
                 attacks.append(self._forgotten_lease)
             yield from self._draw_attacks(*attacks)
         else:
-            kinds: list[Draw] = [
-                self._random_election,
-                self._random_election,
-                self._cut_link,
-                self._cut_link,
-                self._pause_host,
-            ]
-            if may_restart:
-                kinds.append(self._crash_and_return)
-            yield from self._draw_faults(*kinds, at_least=3, at_most=10)
+            kinds = self._election, self._cut_off, self._election, self._cut_off, self._pause
+            yield from self._preset(*kinds, *self._restarts()[:1], at_least=3, at_most=10)
 
     @GENERAL.add(**LONG_TIMEOUTS, network=wide_network, awaits_leader=True)
     def outages(self) -> Iterator[Fault]:

@@ -1,44 +1,46 @@
-"""The parts that scenarios consist of: independent faults, and random choices among attacks."""
+"""The parts that scenarios consist of: presets, choices among attacks, and lasting cuts."""
 
 import random
 from collections.abc import Iterator
 from functools import partial
 from itertools import chain, permutations
 
-from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Draw, Fault
+from actors.checker.nemesis.harms import Kind
+from actors.checker.nemesis.swarm import SwarmFaults
 from actors.protocols.types import ReplicaId
 from actors.simulation.system import System
 
 
-class RandomFaults(AttackSteps):
-    """Draws faults for scenarios. A kind that is listed twice is twice as likely to be drawn."""
+class RandomFaults(SwarmFaults):
+    """Draws faults for scenarios. An attack that is listed twice is twice as likely."""
 
     def __init__(self, system: System, rng: random.Random) -> None:
         super().__init__(system, rng)
         self._lasting_cuts: list[tuple[ReplicaId, ReplicaId]] = []
         """The links, as sender and receiver, that stay cut after the other faults have ended."""
 
+    def _draw_time(self) -> float:
+        return self._rng.uniform(0.0, FAULTS_S)
+
     # --- Several faults ---
 
-    def _draw_faults(self, *kinds: Draw, at_least: int, at_most: int) -> Iterator[Fault]:
-        """Draw a random number of disturbances, each of one of the `kinds`."""
-        for _ in range(self._rng.randint(at_least, at_most)):
-            yield from self._rng.choice(kinds)()
-
     def _disturbances(self) -> Iterator[Fault]:
-        return self._draw_faults(
-            self._random_election,
-            self._cut_link,
-            self._pause_host,
-            self._random_disconnect,
-            at_least=1,
-            at_most=5,
+        kinds = self._election, self._cut_off, self._pause, self._disconnection
+        return self._preset(*kinds, at_least=1, at_most=5)
+
+    def _crashes(self) -> Iterator[Fault]:
+        return self._preset(self._crash_host, at_least=1, at_most=self._down_max + 1)
+
+    def _restarts(self) -> list[Kind]:
+        """Return the kinds of crashes after which hosts restart, if the crash model has any."""
+        return [self._crash_host, self._crash_host, self._crash_process] * self._system.can_restart(
+            0
         )
 
-    def _crashes_for_good(self) -> Iterator[Fault]:
-        for host in self._rng.sample(self._hosts, self._rng.randint(1, self._down_max)):
-            yield self._crash(host, self._draw_time())
+    def _break_connections(self, host: ReplicaId, at_s: float) -> Fault:
+        words = f"break the connections of host {host}"
+        return Fault(at_s, words, partial(self._system.disconnect, host))
 
     def _draw_attacks(self, *kinds: Draw, at_most: int = 1) -> Iterator[Fault]:
         """Draw one or more attacks. Each begins when the previous one has ended."""
@@ -110,62 +112,3 @@ class RandomFaults(AttackSteps):
         """Cut the links that this scenario cuts for good."""
         for host, other in self._lasting_cuts:
             self._system.cut(host, other, one_way=True)
-
-    # --- Single faults ---
-
-    def _draw_time(self) -> float:
-        return self._rng.uniform(0.0, FAULTS_S)
-
-    def _cut_link(self) -> Iterator[Fault]:
-        """Split the hosts or cut one link for a while. Clients reach all hosts."""
-        at_s, host = self._draw_time(), self._draw_host()
-        one_way = self._rng.random() < 0.4
-        other = self._rng.choice([None, *self._others(host)])
-        other_end = "all" if other is None else f"host {other}"
-        words = f"cut host {host} from {other_end}"
-        words += " one-way" if one_way else ""
-        yield Fault(at_s, words, partial(self._system.cut, host, other, one_way=one_way))
-        yield self._heal(at_s + self._rng.uniform(0.01, FAULTS_S / 2))
-
-    def _slow_host(self) -> Iterator[Fault]:
-        yield self._delay_messages(
-            self._draw_host(), self._rng.choice((0.005, 0.03, 0.1)), self._draw_time()
-        )
-
-    def _random_election(self) -> Iterator[Fault]:
-        yield self._force_election(self._draw_host(), self._draw_time())
-
-    def _random_disconnect(self) -> Iterator[Fault]:
-        yield self._break_connections(self._draw_host(), self._draw_time())
-
-    def _break_connections(self, host: ReplicaId, at_s: float) -> Fault:
-        words = f"break the connections of host {host}"
-        return Fault(at_s, words, partial(self._system.disconnect, host))
-
-    def _crash_and_return(self) -> Iterator[Fault]:
-        at_s, host = self._draw_time(), self._draw_host()
-        node = self._rng.choice(self._system.nodes_of(host))
-        yield self._crash(host if self._rng.random() < 0.7 else node, at_s)
-        yield from self._restart_later(host, at_s)
-
-    def _restart_later(self, host: ReplicaId, after_s: float) -> Iterator[Fault]:
-        return self._restart(host, after_s + self._rng.uniform(0.0, FAULTS_S / 2))
-
-    def _pause_host(self) -> Iterator[Fault]:
-        at_s, host = self._draw_time(), self._draw_host()
-        yield Fault(at_s, f"pause host {host}", partial(self._system.pause, host))
-        until_s = at_s + self._rng.uniform(0.005, FAULTS_S / 2)
-        yield Fault(until_s, f"resume host {host}", partial(self._system.resume, host))
-
-    def _overload_host(self) -> Iterator[Fault]:
-        host, busy_per_event_s = self._draw_host(), self._rng.choice((0.0002, 0.001))
-        words = f"host {host} takes {busy_per_event_s * 1e3:g} ms for each event"
-        yield Fault(
-            self._draw_time(), words, partial(self._system.slow_down, host, busy_per_event_s)
-        )
-
-    def _skew_clock(self) -> Iterator[Fault]:
-        host, rate = self._draw_host(), self._rng.choice((0.8, 0.95, 1.05, 1.25))
-        ahead_s = self._rng.choice((0.0, 0.0, 1.0))
-        words = f"run the clock of host {host} at rate {rate:g}, {ahead_s:g} s ahead"
-        yield Fault(self._draw_time(), words, partial(self._system.set_clock, host, rate, ahead_s))

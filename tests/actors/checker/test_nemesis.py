@@ -19,8 +19,7 @@ pytestmark = pytest.mark.slow
 SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),
-    *("snapshots", "forgotten", "rivals", "unsynced", "promises", "split-votes"),
-    *("terms", "checkpoints", "transfers"),
+    *("snapshots", "forgotten", "rivals", "unsynced", "promises", "terms"),
 )
 OWNER_SCENARIOS = ("skips", "fills", "revokers")
 DELAY_SCENARIOS = ("late-answers", "out-of-sequence")
