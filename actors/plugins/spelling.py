@@ -51,12 +51,16 @@ NUMBER = r"\d+(?:\.(?!\.)\d*)?(?:e[+-]?\d{1,3})?"
 
 _GROUPED = r"[1-9]\d{0,2}(?:(?:,\d{3})+|(?: \d{3})+|(?:'\d{3})+)(?:\.\d*)?"
 """A number whose thousands are separated by one sign, such as 1,000.5, and unlike 0,125."""
-_UNGROUPED = r"\d[\d_]*(?:\.\d*)?(?:e[+-]?\d{1,3})?"
-"""A number as Python writes it, such as 1_000 or 1e3."""
+_UNGROUPED = r"(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,3})?"
+"""A number as Python writes it, such as 1_000, .5 or 1e3."""
 _QUANTITY = re.compile(rf"([+-]?(?:{_GROUPED}|{_UNGROUPED}))\s*([^\d\s-]\D*)?", re.IGNORECASE)
 """A number, and perhaps its unit."""
 _INTEGER_LIMIT = 1 << 64
 _PREFIXES = {"k": Decimal(10**3), "M": Decimal(10**6), "G": Decimal(10**9)}
+_BINARY_PREFIXES = {"Ki": Decimal(1 << 10), "Mi": Decimal(1 << 20), "Gi": Decimal(1 << 30)}
+_MEGABYTES = {
+    f"{prefix}B": size / _PREFIXES["M"] for prefix, size in (_PREFIXES | _BINARY_PREFIXES).items()
+}
 _SECONDS = {
     "ns": Decimal("1e-9"),
     "us": Decimal("1e-6"),
@@ -66,6 +70,16 @@ _SECONDS = {
     "h": Decimal(3600),
 }
 
+_TIME_WORDS = {
+    "^nano": "n",
+    "^micro": "u",
+    "^milli": "m",
+    "sec(ond)?s?$": "s",
+    "^min(ute)?s?$": "min",
+    "^h(ou)?rs?$": "h",
+}
+"""Patterns of the words for times, as in 400usec or 10 seconds, with their symbols."""
+
 UNITS: Mapping[str, Mapping[str, Decimal]] = {
     **{
         unit: {other: size / _SECONDS[unit] for other, size in _SECONDS.items()}
@@ -73,14 +87,11 @@ UNITS: Mapping[str, Mapping[str, Decimal]] = {
     },
     "bytes": {
         "bytes": Decimal(1),
-        "kB": _PREFIXES["k"],
-        "MB": _PREFIXES["M"],
-        "KiB": Decimal(1 << 10),
-        "MiB": Decimal(1 << 20),
+        **{f"{prefix}B": size for prefix, size in (_PREFIXES | _BINARY_PREFIXES).items()},
     },
     "mbit": {f"{prefix}bit/s": size / _PREFIXES["M"] for prefix, size in _PREFIXES.items()},
-    "mb": {"MB/s": Decimal(1), "GB/s": Decimal(1000)},
-    "megabytes": {"MB": Decimal(1), "GB": Decimal(1000)},
+    "mb": {f"{name}/s": size for name, size in _MEGABYTES.items()},
+    "megabytes": _MEGABYTES,
     "rps": {
         "requests/s": Decimal(1),
         **_PREFIXES,
@@ -130,7 +141,7 @@ def _size_of(written: str, unit: str) -> Decimal:
     size = sizes.get(_lookup_key(symbol))
     if size is None:
         raise ValueError(f"{written} must be a unit such as {' or '.join(UNITS[unit])}")
-    if re.fullmatch("[KM]i?b", symbol):
+    if re.fullmatch("[KMG]i?b", symbol) and (symbol, unit) != ("Gb", "megabytes"):  # Released.
         raise ValueError(f"{written} may mean bits or bytes; write {symbol[:-1]}B for bytes")
     if symbol in ("m", "mrequests/s"):
         raise ValueError("m may mean thousandths or millions; write M for millions")
@@ -139,6 +150,8 @@ def _size_of(written: str, unit: str) -> Decimal:
 
 def _lookup_key(symbol: str) -> str:
     """Return the symbol of a unit as `UNITS` spells it, but in lower case."""
+    for word, short in _TIME_WORDS.items():
+        symbol = re.sub(word, short, symbol, flags=re.IGNORECASE)
     key = re.sub("(bit|b/s|bps)$", "bit/s", symbol).casefold()  # In a rate, a small b means bits.
     if key in ("b", "byte"):
         return "bytes"

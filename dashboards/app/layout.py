@@ -78,7 +78,7 @@ def links(pages: Iterable[tuple[str, str]], current: str | None) -> list[Any]:
     for path, title in pages:
         state: Any = {"aria-current": "page" if path == current else "false"}
         page_links.append(dmc.Anchor(title, href=address(path), **state))
-    to_manual = dmc.Anchor("Manual", href=address(manual.PATH), target="_blank")
+    to_manual = dmc.Anchor("Manual", href=address(manual.PATH + manual.FIRST_PAGE), target="_blank")
     return [*page_links, to_manual]
 
 

@@ -6,7 +6,6 @@
 
 import logging
 import re
-import shutil
 from collections.abc import Mapping
 from copy import deepcopy
 from pathlib import Path
@@ -14,8 +13,8 @@ from tempfile import TemporaryDirectory
 
 import kaleido
 import plotly.graph_objects as go
-from choreographer.browsers.chromium import Chromium
 
+from dashboards.paper.browser import find_browser
 from dashboards.paper.fonts import without_font
 from dashboards.paper.page_layout import arrange
 from dashboards.paper.print_style import SMALL_TEXT, TEXT, style
@@ -79,7 +78,7 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
     printed = {path: for_paper(figure, width_cm) for path, figure in figures.items()}
     page = kaleido.PageGenerator(mathjax=False)  # MathJax would come from the network.
     page.header += STYLE
-    kaleido_options = {"path": _find_browser(), "page_generator": page, "n": 1}
+    kaleido_options = {"path": find_browser(), "page_generator": page, "n": 1}
     with TemporaryDirectory() as folder:
         temporary_files = {
             path: Path(folder, f"{number}{path.suffix.lower()}")
@@ -143,11 +142,3 @@ def _kaleido_job(figure: go.Figure, file: Path, dpi: int) -> dict[str, object]:
     scale = dpi / _SCREEN_DPI if file.suffix == ".png" else 1
     options = {"format": file.suffix[1:], "scale": scale, **size}
     return {"fig": figure, "path": file, "opts": options}
-
-
-def _find_browser() -> str:
-    executable = Chromium.find_browser(skip_local=False) or shutil.which("chromium-headless-shell")
-    if not executable or not Path(executable).is_file():
-        advice = "install chromium, run kaleido_get_chrome, or set BROWSER_PATH to one"
-        raise InputError(f"drawing an image needs Chrome or Chromium, and none was found; {advice}")
-    return str(executable)

@@ -1,51 +1,12 @@
-"""Reads the numbers of a `Question` as people write them, such as "30s" or "2.5 Gbit/s".
-
-A refusal names the range with its unit. If a value is meaningless, it also says what to do instead.
-"""
+"""The values that the numeric fields of a `Question` may have."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
 
-from actors.plugins.spelling import is_number, parse_number
+from actors.plugins.quantities import Number
 from experiments.suite.run_config import in_range
 
 P99_MS_MAX = 3_600_000
 """An hour. No run depends on the needed latency, so this only catches a wrong unit."""
-
-
-class Number(NamedTuple):
-    """The values of a numeric field."""
-
-    lowest: float
-    highest: float
-    unit: str = ""
-    """The unit of a number that is written without one."""
-    unit_key: str = ""
-    """That unit as a key of `spelling.UNITS`."""
-    is_whole: bool = False
-    if_zero: str = ""
-    """Why 0 is refused, or what to do instead."""
-
-    @property
-    def in_words(self) -> str:
-        """The range, such as "a number from 0.1 to 1,000,000 Mbit/s"."""
-        kind = "a whole number" if self.is_whole else "a number"
-        return f"{kind} from {self.lowest:,.10g} to {self.highest:,.10g} {self.unit}".strip()
-
-    def read(self, written: object) -> float:
-        """Return a value in `unit`. Raise ValueError, which says what would be right."""
-        number = written
-        if isinstance(written, str) and is_number(written):
-            number = parse_number(written, self.unit_key)
-        if isinstance(number, bool) or not isinstance(number, int | float):
-            raise ValueError(f"must be {self.in_words}")
-        if number == 0 and self.if_zero:
-            raise ValueError(f"must be more than 0; {self.if_zero}")
-        # As in settings, a float below 1,000 is no whole number: 5.000 may mean five thousand.
-        is_whole = isinstance(number, int) or (number.is_integer() and number >= 1000)
-        if not self.lowest <= number <= self.highest or (self.is_whole and not is_whole):
-            raise ValueError(f"must be {self.in_words}")
-        return int(number) if self.is_whole else float(number)
 
 
 def _highest(setting: str) -> float:

@@ -17,6 +17,7 @@ import typer
 
 from actors.operating_system import expand_home
 from actors.plugins import spelling
+from actors.plugins.quantities import Number
 from experiments.errors import InputError
 from experiments.terminal import Terminal
 
@@ -39,30 +40,22 @@ def quantity(
     The `limits` are `min` and `max`. Typer shows them, but leaves their check to the parser.
     """
     low, high = limits.get("min", -math.inf), limits.get("max", math.inf)
+    unit_name = next(name for name, size in spelling.UNITS[unit].items() if size == 1)
+    values = Number(low, high, unit_name, unit, is_whole)
 
     def parse(text: str | float) -> float:
-        number = _parse_quantity(str(text), unit)
-        if limits and not low <= number <= high:
-            upper = f" to {high:,g}" if "max" in limits else ""
-            raise typer.BadParameter(f"must be a number from {low:,g}{upper}")
-        if is_whole and not number.is_integer():
-            raise typer.BadParameter(f"must be a whole number, but is {number:g}")
-        return int(number) if is_whole else number
+        written = text
+        with suppress(ValueError):  # Options also take numbers as Python does, such as inf or 5.0.
+            written = float(text)
+            written = int(written) if written.is_integer() else written
+        try:
+            number = values.read(written)
+        except ValueError as error:
+            raise typer.BadParameter(str(error)) from error
+        note_thousands(str(text))
+        return number
 
     return option(metavar, description, *names, parser=parse, **limits)
-
-
-def _parse_quantity(text: str, unit: str) -> float:
-    with suppress(ValueError):
-        return float(text)
-    try:
-        number = spelling.parse_number(text, unit)
-    except ValueError as error:
-        units = ", ".join(spelling.UNITS[unit])
-        rule = f"must be a number such as 1.5 or 1500, which may have a unit: {units}"
-        raise typer.BadParameter(rule) from error
-    note_thousands(text)
-    return float(number)
 
 
 def note_thousands(text: str) -> None:

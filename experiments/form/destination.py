@@ -7,6 +7,7 @@ can add repeats or values, but never mixes its runs with those of other settings
 import itertools
 import os
 import re
+import unicodedata
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
@@ -37,7 +38,12 @@ class Destination(NamedTuple):
 
 def is_plain_name(name: str) -> bool:
     """Return whether a name can only mean a visible folder directly below the root."""
-    return bool(_PLAIN_NAME.fullmatch(name))
+    return bool(_PLAIN_NAME.fullmatch(name[:1] + _with_marks_as_letters(name[1:])))
+
+
+def _with_marks_as_letters(text: str) -> str:
+    """Return a text with a letter for each mark, such as a vowel sign of Hindi."""
+    return "".join("a" if unicodedata.category(each)[0] == "M" else each for each in text)
 
 
 def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) -> Destination:
@@ -71,7 +77,10 @@ def free_name(origin: Origin, suite: Suite, root: Path) -> str:
     if origin.kind == "suite" and suite == origins.shipped(origin.name).suite:
         stem = origin.name
     else:
-        stem = re.sub(r"\W+", "-", origin.name).strip("-")[: NAME_LENGTH_MAX - 10].strip("-")
+        words = re.finditer(r"\w+", _with_marks_as_letters(origin.name))
+        stem = "-".join(origin.name[slice(*word.span())] for word in words)[
+            : NAME_LENGTH_MAX - 10
+        ].strip("-")
         stem = re.sub(r"-\d{1,2}$", "", stem) or origins.EXAMPLE.name
         if origin.kind != "folder" or stem in shipped_suites():
             stem = f"my-{stem}"

@@ -85,6 +85,7 @@ class SettingColumns(TypedDict):
     placement: str
     host_labels: str
     client_labels: str
+    pairing: str
     case: str
     faults: str
     backend: str

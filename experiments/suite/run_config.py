@@ -11,6 +11,7 @@ The module has three parts:
 import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from numbers import Integral, Real
 from typing import Annotated, Any, Literal
 
@@ -22,7 +23,8 @@ from actors.cluster import node_selector
 from actors.faults import schedule, validation
 from actors.host_limits.profiles import DISKS, PROFILES
 from actors.operating_system import expand_home
-from actors.plugins.spelling import UNITS, did_you_mean, find_name, is_number, parse_number, plain
+from actors.plugins.quantities import Number
+from actors.plugins.spelling import UNITS, did_you_mean, find_name, plain
 from actors.plugins.user_code import digest_file
 from actors.protocols import traits
 from actors.protocols.clients import regions
@@ -38,6 +40,7 @@ from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_ver
 from actors.transport.codec import FrameDecoder
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file, ycsb_file
+from experiments.suite.foreign_lists import as_sweep
 from experiments.suite.group_conflicts import group_conflicts
 from experiments.suite.revisions import (
     ADDED_BY_FIRST_RELEASE,
@@ -109,6 +112,13 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     client_labels: Annotated[str, Meta(description="node labels for client actors")] = (
         "paxoscope!=host"
     )
+    pairing: Annotated[
+        Literal["in_turn", "duet"],
+        Meta(
+            description="on Ray, run one at a time (in_turn), or the protocols of a point at the "
+            "same time, with a node for each host (duet)"
+        ),
+    ] = "in_turn"
     case: Annotated[
         str, Meta(title="Case", description="name of the case; set by [cases] only")
     ] = ""
@@ -334,15 +344,18 @@ def _parse_written_value(key: str, value: object) -> object:
     if key == "hosts_down" and type(value) is int:  # A single host.
         return str(value)
     match KINDS[key], value:
-        case IntType() | FloatType(), str() if is_number(value):
-            value = parse_number(value, setting_unit(key))
+        case IntType() | FloatType() as kind, _:
+            return _number_of(key, kind).read(value)
         case LiteralType(values=names), str():
             return find_name(value, map(str, names))
-    # A float below 1,000 is not taken for a whole number, because 5.000 may mean five thousand.
-    needs_int = isinstance(KINDS[key], IntType)
-    if needs_int and isinstance(value, float) and value.is_integer() and abs(value) >= 1000:
-        return int(value)
     return value
+
+
+def _number_of(key: str, kind: IntType | FloatType) -> Number:
+    assert kind.ge is not None and kind.le is not None, key  # noqa: PT018 - one claim.
+    is_whole = isinstance(kind, IntType)
+    low, high = (kind.ge, kind.le) if is_whole else (float(kind.ge), float(kind.le))
+    return Number(low, high, unit_key=setting_unit(key), is_whole=is_whole)
 
 
 def _normal_form(key: str, value: Value) -> Value:
@@ -403,23 +416,32 @@ def _normal_name(key: str, value: str) -> str:
 
 
 def _how_to_sweep(key: str, value: object) -> str:
-    """Return a hint for an error message if an invalid value seems to be a list of values."""
+    """Return a hint for an error message if an invalid value seems to be a list of valid ones."""
     may_contain_commas = key in {"faults", "regions", "hosts_down", "host_labels", "client_labels"}
-    if not isinstance(value, str) or "," not in value or may_contain_commas:
+    if not isinstance(value, str) or may_contain_commas:
         return ""
-    as_list = f"; to run several values, write [{value.strip('[]')}]"
-    if isinstance(KINDS[key], FloatType) and re.fullmatch(r"\d+,\d+\D*", value):
-        return f"; for one value, write {value.replace(',', '.')}{as_list}"
-    return as_list
+    hints = []
+    if re.fullmatch(r"\d+,\d+\D*", value) and _is_valid(key, value.replace(",", ".")):
+        hints.append(f"; for one value, write {value.replace(',', '.')}")
+    written, items = as_sweep(value)
+    if items and all(_is_valid(key, item) for item in items):
+        hints.append(f"; to run several values, write {written}")
+    return "".join(hints)
+
+
+def _is_valid(key: str, text: str) -> bool:
+    """Return whether a text without commas is a value of a setting."""
+    with suppress(ValueError):
+        read_setting(key, text)
+        return True
+    return False
 
 
 def describe_type(key: str) -> str:
     """Return which values a setting that users choose can have."""
     match KINDS[key]:
-        case IntType(ge=low, le=high):
-            return f"a whole number from {low:,} to {high:,}"
-        case FloatType(ge=low, le=high):
-            return f"a number from {low:,.10g} to {high:,.10g}"
+        case IntType() | FloatType() as kind:
+            return _number_of(key, kind).in_words
         case LiteralType(values=values):
             return " or ".join(map(str, values))
         case _:

@@ -60,7 +60,7 @@ def split_numbers(text: str, unit: str, *, are_whole: bool) -> Reading:
         return Reading(as_many, _shared_unit(as_many, unit))
     if open_signs <= between_values - in_numbers:
         doubt = "" if _is_ordered(as_many, unit) else _two_readings(as_few, as_many)
-        return Reading(as_many, doubt or _shared_unit(as_many, unit))
+        return Reading(as_many, _shared_unit(as_many, unit) or doubt)
     if open_signs <= in_numbers - between_values and between_values:
         return Reading(as_few, _shared_unit(as_few, unit))
     raise ValueError(f"{' '.join(text.split())} {_two_readings(as_few, as_many)}")

@@ -209,9 +209,10 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         Output("form-download", "disabled"),
         Output("form-query", "data"),
         Input("form-edited", "data"),
+        Input("form-commands", "n_clicks"),  # Another command may have taken the folder.
         *_FORM,
     )
-    def show_review(_edited: object, *state: Any) -> tuple[Any, ...]:
+    def show_review(_edited: object, _commands: object, *state: Any) -> tuple[Any, ...]:
         try:
             form = _Form(results, *state)
         except InputError as error:  # Its folder has vanished.

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from experiments.errors import brief
 from experiments.suite.region_file.cells import Table, has_times, is_blank, is_time
 from experiments.suite.region_file.matrix import find_matrix
-from experiments.suite.region_file.pairs import find_pairs, is_pair
+from experiments.suite.region_file.pairs import find_pairs, is_pair, only_round_trips
 from experiments.suite.region_file.titles import UNITS
 from experiments.suite.text_tables import Row, split_at_delimiters, split_at_spaces
 
@@ -17,7 +17,7 @@ _WORD_WITH_UNIT = re.compile(rf"\S+(?: [(\[]\w+[)\]]|(?<=\d) (?:{'|'.join(UNITS)
 def find_table(text: str) -> Table:
     """Try both layouts with each way to split the text into cells. Raise ValueError."""
     splits = [*split_at_delimiters(text), split_at_spaces(text, _WORD_WITH_UNIT)]
-    for rows in splits:
+    for rows in map(only_round_trips, splits):
         # Above pairs, a title or a wrong pair may look like the header of a matrix.
         if not _are_mostly_pairs(rows) and (matrix := find_matrix(rows)):
             return matrix

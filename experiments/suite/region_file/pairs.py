@@ -14,6 +14,24 @@ from experiments.suite.region_file.titles import (
 )
 from experiments.suite.text_tables import Row
 
+_TITLE_OF_TIMES = "rtt_ms"
+
+
+def only_round_trips(rows: Sequence[Row]) -> Sequence[Row]:
+    """Return rows without their further columns, if one beyond the regions is titled `rtt_ms`."""
+    for start, header in enumerate(rows[:TITLE_ROWS_MAX]):
+        titles = [cell.lower() for cell in header.cells]
+        if len(titles) > 3 and titles[2:].count(_TITLE_OF_TIMES) == 1:
+            column = titles.index(_TITLE_OF_TIMES, 2)
+            body = [
+                row._replace(cells=[*row.cells[:2], row.cells[column]])
+                if column < len(row.cells) <= len(titles) and not row.is_comment
+                else row
+                for row in rows[start:]
+            ]
+            return [*rows[:start], *body]
+    return rows
+
 
 def find_pairs(rows: Sequence[Row]) -> Table | None:
     """Return the table of the pairs in these rows, if there are any. Raise ValueError."""

@@ -144,12 +144,12 @@ def test_an_option_takes_its_number_with_a_unit(
 @pytest.mark.parametrize(
     ("line", "hint"),
     [
-        ("tune tuning --p99-ms 5kB", " ms,"),
-        ("bench --seconds long", " s,"),
+        ("tune tuning --p99-ms 5kB", " ms "),
+        ("bench --seconds long", " in s"),
         ("compare a b --threshold 5s", "%"),
         ("testbed up --rate-mbit-s fast", "Mbit/s"),
         ("grade a.py --memory 2s", "MB"),
-        ("grade a.py --seconds 1500ms", "is 1.5"),
+        ("grade a.py --seconds 1500ms", "whole number"),
         ("grade a.py --seconds 2h", "3,600"),
         ("tune tuning --p99-ms nan", "0.001"),
     ],

@@ -80,6 +80,11 @@ def test_a_name_becomes_no_path_and_takes_no_reserved_folder(name: str, tmp_path
     assert edited(EXAMPLE, tmp_path, name=name).errors.keys() == {NAME}
 
 
+@pytest.mark.parametrize("name", ["परीक्षा", "ทดสอบที่ 2", "cafe\u0301"])
+def test_a_name_may_have_the_marks_of_any_script(name: str, tmp_path: Path) -> None:
+    assert edited(EXAMPLE, tmp_path, name=name).destination.folder == name
+
+
 def test_a_folder_is_continued_only_with_all_its_points(tmp_path: Path) -> None:
     origin = stored(tmp_path / "mine", replace(EXAMPLE.suite, name="named otherwise"))
     more = edited(origin, tmp_path, name="mine", repeats="3", replicas="3, 5")

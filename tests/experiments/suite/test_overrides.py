@@ -112,3 +112,10 @@ def test_only_selected_cases_are_reported_as_impossible(tmp_path: Path) -> None:
     assert "case 'a'" in reason
     with pytest.raises(InputError, match="case = 'd'"):
         load_possible(str(path), {"backend": "simulation", "case": ["c", "d"]})
+
+
+def test_spaces_do_not_change_the_remark_on_a_list_with_one_unit() -> None:
+    (tight,), (spaced,) = (
+        remarks([f"network_delay_ms={text}"]) for text in ("[100,200,500us]", "[100, 200, 500us]")
+    )
+    assert tight.partition(" is read")[2] == spaced.partition(" is read")[2]

@@ -39,6 +39,8 @@ REMARKS = (
     *("A failover completes in seconds.", "Halve them for one-way delays.", "It's all s3"),
 )
 FORMS = {
+    "pairs with further columns": "from,to,loss,rtt_ms,note\n"
+    "north,south,0%,40.5,ok\nnorth,west,1,90\nsouth,west,,120,\n",
     "the mean of both directions": MATRIX,
     "an empty corner": MATRIX.removeprefix("from"),
     "no corner": MATRIX.removeprefix("from,"),

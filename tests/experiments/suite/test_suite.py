@@ -309,12 +309,12 @@ OVERRIDE_ERRORS = {
         "clients = '[10,20': must be a whole number from 1 to 4,194,304; "
         "to run several values, write [10,20]"
     ),
-    "protocol=jpaxos, spaxo": (
-        "protocol = 'jpaxos, spaxo': no protocol 'jpaxos, spaxo': there are compartmentalized, "
+    "protocol=jpaxos, spaxos": (
+        "protocol = 'jpaxos, spaxos': no protocol 'jpaxos, spaxos': there are compartmentalized, "
         "jpaxos, mandator, mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, "
         "unreplicated, "
         f"{', '.join(SYSTEMS.shipped())}; "
-        "did you mean jpaxos?; to run several values, write [jpaxos, spaxo]"
+        "did you mean jpaxos?; to run several values, write [jpaxos, spaxos]"
     ),
     "duration_s=5 parsecs": (
         "duration_s = '5 parsecs': parsecs must be a unit such as ns or us or ms or s or min or h"

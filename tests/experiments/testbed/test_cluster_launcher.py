@@ -25,11 +25,12 @@ from rich.text import Text
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.results.storage.reproduction_files import read_scores
-from experiments.testbed import ray_start, ssh_hosts
-from experiments.testbed.ssh_hosts import KEY, LAPTOP, SshHosts
+from experiments.testbed import ray_start
 from tests.docs.pages import blocks, names, read, section
 from tests.experiments.testbed import TIMEOUT_S
+from tests.support import ssh_hosts
 from tests.support.guardian import if_abandoned
+from tests.support.ssh_hosts import KEY, LAPTOP, SshHosts
 
 pytestmark = pytest.mark.testbed
 

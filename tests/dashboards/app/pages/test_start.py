@@ -136,3 +136,17 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
     assert len(after) == count
     assert not list(tmp_path.rglob(".*")), "no marker is left"
     assert after[before.index].equals(before), "no finished run was repeated"
+
+
+@pytest.mark.long
+@pytest.mark.slow
+def test_a_second_tab_names_the_folder_that_it_will_write(browser: Browser, tmp_path: Path) -> None:
+    with open_site(browser, tmp_path) as site, browser.new_page() as first:
+        second = site.open(
+            "/start", protocol="jpaxos", duration_s="0.2", warmup_s="0.1", clients="2"
+        )
+        first.goto(second.url.replace("clients=2", "clients=1"), timeout=120_000)
+        promise = second.get_by_text("The results go to")
+        taken = promise.inner_text()
+        first.locator("#form-start").click(timeout=120_000)
+        expect(promise).to_have_text(taken.removesuffix(".") + "-2.")

@@ -176,7 +176,7 @@ class SshHosts:
 
     def _run(self, host: str, command: str, text: str = "") -> str:
         """Return the output of a command in the network of a host. `text` is its input."""
-        done = subprocess.run(  # noqa: S603 # No shell, and our own arguments.
+        done = subprocess.run(
             self.bed.network.command(host, command.split()),
             input=text,
             capture_output=True,
@@ -214,7 +214,7 @@ class SshHosts:
         command += [f"-o{name}={value}" for name, value in options.items()]
         log = folder / "sshd.log"
         with log.open("wb") as output:
-            server = subprocess.Popen(  # noqa: S603 # No shell, and our own arguments.
+            server = subprocess.Popen(
                 self.command(host, command), stdin=subprocess.DEVNULL, stdout=output, stderr=output
             )
         self._servers.append(server)
@@ -265,4 +265,4 @@ def _program_options(sshd: Path) -> dict[str, Path]:
 
 def _create_key(path: Path) -> None:
     command = ["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(path)]
-    subprocess.run(command, check=True)  # noqa: S603 # No shell, and our own arguments.
+    subprocess.run(command, check=True)
