@@ -21,6 +21,7 @@ from typing import Any, Self
 import numpy as np
 from numpy.typing import NDArray
 
+from actors.cluster import ray_processes
 from actors.cluster.actor_lifecycle import ACTOR_CLASSES, ActorClasses, ActorLifecycle
 from actors.cluster.actor_pool import ActorPool
 from actors.cluster.errors import ClusterError
@@ -139,6 +140,7 @@ class Cluster:
                 self._group.spawn(self._poll_metrics, actor, live)
         if faults:
             await self._lifecycle.prepare_faults()
+        self._cpu_of_ray_before_s = ray_processes.cpu_by_process_s()
         self._cpu_used_before = cpu_used()
         # The hosts start to measure together with the clients, so that their times are comparable.
         hosts = self._group.with_role("replica", "coordinator")
@@ -177,7 +179,6 @@ class Cluster:
         if self._config.arrival_rate_rps:  # For closed-loop clients, they equal the latencies.
             service_times = {client: results.service_times for client, results in clients}
         cpu_of_actors = [used for _, used in self._measured.values()]
-        cpu_of_driver = self._cpu_used_before, cpu_used()
         return RunMetrics(
             actor_metrics=[(actor, table) for (actor, _), (table, _) in self._measured.items()],
             latencies={client: results.latencies for client, results in clients},
@@ -187,12 +188,23 @@ class Cluster:
             events=sorted(self._events),
             nodes=self._lifecycle.placement.node_count,
             machines=len({before.machine for before, _ in cpu_of_actors}),
-            background_cpu_share=background_cpu_share(cpu_of_actors, cpu_of_driver),
+            background_cpu_share=background_cpu_share(cpu_of_actors, self._cpu_of_harness()),
             operations=[results.operations for results in self._results.values()],
             window_start_s=self._postponed_start_s,
             unsent={client: results.unsent for client, results in clients if results.unsent},
             verdict=verdict,
         )
+
+    def _cpu_of_harness(self) -> CpuInterval:
+        """Return what the driver has used, with all processes of Ray beside it but the actors."""
+        actors = {process for _, process in self._measured}
+        ray_s = sum(
+            used_s - self._cpu_of_ray_before_s.get(process, 0.0)
+            for process, used_s in ray_processes.cpu_by_process_s().items()
+            if process not in actors
+        )
+        used = cpu_used()
+        return self._cpu_used_before, used._replace(process_s=used.process_s + ray_s)
 
     async def _verdicts(self) -> tuple[str, HistoryVerdict]:
         """Return "ok" or the problems of the replicas, and the verdict on the histories."""

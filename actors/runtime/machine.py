@@ -70,7 +70,7 @@ def background_cpu_share(actors: Sequence[CpuInterval], driver: CpuInterval) -> 
     """Return the largest share of a machine's cores that processes outside of the run kept busy.
 
     Only machines with actors count. On each, the other processes have used the machine's busy time
-    less the time of the run's own processes: its actors, and the driver that controls them.
+    less the time of the run's own processes: its actors, and the `driver`, which includes Ray.
     """
     shares = [0.0]
     for machine in {before.machine for before, _ in actors}:

@@ -38,13 +38,14 @@ from experiments.analysis.result_checks import (
 )
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.place import MODELLED_PLACES
-from experiments.reproduction.real_hosts import peak_table
+from experiments.reproduction.real_hosts import disturbance, peak_table
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.reproduction.real_hosts.words import hardware_in_words
 from experiments.results.estimates import points
 from experiments.results.storage.reproduction_files import (
     MESSAGES,
+    VERDICT_COLOURS,
     Score,
     known_options,
     runs_of_suite,
@@ -165,6 +166,8 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
     if tables:
         tags += tables[0].counts
     hardware = hardware_of(folder)
+    if hardware and any(summary.name == disturbance.RULE for summary in summaries):
+        tags.append(("disturbed by other programs", VERDICT_COLOURS["trend"]))
     return Opening(
         title=evaluation_of(folder).title,
         tags=tags,

@@ -252,7 +252,7 @@ _ABOUT_THE_MEASUREMENT = {
     "busy-machine": Rule(
         condition="Other programs used more than 10% of a machine's CPU, in a run on Ray without a "
         "modelled CPU.",
-        # Ray itself takes a few percent.
+        # The kernel takes a few percent, and so does Ray on other machines than the command's.
         finds=lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
         words="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which may "
         "have lowered the throughput",

@@ -13,10 +13,13 @@ from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts import measure as measuring
 from experiments.reproduction.real_hosts import peak_table
+from experiments.reproduction.real_hosts.disturbance import disturbance_of
+from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.measure import Plan
 from experiments.reproduction.real_hosts.stored import summarise
 from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
 from experiments.results.word_lists import listed
+from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, numbers, titled_table
 
@@ -45,6 +48,8 @@ def measure(
     ended = measuring.measure(plan, address, console)
     console.print()
     _print_peaks(summarise(plan.folder).points, console)
+    if disturbance := disturbance_of(plan.folder):
+        console.print(Text(f"{disturbance}\n", "yellow"))
     console.print(Text(" ".join(hardware_in_words(plan.hardware)) + "\n"))
     show_reproduction(ended, console)
     return 0 if ended.has_succeeded else EXIT_FAILED
@@ -64,6 +69,12 @@ def _print_plan(plan: Plan, console: Terminal) -> None:
             format_duration(plan.expected_s(name)),
         )
     console.print(table)
+    if plan.hardware.has_quota and are_too_small(plan.hardware.host_cores, slowness()):
+        console.print(
+            f"Hosts with {plan.hardware.host_cores:g} cores are too small on this machine. They "
+            "spend much of that on being alive, so the gain for CPUs will be too low.\n",
+            style="yellow",
+        )
     reasons = why_not_testable(plan.hardware)
     if reasons:
         console.print(f"These hosts cannot test {listed(PREFIX + name for name in reasons)}.")

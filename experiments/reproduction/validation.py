@@ -23,8 +23,6 @@ from experiments.calibration.prediction import (
 )
 from experiments.reproduction.fault_phases import Costs, costs_by_point
 from experiments.reproduction.measurements import Source, sources
-from experiments.reproduction.real_hosts import prediction
-from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.reproduction.study_fit import fitted_settings
 from experiments.results.model.model_errors import (
     FITTED,
@@ -50,7 +48,7 @@ from experiments.terminal import Terminal
 def validate(out: Path | None, console: Terminal, address: str | None = None) -> Validation:
     """Simulate each outside measurement, store the scorecard in `out`, and return it."""
     folder = out or Path("results") / "validation"
-    studies = all_studies()
+    studies = sources()
     models = {study.name: fitted_settings(study) for study in studies}
     peak_cases = {
         _case_name(study, peak.name): models[study.name] | peak.settings
@@ -84,11 +82,6 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
     validation = Validation(str(folder), compared)
     replace_file(folder / VALIDATION_FILE, msgspec.json.format(msgspec.json.encode(validation)))
     return validation
-
-
-def all_studies() -> list[Source]:
-    """Return the measurements of other systems, and the shipped one of our own protocols."""
-    return [*sources(), prediction.study(shipped_measurement().points)]
 
 
 def simulate_faults(

@@ -69,15 +69,20 @@ def failure(error: Exception) -> RunResult:
 
 def carry_out(measure: Callable[[], RunResult]) -> RunResult:
     """Call `measure`, and return its result or its failure, with its start time and duration."""
-    started_at = datetime.now(UTC)
+    (measured,) = carry_out_together(lambda: [measure()], 1)
+    return measured
+
+
+def carry_out_together(measure: Callable[[], list[RunResult]], runs: int) -> list[RunResult]:
+    """Do as `carry_out` does, for so many runs that `measure` carries out at once."""
+    started_at = datetime.now(UTC).isoformat(timespec="seconds")
     started_s = time.monotonic()
     try:
-        measured = measure()
+        results = measure()
     except Exception as error:  # One broken run must not stop a sweep of many hours.
-        measured = failure(error)
-    return measured._replace(
-        started_at=started_at.isoformat(timespec="seconds"), wall_s=time.monotonic() - started_s
-    )
+        results = [failure(error)] * runs
+    wall_s = time.monotonic() - started_s
+    return [result._replace(started_at=started_at, wall_s=wall_s) for result in results]
 
 
 RunEvent = tuple[RunSpec, RunResult | str | float | None]

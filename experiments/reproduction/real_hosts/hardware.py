@@ -10,6 +10,7 @@ from typing import NamedTuple
 import msgspec
 
 from actors.cluster.inventory import Node, client_nodes
+from experiments.testbed import cgroups
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
 """The numbers of hosts in the paper."""
@@ -17,8 +18,20 @@ HOST_COUNTS = (3, 5, 7, 9, 11)
 PREDICTED_HOSTS = 7
 """The hosts whose peaks test the model. No other claim needs as many."""
 
-QUOTA_MIN = 0.15
-"""The least cores of a host on a test bed. With fewer, idle actors would decide the result."""
+QUOTA_MIN = 0.045
+"""The least cores of a host on the reference machine; a slower one needs more in proportion.
+
+A host of S-Paxos uses a fifth of that for being alive, which lowers its gain by a tenth.
+"""
+
+MACHINE_SHARE = 0.8
+"""The share of a test bed's machine that hosts and clients may use together."""
+
+JPAXOS_CORES = 2
+"""What JPaxos and its clients use at its peak, in units of a host's cores."""
+
+LINKED_HOST_CORES = 0.15
+"""The cores that a test bed needs for each host and client, if slow links are the limit."""
 
 TEST_BED_MBIT_S = 10.0
 """The links of a test bed where they are meant to limit. Faster ones cost the kernel much CPU."""
@@ -49,6 +62,8 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     """The physical cores of all machines."""
     cpu_models: tuple[str, ...]
     keeps_cores_awake: bool = False
+    has_duets: bool = False
+    """Whether there are hosts for both protocols, which then reach their CPUs' peaks together."""
     client_actors_apart: int | None = None
     """How many client actors fit on the nodes that `hosts_apart_max` hosts leave; None for all."""
 
@@ -73,7 +88,9 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
 
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
-        spare = "machines", "cores", "client_actors_apart"
+        spare = ["machines", "cores", "client_actors_apart"]
+        if self.has_duets and other.has_duets:  # These follow the speed of the moment.
+            spare = ["hosts_max", "host_cores"]
         fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
 
@@ -130,24 +147,41 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     )
 
 
-def on_test_bed(machine: Node) -> Hardware | None:
-    """Return the most hosts of a test bed on a machine, or None if fewer than three fit."""
+def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
+    """Return the most hosts of a test bed on a machine, or None if fewer than three fit.
+
+    The machine takes `slowness` times as long as the reference. If it is too slow for three hosts,
+    they get as much as it has, and `are_too_small`.
+    """
     machine = machine.with_equal_cores()  # Hosts with a quota run on any core of the test bed.
-    quotas = {hosts: machine.cores / cores_needed(hosts) for hosts in HOST_COUNTS}
-    fitting = [hosts for hosts, quota in quotas.items() if quota >= QUOTA_MIN]
-    if not fitting:
+    usable_percent = 100 * MACHINE_SHARE * machine.cores
+    quotas = {
+        hosts: math.floor(usable_percent / (cores_needed(hosts) + JPAXOS_CORES)) / 100
+        for hosts in HOST_COUNTS
+    }
+    possible = [hosts for hosts, quota in quotas.items() if quota >= cgroups.CORES_MIN]
+    if not possible:
         return None
+    fitting = [hosts for hosts in possible if not are_too_small(quotas[hosts], slowness)]
+    hosts_max = max(fitting, default=min(possible))
+    linked = [n for n in HOST_COUNTS if LINKED_HOST_CORES * cores_needed(n) <= machine.cores]
     return Hardware(
         setup=Setup.TEST_BED,
-        hosts_max=max(fitting),
-        host_cores=math.floor(100 * quotas[max(fitting)]) / 100,
-        hosts_apart_max=max(fitting),
+        hosts_max=hosts_max,
+        host_cores=quotas[hosts_max],
+        hosts_apart_max=max(linked),
+        has_duets=True,
         link_mbit_s=TEST_BED_MBIT_S,
         machines=1,
         cores=len(machine.core_ids),
         cpu_models=(machine.cpu_model,),
         keeps_cores_awake=machine.cores == len(machine.core_ids),  # It would use up a quota.
     )
+
+
+def are_too_small(host_cores: float, slowness: float) -> bool:
+    """Return whether hosts spend so much of their quota on being alive that it biases a gain."""
+    return host_cores < QUOTA_MIN * slowness
 
 
 def _machine_cores(on_machine: Sequence[Node]) -> int:

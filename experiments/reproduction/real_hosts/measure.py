@@ -60,6 +60,12 @@ class Plan(NamedTuple):
         return is_for_test_bed and not is_on_own_test_bed()
 
     @property
+    def test_bed_hosts(self) -> int:
+        """The number of hosts that the missing runs need. A duet has two runs."""
+        configs = (run.config for runs in self.missing.values() for run in runs)
+        return max(config.replicas * (2 if config.pairing == "duet" else 1) for config in configs)
+
+    @property
     def total_s(self) -> float:
         """How long all missing runs take."""
         return sum(map(self.expected_s, self.missing))
@@ -113,7 +119,7 @@ def run_on_test_bed(plan: Plan, arguments: Sequence[str]) -> int:
     """Build a test bed, run `paxoscope` with `arguments` on its head, and return the exit code."""
     pin_thread(set().union(*equal_cores()))  # All processes of the test bed inherit these.
     with cores_kept_awake() if plan.hardware.keeps_cores_awake else nullcontext():
-        bed = testbed.create(plan.hardware.hosts_max, UNLIMITED)
+        bed = testbed.create(plan.test_bed_hosts, UNLIMITED)
         try:
             variable = f"{OWN_TEST_BED_VARIABLE}={bed.number}"
             return bed.run(["env", variable, sys.executable, "-P", "-m", "paxoscope", *arguments])

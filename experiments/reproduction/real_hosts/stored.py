@@ -13,6 +13,7 @@ from experiments.reproduction.readings import Points, points_of
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.results.bottlenecks.limits import DELAYS, WINDOWS, Cause
+from experiments.results.estimates import duets
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.model.model_errors import read
 from experiments.results.storage import reproduction_files as files
@@ -79,6 +80,10 @@ def summarise(folder: Path) -> StoredMeasurement:
 def _columns(points: pd.DataFrame) -> dict[str, list[str | int | float | None]]:
     points = points.sort_values(list(_SETTINGS))
     columns = {key: points[key].tolist() for key in (*_SETTINGS, *_LIMIT)}
-    for key in (f"{measure}{end}" for measure in _MEASURES for end in ENDS):
+    measures: tuple[str, ...] = _MEASURES
+    if duets.SERIES in points:
+        columns[duets.SERIES] = points[duets.SERIES].tolist()
+        measures += (duets.RELATIVE,)
+    for key in (f"{measure}{end}" for measure in measures for end in ENDS):
         columns[key] = [float(f"{value:.5g}") for value in points[key]]
     return columns

@@ -1,18 +1,24 @@
 """The suites of a measurement, as they follow from its hardware.
 
-A search for each peak would take most of an hour. Both protocols instead get so many clients that
-every host of S-Paxos can fill its batches, which does not depend on its speed. Each run records
-what limited it, so a throughput that is no peak counts only as a lower bound.
+A search for each peak would take most of an hour. Each host that serves clients instead gets so
+many that it can fill its batches, which does not depend on its speed. Each run records what limited
+it, so a throughput that is no peak counts only as a lower bound.
 """
 
 from collections.abc import Mapping
 from typing import Any
 
 from experiments.planning.margins import REAL_CPU_COSTS
-from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
+from experiments.reproduction.readings import COMPARED
+from experiments.reproduction.real_hosts.hardware import (
+    HOST_COUNTS,
+    PREDICTED_HOSTS,
+    Hardware,
+    Setup,
+)
 from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.suite import Suite, parse
-from experiments.suite.run_config import UNPLANNED_WINDOWS, Value
+from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig, Value
 
 REPLICAS = "real_replicas"
 LINKS = "real_links"
@@ -29,7 +35,7 @@ WITH_SLOW_LINKS = (LINKS, CRASHES)
 
 SMALL_REQUEST_BYTES = 20
 
-_PROTOCOLS = ["jpaxos", "spaxos"]
+_PROTOCOLS = list(COMPARED)
 
 _SMALL_REQUESTS: Mapping[str, Value] = {
     "request_bytes": SMALL_REQUEST_BYTES,
@@ -48,10 +54,11 @@ _WITHOUT_TIMEOUTS: Mapping[str, Value] = {
 }
 """Keeps saturated hosts from mistaking their queues for failures."""
 
-_PENDING_REQUESTS = 9000
-"""Five full batches of small requests."""
+_REQUESTS_PER_SMALL_BATCH = 2340
+"""With their headers, they fill the default batch."""
 
-_CLIENTS_PER_HOST = 12_000
+_PENDING_BATCHES = 4
+_BATCHES_OF_CLIENTS = 6
 """More than a host admits, so that it always has requests to read."""
 
 _REQUESTS_PER_LARGE_BATCH = 8
@@ -117,31 +124,48 @@ def large_request_bytes(hardware: Hardware) -> int:
 
 
 def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
+    # Under a quota, a window would hold too few batches of the full size.
+    batch_requests = _REQUESTS_PER_SMALL_BATCH // (2 if hardware.has_quota else 1)
+    batch_bytes = RunConfig().batch_bytes_max * batch_requests // _REQUESTS_PER_SMALL_BATCH
     return {
         "description": "peaks by the number of hosts, with small requests",
         "repeats": 3 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
-            "clients": _CLIENTS_PER_HOST * hardware.hosts_max,
+            "pairing": "duet" if hardware.has_duets else "in_turn",
             "client_actors": hardware.client_actors(hardware.hosts_max),
             # Without backpressure, a leader would read and answer all requests in bursts.
-            "pending_requests_max": _PENDING_REQUESTS,
+            "pending_requests_max": _PENDING_BATCHES * batch_requests,
             "window": 16,
             "dissemination_window": 16,
+            "batch_bytes_max": batch_bytes,
+            "dissemination_batch_bytes_max": batch_bytes,
             # At a peak, batches are full before these delays are over.
             "batch_delay_ms": 200,
             "dissemination_batch_delay_ms": 400,
             "ack_delay_ms": 100,
-            "warmup_s": 2 if quick else 8,
-            "duration_s": 6 if quick else 12,
+            "warmup_s": (3 if hardware.has_duets else 2) if quick else 8,
+            "duration_s": (12 if hardware.has_duets else 6) if quick else 12,
         },
-        "axes": {"protocol": _PROTOCOLS, "replicas": hardware.host_counts},
+        "axes": {"replicas": hardware.host_counts},
+        "cases": _at_peaks(hardware.hosts_max, _BATCHES_OF_CLIENTS * batch_requests),
+    }
+
+
+def _at_peaks(hosts: int, clients_per_host: int) -> dict[str, dict[str, Value]]:
+    """Return a case for each protocol, with the clients that saturate it on up to so many hosts."""
+    serving_hosts = {"jpaxos": 1, "spaxos": hosts}
+    return {
+        label: {"protocol": protocol, "clients": clients_per_host * serving_hosts[protocol]}
+        for protocol, label in COMPARED.items()
     }
 
 
 def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     most_hosts = hardware.hosts_apart_max
+    if quick:  # It has the hosts of our own result, however many would fit.
+        most_hosts = min(most_hosts, PREDICTED_HOSTS)
     client_actors = hardware.client_actors(most_hosts)
     request_bytes = large_request_bytes(hardware)
     batch_bytes = (_REQUESTS_PER_LARGE_BATCH + 1) * request_bytes  # With room for the headers.
@@ -151,7 +175,6 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         "base": {
             **_WITHOUT_TIMEOUTS,
             "request_bytes": request_bytes,
-            "clients": _REQUESTS_PER_LARGE_BATCH * _LARGE_BATCHES_IN_FLIGHT * most_hosts,
             # Few large requests cost the clients little, so they keep off the links of the hosts.
             "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
             "window": _LARGE_BATCHES_IN_FLIGHT,
@@ -161,7 +184,8 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "warmup_s": 1.5 if quick else 8,
             "duration_s": 4 if quick else 12,
         },
-        "axes": {"protocol": _PROTOCOLS, "replicas": _host_counts(most_hosts, quick=quick)},
+        "axes": {"replicas": _host_counts(most_hosts, quick=quick)},
+        "cases": _at_peaks(most_hosts, _REQUESTS_PER_LARGE_BATCH * _LARGE_BATCHES_IN_FLIGHT),
     }
 
 

@@ -15,7 +15,7 @@ from experiments.results.bottlenecks.limits import BURST_FACTOR, Limit, is_peak
 from experiments.results.estimates.bounds import Bound, Bounded
 from experiments.results.estimates.estimate import Row, Verdict, judge, times_in_words
 from experiments.results.estimates.guarantees import Guarantees, Loss, guarantees
-from experiments.results.estimates.intervals import Interval, interval, quotient, with_noise
+from experiments.results.estimates.intervals import Interval, interval, quotient, ratio, with_noise
 from experiments.results.estimates.noise import Noise
 from experiments.results.estimates.peaks import AT
 from experiments.results.measures import THROUGHPUT
@@ -28,14 +28,13 @@ class Peak(NamedTuple):
     throughput_rps: Interval
     limit: Limit
     guarantees: Guarantees
-    noise: Noise = Noise()
+    row: RunOrPoint | None = None
+    """Where it was measured. Without that, the throughput is exact."""
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Peak":
         """Return what a run or a point shows of the peak of its design."""
-        return cls(
-            interval(row, THROUGHPUT), Limit.of(row), guarantees(row), Noise.of(row, THROUGHPUT)
-        )
+        return cls(interval(row, THROUGHPUT), Limit.of(row), guarantees(row), row)
 
     @property
     def bounded_rps(self) -> Bounded:
@@ -44,8 +43,14 @@ class Peak(NamedTuple):
 
     def over(self, divisor: "Peak") -> Interval:
         """Return this throughput divided by another, with its confidence interval."""
+        if self.row is not None and divisor.row is not None:
+            return ratio(self.row, divisor.row, THROUGHPUT)
         times = quotient(self.throughput_rps.value, divisor.throughput_rps.value)
-        return with_noise(times, self.noise, divisor.noise)
+        return with_noise(times, self._noise, divisor._noise)
+
+    @property
+    def _noise(self) -> Noise:
+        return Noise() if self.row is None else Noise.of(self.row, THROUGHPUT)
 
 
 class Gain(NamedTuple):

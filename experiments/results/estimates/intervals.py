@@ -6,6 +6,7 @@ A point stores the interval of a measure in two more columns, see `ENDS`.
 import math
 from typing import NamedTuple
 
+from experiments.results.estimates.duets import measure_to_compare
 from experiments.results.estimates.noise import Noise, ends_of_ratio
 from experiments.results.rows import RunOrPoint, cell
 
@@ -36,6 +37,7 @@ def interval(point: RunOrPoint, measure: str) -> Interval:
 
 def ratio(point: RunOrPoint, other: RunOrPoint, measure: str) -> Interval:
     """Return a measure of one point divided by that of another, with its confidence interval."""
+    measure = measure_to_compare(point, other, measure)
     times = quotient(float(cell(point, measure)), float(cell(other, measure)))
     return with_noise(times, Noise.of(point, measure), Noise.of(other, measure))
 

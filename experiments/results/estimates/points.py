@@ -12,7 +12,7 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from experiments.results import measures
-from experiments.results.estimates import noise, precision
+from experiments.results.estimates import duets, noise, precision
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.rows import Point, Run, as_point
 from experiments.suite.run_config import WINDOWS, RunConfig
@@ -57,9 +57,9 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
     out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
     """
-    valid = runs[is_valid(runs)]
+    valid = duets.with_duet_columns(runs[is_valid(runs)])
     by_point = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
-    of_weakest_hosts = (*REAL_LIMITS, "own_node", "nodes", "system_version")
+    of_weakest_hosts = (*REAL_LIMITS, "own_node", "nodes", "system_version", duets.SERIES)
     aggregations = {
         "dilation": "max",
         "run_length": "first",
@@ -75,7 +75,8 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     further_columns = further_columns.rename(
         columns=lambda column: column.replace("latency", "observed")
     )
-    points = pd.concat([medians(valid, POINT, METRICS), further_columns], axis=1)
+    measured = (*METRICS, duets.RELATIVE) if duets.RELATIVE in valid else METRICS
+    points = pd.concat([medians(valid, POINT, measured), further_columns], axis=1)
     points.attrs = runs.attrs  # See `suite_order`.
     return points.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 

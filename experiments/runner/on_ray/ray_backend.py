@@ -4,8 +4,9 @@ If the real machine cannot keep up with modelled hosts, the run is repeated with
 Actors are kept from one run to the next, in a pool.
 """
 
+import asyncio
 import logging
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Self
@@ -35,6 +36,7 @@ from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.storage.tables import OK, RunResult, to_tables
 from experiments.runner.on_ray.address_line import AddressLine
+from experiments.runner.on_ray.duet_partners import apart, duets_of
 from experiments.runner.on_ray.machine_speed import (
     has_missed_peak,
     has_stood_still,
@@ -42,7 +44,7 @@ from experiments.runner.on_ray.machine_speed import (
 )
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.signals import run_async
-from experiments.runner.sweep import RunEvent, carry_out
+from experiments.runner.sweep import RunEvent, carry_out, carry_out_together
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.terminal import Terminal
@@ -90,7 +92,7 @@ class RayBackend:
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs one at a time, since each needs the machines for itself.
 
-        A run is repeated:
+        Only those of a duet run together. Any other run is repeated:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
         - with twice the dilation, once, if the machine kept the hosts from their peak;
@@ -99,8 +101,26 @@ class RayBackend:
 
         Raises ConnectionFailed if the new Ray dies too, or if a Ray dies that was not started here.
         """
+        paired = []
         for run in runs:
-            yield from self._run_until_valid(run)
+            if run.config.pairing == "duet":
+                paired.append(run)
+            else:
+                yield from self._run_until_valid(run)
+        for duet in duets_of(paired):
+            yield from self._run_duet(duet)
+
+    def _run_duet(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
+        """Carry out runs at the same time, and yield their events. If one fails, all do."""
+        if ray_nodes.is_ray_gone():
+            self._restart_ray()
+        for run in runs:
+            self._prepare_nodes(run.config)
+        runs = [run._replace(config=self._with_planned_windows(run.config)) for run in runs]
+        yield from ((run, None) for run in runs)
+        configs = {run.run_id: run.config for run in runs}
+        results = carry_out_together(partial(self._run_together, configs), len(runs))
+        yield from zip(runs, results, strict=True)
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
         """Carry out a run, repeat it as `run_all` describes, and yield its events.
@@ -174,19 +194,21 @@ class RayBackend:
 
     def run(self, config: RunConfig, run_id: str = "", /) -> RunResult:
         """Carry out one run; raises RunFailed. The logs of its actors contain `run_id`."""
-        own_files = config.own_files
-        # The digests of the user's files show the pool whether its actors have outdated code.
-        with suppress(OSError):  # If a file was removed, the run itself reports that.
-            own_files = digest_own_files(config)
-        self._pool.prepare(config.workload_config(), own_files)
+        (result,) = self._run_together({run_id: config})
+        return result
+
+    def _run_together(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
+        """Carry out runs, given by their ids, whose loads begin together; raises RunFailed."""
+        for config in configs.values():
+            own_files = config.own_files
+            # The digests of the user's files show the pool whether its actors have outdated code.
+            with suppress(OSError):  # If a file was removed, the run itself reports that.
+                own_files = digest_own_files(config)
+            self._pool.prepare(config.workload_config(), own_files)
         try:
-            steady_window = SteadyWindow.of(config)
-            measurements = run_async(self._measure(config, run_id, steady_window))
+            return run_async(self._measure_all(configs))
         except (ClusterError, FaultError) as error:
             raise RunFailed(str(error)) from error
-        self._warn_of_shared_nodes(config.replicas, measurements.nodes)
-        result = to_tables(measurements, steady_window)
-        return invalidate_if_late(result.measured_config(config), result)
 
     def _warn_of_shared_nodes(self, hosts: int, nodes: int) -> None:
         """Warn once if hosts share nodes of a cluster, whose user expects a machine for each."""
@@ -200,30 +222,68 @@ class RayBackend:
                 counted(nodes, "node"),
             )
 
+    async def _measure_all(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
+        start = asyncio.Barrier(len(configs))
+        windows = [SteadyWindow.of(config) for config in configs.values()]
+        runs = zip(configs.items(), _placements([*configs.values()]), windows, strict=True)
+        measuring = [
+            asyncio.ensure_future(self._measure(config, run_id, placement, window, start))
+            for (run_id, config), placement, window in runs
+        ]
+        try:
+            measured = await asyncio.gather(*measuring)
+        finally:  # After a failure, the other runs must stop their actors, too.
+            for task in measuring:
+                task.cancel()
+            await asyncio.wait(measuring)
+        return list(map(self._result, configs.values(), measured, windows))
+
+    def _result(
+        self, config: RunConfig, measured: RunMetrics, steady: SteadyWindow | None
+    ) -> RunResult:
+        self._warn_of_shared_nodes(config.replicas, measured.nodes)
+        result = to_tables(measured, steady)
+        return invalidate_if_late(result.measured_config(config), result)
+
     async def _measure(
-        self, config: RunConfig, run_id: str, steady: SteadyWindow | None
+        self,
+        config: RunConfig,
+        run_id: str,
+        placement: PlacementConfig,
+        steady: SteadyWindow | None,
+        start: asyncio.Barrier,
     ) -> RunMetrics:
         """Start the hosts and the clients, apply the load and the faults, and collect the metrics.
 
-        With `steady`, the run ends as soon as its results have converged.
+        The load begins once all runs at `start` are ready. With `steady`, the run ends as soon as
+        its results have converged.
         """
         workload = config.workload_config()
         actor_classes = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
-        arguments = workload, placement_of(config), run_id, self._agents
+        arguments = workload, placement, run_id, self._agents
         if is_system(workload.protocol):
             cluster: Cluster = SystemCluster(*arguments, SYSTEM_ACTORS)
         else:
             cluster = Cluster(*arguments, actor_classes, pool=self._pool)
         async with cluster:
+            is_shown = await start.wait() == 0  # Live metrics describe a single run.
             await cluster.run(
                 config.load_s,
                 config.fault_schedule(),
                 config.warmup_s,
-                self._telemetry,
+                self._telemetry if is_shown else None,
                 steady.is_enough if steady else None,
                 load_store_first=True,
             )
             return await cluster.measurements()
+
+
+def _placements(configs: Sequence[RunConfig]) -> list[PlacementConfig]:
+    """Return the nodes of runs that take place together. Raise RunFailed."""
+    first, *partners = configs
+    if not partners:
+        return [placement_of(first)]
+    return apart(placement_of(first), first.replicas, len(configs), ray_nodes.usable_nodes())
 
 
 def placement_of(config: RunConfig) -> PlacementConfig:

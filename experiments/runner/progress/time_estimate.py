@@ -133,7 +133,7 @@ class _PendingRun:
     guessed_s: float
     """The first guess of its time."""
     weight: float = 1.0
-    """The multiple of `guessed_s` that is expected. Above 1 for a trial, which others follow."""
+    """The multiple of `guessed_s` that is expected: less in a duet, and more for a trial."""
     runs_after: int = 0
     """How many runs follow a trial if it is the last of its search."""
     done_share: float = 0.0
@@ -152,6 +152,8 @@ class _PendingRun:
         kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
         overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
         pending = cls(kind, run_s(config) + overhead_s)
+        if config.pairing == "duet" and not kind.is_simulated:
+            pending.weight /= 2
         if suite is not None and config.peak_role == "trial":
             # After the search, the peak and each lower load are run with all their repeats.
             pending.runs_after = suite.repeats * (1 + suite.loads_below_peak)

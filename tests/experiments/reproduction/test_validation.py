@@ -29,7 +29,7 @@ from experiments.results.model.model_errors import (
 )
 from experiments.terminal import Terminal
 
-STUDIES = {each.name: each for each in validation.all_studies()}
+STUDIES = {each.name: each for each in validation.sources()}
 
 
 SHIPPED = {study.name: study for study in shipped_validation().studies}
@@ -134,7 +134,7 @@ def test_the_paxos_of_the_mencius_paper_is_predicted_without_a_fit(
 ) -> None:
     study = STUDIES["Paxos in the Mencius paper"]
     first = replace(study, measurements=study.measurements[:1])
-    monkeypatch.setattr(validation, "all_studies", lambda: [first])
+    monkeypatch.setattr(validation, "sources", lambda: [first])
     (point,) = validation.validate(tmp_path, Terminal(quiet=True)).studies[0].points
     assert abs(point.error) < 0.04
     assert study.source in folder_report.write(tmp_path).read_text()

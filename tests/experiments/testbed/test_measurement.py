@@ -77,6 +77,8 @@ def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim
         assert set(runs["host_cores"] < 1) == {name in suites.WITH_QUOTA}
         assert set(runs["link_mbit_s"] > 0) == {name in suites.WITH_SLOW_LINKS}
     assert ratios_by_hosts(measurement.points, suites.REPLICAS)[3].value > 1.5
+    peaks = store.runs(tmp_path / suites.REPLICAS)
+    assert set(peaks.groupby("started_at")["protocol"].nunique()) == {2}, "they are duets"
     scores = read_scores(tmp_path)
     assert len(scores) == len(of_real_hosts.CLAIMS)
     assert "not measured" not in {row["verdict"] for row in scores}

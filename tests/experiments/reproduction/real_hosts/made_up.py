@@ -21,8 +21,8 @@ def cluster(count: int = 12, cores: int = 16, **fields: object) -> Hardware:
     return found
 
 
-def bed_on(cores: int) -> Hardware:
-    found = hardware.on_test_bed(*machines(1, cores))
+def bed_on(cores: int, slowness: float = 1.0) -> Hardware:
+    found = hardware.on_test_bed(*machines(1, cores), slowness)
     assert found is not None
     return found
 

@@ -82,12 +82,20 @@ def test_a_link_without_a_known_speed_has_none() -> None:
     assert cluster(link_mbit_s=1000.0).link_mbit_s == 1000
 
 
-def test_two_cores_give_a_test_bed_of_seven_hosts() -> None:
-    assert bed_on(2).host_counts == [3, 5, 7]
+@pytest.mark.parametrize(("slowness", "hosts"), [(1, 7), (3, 5), (4, 3), (9, 3)])
+def test_a_slower_machine_has_fewer_hosts_for_cpus_but_not_for_links(slowness, hosts) -> None:
+    found = bed_on(2, slowness)
+    assert (found.hosts_max, found.hosts_apart_max) == (hosts, 7)
+    assert hardware.are_too_small(found.host_cores, slowness) == (slowness == 9)
 
 
-@given(st.integers(1, 17))
-def test_the_quotas_of_a_test_bed_leave_room_for_the_clients(cores: int) -> None:
-    found = bed_on(cores)
-    assert hardware.QUOTA_MIN <= found.host_cores < 1
-    assert found.host_cores * cores_needed(found.hosts_max) <= cores
+def test_a_measurement_resumes_at_another_speed_but_not_on_other_cores() -> None:
+    assert bed_on(2, 1).differences(bed_on(2, 4)) == []
+    assert "cores" in bed_on(8).differences(bed_on(9))
+
+
+@given(st.integers(1, 17), st.floats(0.3, 5))
+def test_the_quotas_of_a_test_bed_leave_room_for_both_protocols(cores: int, slowness) -> None:
+    found = bed_on(cores, slowness)
+    assert 0.1 <= found.host_cores < 1
+    assert found.host_cores * (cores_needed(found.hosts_max) + 2) <= 0.8 * cores + 1e-9

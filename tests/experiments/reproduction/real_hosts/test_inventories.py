@@ -126,4 +126,4 @@ def test_four_small_instances_measure_their_links_but_share_nodes_for_small_requ
 
 
 def test_a_test_bed_has_only_equal_cores() -> None:
-    assert hardware.on_test_bed(Box("laptop", range(10), unlike=2).node).cores == 8
+    assert hardware.on_test_bed(Box("laptop", range(10), unlike=2).node, 1.0).cores == 8

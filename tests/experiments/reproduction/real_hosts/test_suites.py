@@ -23,7 +23,7 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
         for config in suite.points():
             assert config.backend == "ray"
             assert not config.is_limited
-            assert config.replicas <= hardware.hosts_max
+            assert config.replicas <= max(hardware.hosts_max, hardware.hosts_apart_max)
             assert config.cores_per_host == (0 if hardware.has_quota else 1)
     peaks = planned[suites.REPLICAS]
     assert {config.replicas for config in peaks.points()} == set(hardware.host_counts)
@@ -31,7 +31,20 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
 
 def test_the_load_of_a_quick_measurement_on_two_cores_leaves_time_to_start_actors() -> None:
     planned = suites.suites_for(bed_on(2), quick=True).values()
-    assert sum(run.config.load_s for suite in planned for run in expand(suite)) < 7 * 60
+    runs = [run.config for suite in planned for run in expand(suite)]
+    assert sum(run.load_s / (2 if run.pairing == "duet" else 1) for run in runs) < 7 * 60
+
+
+@pytest.mark.parametrize("name", [suites.REPLICAS, suites.LINKS])
+def test_jpaxos_gets_the_clients_of_one_host_of_spaxos(name: str) -> None:
+    points = suites.suites_for(bed_on(2), quick=True)[name].points()
+    clients = {config.protocol: config.clients for config in points}
+    assert clients["spaxos"] == 7 * clients["jpaxos"]
+
+
+@pytest.mark.parametrize("hardware", [bed_on(2, 4), bed_on(16), cluster()])
+def test_a_quick_measurement_has_the_hosts_of_the_readme(hardware: Hardware) -> None:
+    assert suites.suites_for(hardware, quick=True)[suites.LINKS].axes["replicas"] == [3, 7]
 
 
 @pytest.mark.parametrize(("rate", "is_run"), [(1000.0, True), (math.nan, True), (25_000.0, False)])

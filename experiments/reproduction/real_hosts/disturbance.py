@@ -1,0 +1,25 @@
+"""Tells whether other programs have disturbed a measurement."""
+
+from pathlib import Path
+
+import pandas as pd
+
+from experiments.analysis.result_checks import check_results, group_by_rule
+from experiments.reproduction.real_hosts.suites import NAMES
+from experiments.results.estimates.points import is_valid
+from experiments.results.storage.reproduction_files import runs_of_suite
+from experiments.results.storage.store import RUNS_FILE
+
+RULE = "busy-machine"
+
+
+def disturbance_of(folder: Path) -> str:
+    """Return the warning about other programs in the runs of a measurement; "" if there is none."""
+    tables = [
+        runs_of_suite(folder / name) for name in NAMES if (folder / name / RUNS_FILE).is_file()
+    ]
+    if not tables:
+        return ""
+    runs = pd.concat(tables, ignore_index=True)
+    summaries = group_by_rule(check_results(runs[is_valid(runs)]))
+    return next((summary.text for summary in summaries if summary.name == RULE), "")
