@@ -21,7 +21,8 @@ def store(folder: Path) -> None:
     assert peaks is not None, f"{folder} has no valid peak"
     assert designs is not None, f"{folder} has no valid run of a design"
     relief = paxoscope.load(folder / "raft_relief").figure("relief")
-    image_files.save({"reproduction.png": peaks})
+    failover = paxoscope.load(folder / "failover").figure("faults_over_time")
+    image_files.save({"reproduction.png": peaks, "failover.png": failover})
     with_panels = {"designs.png": designs, "raft_relief.png": relief}
     image_files.save(with_panels, _WIDTH_OF_PANELS_CM)
 

@@ -274,7 +274,7 @@ def test_every_metric_is_listed_with_its_labels() -> None:
 
 def test_every_page_of_the_dashboard_is_listed() -> None:
     listed = {
-        row[1].strip("`"): row[0] for row in rows(section(read("guides/dashboard.md"), "Pages"))
+        row[1].strip("`"): row[0] for row in rows(section(read("reference/dashboard.md"), "Pages"))
     }
     assert listed == {path: page.title for path, page in server.PAGES.items()}
 

@@ -82,7 +82,7 @@ QUESTIONS = {
     "watch a running experiment live": "guides/dashboard.html#watch-a-running-sweep",
     "resume interrupted run": "guides/suites.html#resume-a-sweep",
     "change batch size": "guides/tuning.html#change-the-batch-size",
-    "dashboard remote server": "guides/dashboard.html#use-the-dashboard-on-a-remote-server",
+    "dashboard remote server": "guides/remote-dashboard",
 }
 
 

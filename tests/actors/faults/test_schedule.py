@@ -26,7 +26,7 @@ from actors.faults.schedule import (
 from actors.protocols.types import NodeId
 from tests.actors.faults.test_validation import problems
 
-PAGE = (Path(__file__).parents[3] / "docs" / "guides" / "failover.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs" / "reference" / "faults.md").read_text()
 WINDOW_S = 10.0
 
 
