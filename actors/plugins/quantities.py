@@ -1,6 +1,7 @@
 """Reads a number for a setting, an option or a field, and checks its range."""
 
 import math
+from decimal import Decimal
 from typing import NamedTuple
 
 from actors.plugins.spelling import is_number, parse_number
@@ -32,7 +33,7 @@ class Number(NamedTuple):
 
     def read(self, written: object) -> float:
         """Return a value in its unit. Raise ValueError, which says what would be right."""
-        number = written
+        number = float(written) if isinstance(written, Decimal) else written
         if isinstance(written, str) and is_number(written):
             number = parse_number(written, self.unit_key)
         if isinstance(number, bool) or not isinstance(number, int | float):

@@ -99,6 +99,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             raise ValueError("`name` must be one line of text without a slash")
         if 0 < self.precision < 1:
             raise ValueError("`precision` must be at least 1%: latencies have an error of 0.9%")
+        pairings = [each.get("pairing") for each in (self.base, *self.cases.values())]
+        if (self.peak or self.precision) and "duet" in (*pairings, *self.axes.get("pairing", ())):
+            raise ValueError("`pairing` must be in_turn with `peak` or `precision`")
 
     @property
     def default_folder(self) -> Path:

@@ -473,6 +473,22 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     yield from _fault_conflicts(config)
     if config.hosts_down:
         yield from _down_host_conflicts(config)
+    if config.pairing == "duet":
+        yield from _duet_conflicts(config)
+
+
+def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield what the runs of a duet would have to share: cores, files, or the moment of the end."""
+    obstacles = {
+        "modelled hosts": config.is_limited,
+        "a real system": is_system(config.protocol),
+        "faults": bool(config.faults),
+        "cores_per_host": config.cores_per_host > 0,
+        f"crash_model = {config.crash_model}": config.crash_model != "crash_stop",
+        f"run_length = {config.run_length}": config.run_length != "fixed",
+    }
+    for obstacle in filter(obstacles.get, obstacles):
+        yield "pairing", f"must be in_turn with {obstacle}"
 
 
 def _protocol_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:

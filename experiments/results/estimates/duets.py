@@ -32,8 +32,14 @@ def with_duet_columns(runs: pd.DataFrame) -> pd.DataFrame:
 
 def measure_to_compare(point: RunOrPoint, other: RunOrPoint, measure: str) -> str:
     """Return the column by which to compare a measure of two points."""
-    if measure != THROUGHPUT or SERIES not in point or SERIES not in other:
+    if measure != THROUGHPUT or f"{RELATIVE}_low" not in point or f"{RELATIVE}_low" not in other:
         return measure
     are_of_same_duets = cell(point, SERIES) == cell(other, SERIES)
     are_known = cell(point, RELATIVE) > 0 and cell(other, RELATIVE) > 0
-    return RELATIVE if are_of_same_duets and are_known else measure
+    # Between two further protocols, the noise of the first would count twice.
+    has_first = any(_is_first(each) for each in (point, other))
+    return RELATIVE if are_of_same_duets and are_known and has_first else measure
+
+
+def _is_first(point: RunOrPoint) -> bool:
+    return bool(cell(point, f"{RELATIVE}_low") == cell(point, f"{RELATIVE}_high") == 1)

@@ -90,8 +90,8 @@ def write_scores(folder: Path, scores: Sequence[Score]) -> None:
 def runs_of_suite(folder: Path) -> pd.DataFrame:
     """Return the runs of one suite of a reproduction, as it was run last. Raises ResultsError.
 
-    A folder that an earlier release began may also hold runs of another length, or with fixed
-    clients in place of a search. These count only until the first run of today's suite has ended.
+    A folder that an earlier release began may also hold runs of another length, without cases, or
+    with fixed clients in place of a search. These count only until today's suite has a run.
     """
     runs = store.runs(folder)
     try:
@@ -101,6 +101,8 @@ def runs_of_suite(folder: Path) -> pd.DataFrame:
     current = runs
     if suite.get("peak"):  # Keep the runs of searches for the peak, and those with faults.
         current = current[(current["tuned"] != "") | (current["faults"] != "")]
+    if suite.get("cases"):
+        current = current[current["case"] != ""]
     for key in ("warmup_s", "duration_s"):
         if _is_common_setting(suite, key):
             current = current[current[key] == suite["base"][key]]

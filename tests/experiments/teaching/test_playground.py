@@ -203,7 +203,7 @@ def test_a_played_test_case_has_the_same_events_as_in_the_checker() -> None:
     assert a_play["safety"] == "ok"
     assert answered(a_play) == outcome.coverage["requests"]
     assert Counter(event for _, event, *_ in a_play["faults"])["suspect"] == sum(
-        "suspect" in fault
+        "election" in fault
         for number, fault in enumerate(outcome.faults)
         if number not in CASE.skipped_faults
     )

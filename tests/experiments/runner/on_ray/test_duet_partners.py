@@ -2,9 +2,9 @@ import pytest
 
 from actors.cluster.placement import DEFAULT_PLACEMENT
 from actors.cluster.ray_nodes import RayNode
-from experiments.errors import RunFailed
+from experiments.errors import InputError, RunFailed
 from experiments.runner.on_ray.duet_partners import apart, duets_of
-from experiments.suite import Suite, expand
+from experiments.suite import Suite, expand, load_suite
 
 NODES = {name: RayNode({"ray.io/node-id": name}, 1) for name in "abcdefg"}
 
@@ -38,3 +38,14 @@ def test_no_two_hosts_of_a_duet_share_a_node() -> None:
     assert len(nodes) == len(set(nodes)) == 6
     with pytest.raises(RunFailed, match="10 Ray nodes"):
         apart(DEFAULT_PLACEMENT, 5, 2, NODES)
+
+
+@pytest.mark.parametrize(
+    "other",
+    ["profile=tcp-10mbit", "crash_model=full", "cores_per_host=1", "peak=true", "precision=5"],
+)
+def test_runs_that_would_share_cores_files_or_a_plan_are_no_duet(other: str, tmp_path) -> None:
+    (path := tmp_path / "duet.toml").write_text('[base]\npairing = "duet"\n')
+    assert load_suite(str(path)).base["pairing"] == "duet"
+    with pytest.raises(InputError, match="in_turn"):
+        load_suite(str(path), [other])
