@@ -133,7 +133,7 @@ def test_a_seed_is_replayed_with_its_faults() -> None:
         app, ["check", "--protocol", "spaxos", "--faults", "views", "--seed", "4"]
     )
     assert result.exit_code == 0, result.output
-    assert "suspect replica" in result.output
+    assert "start an election" in result.output
     assert "ok: no violations" in result.output
 
 

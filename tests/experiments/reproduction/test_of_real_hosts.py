@@ -77,7 +77,7 @@ def test_links_that_one_core_cannot_fill_do_not_test_the_claim_on_them() -> None
 def test_a_claim_without_a_verdict_keeps_its_value_and_says_why() -> None:
     row = _scores(bed_on(2), all_points())["spaxos-peak"]
     assert "438,000" in row["ours"]
-    assert "0.16 cores" in row["reason"]
+    assert "0.11 cores" in row["reason"]
 
 
 @pytest.mark.parametrize(

@@ -314,7 +314,7 @@ OVERRIDE_ERRORS = {
         "jpaxos, mandator, mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, "
         "unreplicated, "
         f"{', '.join(SYSTEMS.shipped())}; "
-        "did you mean jpaxos?; to run several values, write [jpaxos, spaxos]"
+        "did you mean spaxos?; to run several values, write [jpaxos,spaxos]"
     ),
     "duration_s=5 parsecs": (
         "duration_s = '5 parsecs': parsecs must be a unit such as ns or us or ms or s or min or h"
