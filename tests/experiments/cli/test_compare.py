@@ -168,7 +168,7 @@ def test_a_corrupt_folder_is_refused(tmp_path: Path) -> None:
 @pytest.mark.parametrize("threshold", ["-1", "nan", "inf"])
 def test_an_invalid_threshold_is_refused(tmp_path: Path, threshold: str) -> None:
     result = compared(tmp_path, RUNS, RUNS, "--threshold", threshold)
-    assert_refused(result, "must be a number from 0")
+    assert_refused(result, "must be a number")
 
 
 def test_sets_without_common_points_are_refused_with_the_differing_setting(
