@@ -13,7 +13,7 @@ from actors.cluster import ray_client
 
 def cpu_by_process_s() -> dict[int, float]:
     """Return the CPU time so far of each process of the cluster on this machine, by its id."""
-    if ray_client.is_connected():  # Then the cluster is elsewhere.
+    if not ray.is_initialized() or ray_client.is_connected():  # Then no cluster is here.
         return {}
     # Each service has the folder of the session among its arguments. Workers are their children.
     session = ray.get_runtime_context().get_session_name()

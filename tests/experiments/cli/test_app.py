@@ -435,7 +435,7 @@ def test_a_report_is_not_written_through_a_link(bench: Bench, tmp_path: Path) ->
         (["report"], "Missing argument 'DIR'."),
         (
             ["tune", "tuning", "--p99-ms", "0"],
-            "Invalid value for '--p99-ms': must be a number from 0.001",
+            "Invalid value for '--p99-ms': must be a number from 0.001 ms",
         ),
         (
             ["reproduce", "--precision", "five"],
