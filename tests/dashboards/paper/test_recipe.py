@@ -71,6 +71,6 @@ def test_a_failure_of_the_browser_is_one_line(monkeypatch: pytest.MonkeyPatch) -
         raise RuntimeError("closed\nand more")
 
     monkeypatch.setattr("kaleido.write_fig_from_object_sync", fail)
-    monkeypatch.setattr(images, "_find_browser", str)
+    monkeypatch.setattr(images, "find_browser", str)
     with pytest.raises(InputError, match=r"closed\)$"):
         images.save({}, 8.4)
