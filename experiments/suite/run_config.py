@@ -295,9 +295,9 @@ def in_range(key: str, value: Value) -> Value:
     kind = KINDS[key]
     if isinstance(value, str) or not isinstance(kind, IntType | FloatType):
         return value
-    assert kind.ge is not None and kind.le is not None, key  # noqa: PT018 - one claim.
-    clipped = min(max(value, kind.ge), kind.le)
-    return math.ceil(clipped) if isinstance(kind, IntType) else float(clipped)
+    number = _number_of(key, kind)
+    clipped = min(max(value, number.lowest), number.highest)
+    return math.ceil(clipped) if number.is_whole else float(clipped)
 
 
 def check_setting(key: str, value: object) -> Value:

@@ -79,8 +79,7 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
         """Hosts crash and restart from their journals, sometimes all at once (crash_model full)."""
         if self._any_may_crash and self._rng.random() < 0.4:
             yield from self._preset(self._crash_all, at_least=1, at_most=1)
-        crashes = self._crash_host, self._crash_host, self._crash_process
-        yield from self._preset(*crashes, at_least=1, at_most=4)
+        yield from self._preset(*self._kinds_of_crashes(), at_least=1, at_most=4)
         yield from self._preset(
             self._election, self._election, self._cut_off, at_least=0, at_most=5
         )
@@ -187,7 +186,8 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
         if self._down_max > 1 and self._rng.random() < 0.5:
             return self._long_gap()
         kinds = self._election, self._cut_off, self._cut_off, self._hold_back_messages
-        return self._preset(*kinds, *self._restarts(), at_least=2, at_most=8)
+        crashes = self._kinds_of_crashes() if self._system.can_restart(0) else ()
+        return self._preset(*kinds, *crashes, at_least=2, at_most=8)
 
     @GENERAL.add(regions=regions_in_turn)
     def isolated(self) -> Iterator[Fault]:
@@ -236,7 +236,8 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
             yield from self._draw_attacks(*attacks)
         else:
             kinds = self._election, self._cut_off, self._election, self._cut_off, self._pause
-            yield from self._preset(*kinds, *self._restarts()[:1], at_least=3, at_most=10)
+            crashes = [self._crash_host] if may_restart else []
+            yield from self._preset(*kinds, *crashes, at_least=3, at_most=10)
 
     @GENERAL.add(**LONG_TIMEOUTS, network=wide_network, awaits_leader=True)
     def outages(self) -> Iterator[Fault]:

@@ -32,11 +32,8 @@ class RandomFaults(SwarmFaults):
     def _crashes(self) -> Iterator[Fault]:
         return self._preset(self._crash_host, at_least=1, at_most=self._down_max + 1)
 
-    def _restarts(self) -> list[Kind]:
-        """Return the kinds of crashes after which hosts restart, if the crash model has any."""
-        return [self._crash_host, self._crash_host, self._crash_process] * self._system.can_restart(
-            0
-        )
+    def _kinds_of_crashes(self) -> tuple[Kind, ...]:
+        return self._crash_host, self._crash_host, self._crash_process
 
     def _break_connections(self, host: ReplicaId, at_s: float) -> Fault:
         words = f"break the connections of host {host}"

@@ -5,19 +5,15 @@ from pathlib import Path
 import pandas as pd
 
 from experiments.analysis.result_checks import check_results, group_by_rule
-from experiments.reproduction.real_hosts.suites import NAMES
+from experiments.reproduction.real_hosts.stored import runs_by_suite
 from experiments.results.estimates.points import is_valid
-from experiments.results.storage.reproduction_files import runs_of_suite
-from experiments.results.storage.store import RUNS_FILE
 
 RULE = "busy-machine"
 
 
 def disturbance_of(folder: Path) -> str:
     """Return the warning about other programs in the runs of a measurement; "" if there is none."""
-    tables = [
-        runs_of_suite(folder / name) for name in NAMES if (folder / name / RUNS_FILE).is_file()
-    ]
+    tables = runs_by_suite(folder).values()
     if not tables:
         return ""
     runs = pd.concat(tables, ignore_index=True)

@@ -65,13 +65,18 @@ def hardware_of(folder: Path) -> Hardware | None:
         raise ResultsError(f"{folder / files.OPTIONS_FILE}: unknown hardware: {error}") from error
 
 
+def runs_by_suite(folder: Path) -> dict[str, pd.DataFrame]:
+    """Return the runs of each suite that a measurement has so far. Raise ResultsError."""
+    names = [name for name in suites.NAMES if (folder / name / RUNS_FILE).is_file()]
+    return {name: files.runs_of_suite(folder / name) for name in names}
+
+
 def summarise(folder: Path) -> StoredMeasurement:
     """Return the summary of the suites that a measurement has so far. Raise ResultsError."""
     hardware = hardware_of(folder)
     if hardware is None:
         raise ResultsError(f"{folder}: not a folder of `paxoscope reproduce measured`")
-    names = [name for name in suites.NAMES if (folder / name / RUNS_FILE).is_file()]
-    runs = {name: files.runs_of_suite(folder / name) for name in names}
+    runs = runs_by_suite(folder)
     dates = [str(start)[:10] for table in runs.values() for start in table["started_at"]]
     tables = {name: _columns(points_of(table)) for name, table in runs.items()}
     return StoredMeasurement(max(dates, default=""), hardware, tables)

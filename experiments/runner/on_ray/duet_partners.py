@@ -23,9 +23,8 @@ def duets_of(runs: Iterable[RunSpec]) -> list[list[RunSpec]]:
     alike: defaultdict[RunConfig, defaultdict[str, list[RunSpec]]]
     alike = defaultdict(lambda: defaultdict(list))
     for run in runs:
-        alike[replace(run.config, protocol="", case="", own_files="", clients=1)][
-            run.config.protocol
-        ].append(run)
+        shared = replace(run.config, protocol="", case="", own_files="", clients=1)
+        alike[shared][run.config.protocol].append(run)
     return [
         sorted(filter(None, partners), key=lambda run: run.config.protocol)
         for by_protocol in alike.values()

@@ -112,11 +112,7 @@ class RayBackend:
 
     def _run_duet(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs at the same time, and yield their events. If one fails, all do."""
-        if ray_nodes.is_ray_gone():
-            self._restart_ray()
-        for run in runs:
-            self._prepare_nodes(run.config)
-        runs = [run._replace(config=self._with_planned_windows(run.config)) for run in runs]
+        runs = list(map(self._prepare, runs))
         yield from ((run, None) for run in runs)
         configs = {run.run_id: run.config for run in runs}
         results = carry_out_together(partial(self._run_together, configs), len(runs))
@@ -131,10 +127,7 @@ class RayBackend:
         has_ray_died = False
         has_repeated_for_peak = False
         while True:
-            if ray_nodes.is_ray_gone():  # It may have died between two runs.
-                self._restart_ray()
-            self._prepare_nodes(run.config)
-            run = run._replace(config=self._with_planned_windows(run.config))
+            run = self._prepare(run)
             yield run, None
             measured = carry_out(partial(self.run, run.config, run.run_id))
 
@@ -167,6 +160,13 @@ class RayBackend:
                 yield run, f"this machine was too slow; repeating it {slower}"
             run = run._replace(config=msgspec.structs.replace(run.config, dilation=next_dilation))
         yield run, measured
+
+    def _prepare(self, run: RunSpec) -> RunSpec:
+        """Make Ray and the nodes ready for a run, and return it with its planned windows."""
+        if ray_nodes.is_ray_gone():  # It may have died between two runs.
+            self._restart_ray()
+        self._prepare_nodes(run.config)
+        return run._replace(config=self._with_planned_windows(run.config))
 
     def _prepare_nodes(self, config: RunConfig) -> None:
         """Wait for the nodes of a run, and say which addresses those of a cluster have."""
