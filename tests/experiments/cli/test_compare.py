@@ -165,10 +165,12 @@ def test_a_corrupt_folder_is_refused(tmp_path: Path) -> None:
     assert_refused(invoke(good, bad), "cannot be read")
 
 
-@pytest.mark.parametrize("threshold", ["-1", "nan", "inf"])
-def test_an_invalid_threshold_is_refused(tmp_path: Path, threshold: str) -> None:
+@pytest.mark.parametrize(
+    ("threshold", "rule"), [("-1", "from 0"), ("nan", "in %"), ("inf", "from 0")]
+)
+def test_an_invalid_threshold_is_refused(tmp_path: Path, threshold: str, rule: str) -> None:
     result = compared(tmp_path, RUNS, RUNS, "--threshold", threshold)
-    assert_refused(result, "must be a number")
+    assert_refused(result, f"must be a number {rule}")
 
 
 def test_sets_without_common_points_are_refused_with_the_differing_setting(
