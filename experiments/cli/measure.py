@@ -19,7 +19,7 @@ from experiments.reproduction.real_hosts.measure import Plan
 from experiments.reproduction.real_hosts.stored import summarise
 from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
 from experiments.results.word_lists import listed
-from experiments.runner.progress.machine_pace import slowness
+from experiments.runner.progress.machine_pace import least_slowness
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, numbers, titled_table
 
@@ -69,7 +69,7 @@ def _print_plan(plan: Plan, console: Terminal) -> None:
             format_duration(plan.expected_s(name)),
         )
     console.print(table)
-    if plan.hardware.has_quota and are_too_small(plan.hardware.host_cores, slowness()):
+    if plan.hardware.has_quota and are_too_small(plan.hardware.host_cores, least_slowness()):
         console.print(
             f"Hosts with {plan.hardware.host_cores:g} cores are too small on this machine. They "
             "spend much of that on being alive, so the gain for CPUs will be too low.\n",

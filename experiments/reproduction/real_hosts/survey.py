@@ -13,7 +13,7 @@ from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
-from experiments.runner.progress.machine_pace import slowness
+from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import cgroups, network
 
@@ -86,7 +86,7 @@ def _hardware_of_this_machine() -> Hardware:
     if pinned and pinned.hosts_max >= hardware.PREDICTED_HOSTS:
         return pinned
     obstacle = _why_no_test_bed()
-    test_bed = None if obstacle else hardware.on_test_bed(machine, slowness())
+    test_bed = None if obstacle else hardware.on_test_bed(machine, least_slowness())
     if found := test_bed or pinned:
         return found
     raise InputError(
