@@ -5,6 +5,8 @@ The playground imports this module in browsers, which lack `psutil` and `resourc
 """
 
 import fcntl
+import json
+import math
 import os
 import platform
 import re
@@ -96,6 +98,16 @@ def is_virtual_interface(name: str) -> bool:
 
     interface = DEVICES / "class/net" / name
     return interface.exists() and not has_card(interface)
+
+
+def shaped_rate_mbit_s(name: str) -> float:
+    """Return the rate to which a token bucket limits what an interface sends; inf without one."""
+    with suppress(OSError, ValueError, LookupError):  # Only Linux has `tc`, if it is installed.
+        command = ["tc", "-json", "qdisc", "show", "dev", name, "root"]
+        queue, *_ = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)  # noqa: S603 # No shell.
+        if queue["kind"] == "tbf":
+            return float(queue["options"]["rate"]) * 8 / 1e6
+    return math.inf
 
 
 def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:

@@ -29,13 +29,13 @@ from actors.cluster.fault_injector import FaultInjector
 from actors.cluster.node_actors import ClientResults
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
-from actors.cluster.run_actors import drain_timeout_s
+from actors.cluster.slow_hosts import SetNodeSpeeds, SlowHosts, refuse_real_speeds
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
-from actors.faults.schedule import FaultSchedule
+from actors.faults.schedule import LOAD_HAS_ENDED, FaultSchedule
 from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.answer_log import Answers
-from actors.protocols.clients.client_pool import client_range
+from actors.protocols.clients.client_pool import client_range, drain_timeout_s
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.loading import LOADING_S_MAX, loading_requests
 from actors.protocols.config import WorkloadConfig
@@ -63,6 +63,7 @@ class Cluster:
     Raise ClusterError as soon as an actor dies that no fault has killed. Logs name the `run_id`.
     Pass `agents` to share node agents between runs; otherwise the run starts its own. `classes` has
     the actor class of each role. With a `pool`, actors are taken from it and returned to it.
+    `set_node_speeds` slows down hosts that are not modelled.
     """
 
     _lifecycle_class = ActorLifecycle
@@ -76,8 +77,10 @@ class Cluster:
         classes: ActorClasses = ACTOR_CLASSES,
         *,
         pool: ActorPool | None = None,
+        set_node_speeds: SetNodeSpeeds = refuse_real_speeds,
     ) -> None:
         self._config = config
+        self._set_node_speeds = set_node_speeds
         self._own_agents = NodeAgents()
         self._lifecycle = self._lifecycle_class(
             config, placement, run_id, agents or self._own_agents, classes, pool=pool
@@ -101,6 +104,8 @@ class Cluster:
             clean_up.push_async_exit(self._keep_actors)
             await clean_up.enter_async_context(self._group.run_supervised())
             await self._lifecycle.start_all()
+            self._slow_hosts = SlowHosts(self._config, self._lifecycle, self._set_node_speeds)
+            clean_up.callback(self._slow_hosts.restore_nodes)
             self._clean_up = clean_up.pop_all()
         return self
 
@@ -140,6 +145,7 @@ class Cluster:
                 self._group.spawn(self._poll_metrics, actor, live)
         if faults:
             await self._lifecycle.prepare_faults()
+        await self._slow_hosts.set(self._slow_hosts.usual)
         self._cpu_of_ray_before_s = ray_processes.cpu_by_process_s()
         self._cpu_used_before = cpu_used()
         # The hosts start to measure together with the clients, so that their times are comparable.
@@ -164,9 +170,12 @@ class Cluster:
                 window_start_s=window_start_s,
                 collect=self._collect,
                 events=self._events,
+                slow_hosts=self._slow_hosts,
             )
             work.append(self._inject_faults(injector, load_s, loaded_s))
         await asyncio.gather(*work)
+        if self._slow_hosts.speeds:
+            await self._end_slowness(load_s)
         await self._wait_for_last_replies()
         await self._settle()
 
@@ -259,6 +268,14 @@ class Cluster:
     async def _inject_faults(self, injector: FaultInjector, load_s: float, loaded_s: float) -> None:
         await injector.run(load_s, ago_s=loaded_s)
         self._faults_ended_at = time.monotonic()
+
+    async def _end_slowness(self, load_s: float) -> None:
+        """Give slow hosts their full speed, once they have had time for their last replies."""
+        await self._slow_hosts.set({})
+        self._faults_ended_at = time.monotonic()
+        if self._unanswered:  # Then this cuts their waits short.
+            ended_s = load_s + drain_timeout_s(self._config)
+            self._events.append((ended_s, "heal", "", LOAD_HAS_ENDED))
 
     async def _wait_for_last_replies(self) -> None:
         """Raise ClusterError if requests stay unanswered after the load and the faults have ended.

@@ -18,9 +18,11 @@ from itertools import groupby
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link
+from actors.cluster.slow_hosts import SlowHosts
 from actors.faults.injector import Injector
 from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
 from actors.protocols.config import Config
+from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import EventRow
 from actors.systems.registry import find_protocol
@@ -41,6 +43,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
     window_start_s: float
     collect: Callable[[Collection[NodeId]], Awaitable[None]]
     events: list[EventRow]
+    slow_hosts: SlowHosts
 
     def __post_init__(self) -> None:
         super().__init__(self.config, find_protocol(self.config.protocol), self.events)
@@ -49,6 +52,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         self._announced_as_paused: frozenset[NodeId] = frozenset()
         self._view = self.lifecycle.view
         self._leader = self.lifecycle.leader
+        self._limiting = asyncio.Lock()
         self._restarts: list[asyncio.Task[None]] = []
         self._real_began_at = self._real_end_at = 0.0
 
@@ -104,8 +108,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
             if await self.lifecycle.set_paused([address], False):
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
         await self._announce_pauses()
-        was_faulty = bool(self._delays_ms)
-        await self._set_delays({})  # First, so that restarted replicas can reach the others.
+        was_faulty = bool(self._delays_ms) or self.slow_hosts.speeds != self.slow_hosts.usual
+        await self._heal()  # First, so that restarted replicas can reach the others.
         await asyncio.gather(*self._restarts)
         if was_faulty:
             self._record_event("heal", detail=LOAD_HAS_ENDED)
@@ -142,6 +146,11 @@ class FaultInjector(Injector[Awaitable[bool]]):
             has_hit = not fault.is_skipped and await self._act(fault.action)
             self._record_fault(fault, has_hit)
             self._on_applied(fault)
+
+    async def _limit(self, target: Target, slowdown: Slowdown) -> bool:
+        async with self._limiting:  # Several may be due at once, and each builds on the last.
+            await self.slow_hosts.set(slowdown.applied(self.slow_hosts.speeds, target.number))
+        return True
 
     async def _suspect(self, target: Target) -> bool:
         return await self._call_running(self._nodes(target), "suspect_leader")
@@ -180,6 +189,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Restart actors; return whether they have rejoined before the load ends."""
         await self.lifecycle.create(killed)
         await self._call_running(killed, "set_link_delays", self._delays_ms)
+        if self.slow_hosts.speeds:
+            await self.slow_hosts.announce(killed)
         if self._announced_as_paused:
             await self._call_running(killed, "set_paused_peers", self._announced_as_paused)
         await self.lifecycle.join_run(killed, self._now_s())
@@ -199,7 +210,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _change_links(self, action: Action) -> bool:
         """Cut, slow down or heal links. A cut link has the infinite delay `DROP`."""
         if action.verb == "heal":
-            return await self._set_delays({})
+            return await self._heal()
         sender, *named_receivers = (target.number for target in action.targets)
         receivers = named_receivers or range(self.config.replicas)
         links = [(sender, receiver) for receiver in receivers if receiver != sender]
@@ -210,11 +221,18 @@ class FaultInjector(Injector[Awaitable[bool]]):
             links += [(receiver, sender) for _, receiver in links]
         return await self._set_delays(self._delays_ms | dict.fromkeys(links, DROP))
 
+    async def _heal(self) -> bool:
+        await self.slow_hosts.set(self.slow_hosts.usual)
+        return await self._set_delays({})
+
     async def _set_delays(self, delays_ms: dict[Link, float]) -> bool:
         """Give all hosts the delays of the faulty links; return whether any host is running."""
         self._delays_ms = delays_ms
         hosts = self._actors.with_role("replica", "coordinator")
-        return await self._call_running(hosts, "set_link_delays", delays_ms)
+        is_running = await self._call_running(hosts, "set_link_delays", delays_ms)
+        if self.slow_hosts.speeds:  # Senders must not wait for the reader of what a cut has lost.
+            await self.slow_hosts.announce(hosts)
+        return is_running
 
     async def _call_running(
         self, addresses: Iterable[NodeId], method: str, *arguments: object

@@ -34,6 +34,7 @@ from actors.protocols.groups.nodes import (
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
+from actors.protocols.speeds import HostSpeeds
 from actors.protocols.status import status_of, suspect_leader
 from actors.protocols.types import NodeId, ReplicaId, View, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
@@ -160,6 +161,12 @@ class NodeActor(RunActor):
         """Delay messages between hosts, or `DROP` them. All other links are restored."""
         _log.info("%s has faulty links: %s", self._me, delays_ms or "none")
         self._delay_links(delays_ms)
+
+    async def set_speeds(self, speeds: HostSpeeds) -> None:
+        """Learn the speeds of all hosts."""
+        await super().set_speeds(speeds)
+        if isinstance(self._runner, LimitedNodeRunner):
+            self._runner.set_speeds(speeds)
 
     async def set_paused_peers(self, paused: frozenset[NodeId]) -> None:
         """Name the paused actors to the model of this host, if it has one."""

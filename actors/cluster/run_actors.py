@@ -23,11 +23,12 @@ from actors.cluster.actor_logs import configure_logs
 from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.errors import ClusterError
 from actors.cluster.pinning import CorePool, cores_for
-from actors.protocols.clients.client_pool import Load
+from actors.protocols.clients.client_pool import Load, drain_timeout_s
 from actors.protocols.clients.latency_histogram import Counts, LatencyTable
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import NodeId, ReplicaId, Role, describe_error
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 from actors.runtime.metrics import MetricsTable
@@ -122,6 +123,11 @@ class RunActor:
             self._cpu_used_before = self._cpu_used()
         self._runner.start_measuring(ago_s)
 
+    async def set_speeds(self, speeds: HostSpeeds) -> None:  # noqa: ARG002 - for modelled hosts.
+        """Learn that the speeds of the hosts have changed. A real host measures its own."""
+        if self._runner.host_meter is not None:
+            self._runner.host_meter.read_limits()
+
     async def wait_for_failure(self) -> str:
         """Wait until the node of this actor stops; return the reason in one line."""
         # Without a runner, only the end of this process ends the call.
@@ -205,11 +211,6 @@ class LoadActor(RunActor):
     def _now(self) -> float:
         """Return the time in seconds of the run, each of which takes `dilation` real seconds."""
         return time.monotonic() / self._config.dilation
-
-
-def drain_timeout_s(config: WorkloadConfig) -> float:
-    """Return how long to wait for the last replies of a run. Clients retry lost requests."""
-    return 10.0 + 2 * config.client_timeout_ms / 1e3
 
 
 @cache  # Only once in a process, because frozen objects are never freed.

@@ -16,6 +16,7 @@ from typing import Generic, TypeVar
 from actors.faults.schedule import BY_TRANSFER, SKIPPED, Action, EventRow, ScheduledFault, Target
 from actors.protocols.config import Config
 from actors.protocols.registry import Protocol
+from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId, ReplicaId, View
 
 Hit = TypeVar("Hit", bound=bool | Awaitable[bool])
@@ -46,6 +47,8 @@ class Injector(ABC, Generic[Hit]):
         if action.verb in ("cut", "slow", "heal"):
             return self._change_links(action)
         (target,) = action.targets
+        if action.slowdown:
+            return self._limit(target, action.slowdown)
         if action.verb == "suspect":
             return self._suspect(target)
         if action.verb == "kill":
@@ -70,6 +73,9 @@ class Injector(ABC, Generic[Hit]):
 
     @abstractmethod
     def _change_links(self, action: Action) -> Hit: ...
+
+    @abstractmethod
+    def _limit(self, target: Target, slowdown: Slowdown) -> Hit: ...
 
     @abstractmethod
     def _suspect(self, target: Target) -> Hit: ...

@@ -25,9 +25,10 @@ from typing import Literal, NamedTuple, cast, get_args
 import msgspec
 
 from actors.plugins.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
+from actors.protocols.speeds import RESOURCES, SHARE, Slowdown
 from actors.protocols.types import NodeId, ReplicaId, Role
 
-Verb = Literal["kill", "restart", "pause", "resume", "suspect", "cut", "heal", "slow"]
+Verb = Literal["kill", "restart", "pause", "resume", "suspect", "cut", "heal", "slow", "limit"]
 
 Part = Literal["host", "replica", "coordinator", "client_actor", "node"]
 """What a fault can hit. A host is its replica and, if the protocol has one, its coordinator.
@@ -71,6 +72,7 @@ _SYNTAX: dict[Verb, _Syntax] = {
     "cut": _Syntax(("host",), " TARGET [from OTHER] [one-way]", "host leader"),
     "heal": _Syntax((), "", ""),
     "slow": _Syntax(("host",), " TARGET [to OTHER] by DELAY", "host leader by 20ms"),
+    "limit": _Syntax(("host",), " TARGET RESOURCE to SHARE", "host leader link to 25%"),
 }
 
 
@@ -109,6 +111,7 @@ class Action(msgspec.Struct, frozen=True):
     """The target, if the verb has one, and the other host of a link, if it is not all others."""
     one_way: bool = False
     delay_ms: float = 0.0
+    slowdown: Slowdown | None = None
 
     def __str__(self) -> str:
         target = str(self.targets[0]) if self.targets else ""
@@ -128,6 +131,8 @@ class Action(msgspec.Struct, frozen=True):
             words.append("one-way")
         if self.delay_ms:
             words.append(f"by {format_number(self.delay_ms)}ms")
+        if self.slowdown:
+            words.append(f"{self.slowdown.resource} to {self.slowdown.share}")
         return " ".join(words)
 
 
@@ -289,6 +294,7 @@ _EVENT = re.compile(
 )
 """The groups are: a leading +, the time, the end of its range, the period, verb and arguments."""
 _ARGUMENTS = {"TARGET": r"it|\S+ \S+", "OTHER": r"it|\S+ \S+", "DELAY": _DELAY}
+_ARGUMENTS |= {"RESOURCE": "|".join(RESOURCES), "SHARE": SHARE}
 
 
 def _parse_event(words: str, before: Sequence[Event]) -> Event:
@@ -326,7 +332,11 @@ def _parse_action(verb: Verb, arguments: str, before: Sequence[Event]) -> Action
     delay_ms = float(parse_number(groups.get("DELAY", "0"), "ms"))
     if "DELAY" in groups and not 0 < delay_ms <= DELAY_MS_MAX:
         raise FaultError(f"the delay must be more than 0 and at most {DELAY_MS_MAX:,} ms")
-    return Action(verb, targets, arguments.endswith(" one-way"), delay_ms)
+    try:
+        slowdown = Slowdown.parse(groups["RESOURCE"], groups["SHARE"]) if verb == "limit" else None
+    except ValueError as error:
+        raise FaultError(str(error)) from None
+    return Action(verb, targets, arguments.endswith(" one-way"), delay_ms, slowdown)
 
 
 def _pattern_of(syntax: _Syntax) -> str:

@@ -12,8 +12,8 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
   (`client_pieces`). They yield to messages between hosts (`client_queue`).
 - Heartbeats are urgent: they overtake all other messages in the network interfaces. Otherwise a
   leader seems to be dead while its proposals leave.
-- Frames for a host that has fallen behind may wait for the uplink in `backlogs`. After a pause,
-  even heartbeats do.
+- Frames for a host that is slow or has fallen behind may wait for the uplink in `backlogs`. After
+  a pause, even heartbeats do.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
 - Headers and the costs of a real system are added if the host has any (`overheads`).
@@ -25,14 +25,16 @@ from functools import lru_cache, partial
 
 import msgspec
 
-from actors.host_limits.backlogs import Backlogs
+from actors.host_limits.backlogs import Backlogs, SlowPath
 from actors.host_limits.client_pieces import Part, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
 from actors.host_limits.overheads import client_bytes, cost_between_hosts
 from actors.host_limits.resource_budget import CHUNK_BYTES, HostResources
+from actors.protocols.clients.regions import parse
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
-from actors.protocols.types import NodeId
+from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds
+from actors.protocols.types import NodeId, ReplicaId
 from actors.transport.framing import FRAME_BYTES_MIN
 
 REPLY_BYTES = 65_536
@@ -86,7 +88,7 @@ class ActorLimits:
         self.cpu_s = 0.0
         """CPU time used so far."""
         self._bytes_out = self._bytes_in = self._sync_s = self._write_s = 0.0
-        self._config = config
+        self._at_full_speed = config
         self._resources = resources
         self._timer = timer
         self._reply_uplink_queue = ClientQueue(
@@ -116,8 +118,6 @@ class ActorLimits:
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
         """Whether messages take neither CPU nor bandwidth, so that they never wait."""
         self._has_overheads = config.has_overheads
-        # Most messages have one of a few sizes.
-        self._cost_between_hosts = lru_cache(maxsize=1024)(partial(cost_between_hosts, config))
         self.counts_requests = bool(
             config.overhead_bytes_per_replicated_request
             or config.ack_bytes_per_replicated_request
@@ -126,6 +126,27 @@ class ActorLimits:
         """Whether `send` and `receive` need the number of requests in each message."""
         self.models_disk = config.models_disk
         self.sync_bytes_max = config.sync_bytes_max
+        self._set_limits(config)
+
+    def set_speeds(self, host: ReplicaId, speeds: HostSpeeds) -> None:
+        """Take the limits of this actor's `host`, and pace what it sends to other slow ones."""
+        config = self._at_full_speed
+        self._set_limits(config.at_speeds(speeds.get(host, FULL_SPEEDS)))
+        regions = parse(config.regions)
+        paths = {}
+        for peer in speeds.keys() - {host}:
+            limits = config.at_speeds(speeds[peer])
+            rate_mbit_s = limits.ingress_mbit_s or limits.egress_mbit_s
+            round_trip_s = 2 * (self.delay_s + regions.delay_ms(host, peer) / 1e3)
+            # Between hosts, only replicas receive.
+            paths[NodeId("replica", peer)] = SlowPath(rate_mbit_s * 1e6 / 8, round_trip_s)
+        self.backlogs.pace(paths)
+
+    def _set_limits(self, config: Config) -> None:
+        self._config = config
+        self._resources.set_rates(config)
+        # Most messages have one of a few sizes.
+        self._cost_between_hosts = lru_cache(maxsize=1024)(partial(cost_between_hosts, config))
         self._cpu_s_per_request = config.cpu_us_per_client_request * 1e-6
         self._cpu_s_per_execution = config.cpu_us_per_executed_request * 1e-6
         self._cpu_s_per_message = config.cpu_us_per_message * 1e-6

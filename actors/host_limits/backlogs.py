@@ -1,8 +1,9 @@
-"""Models what TCP does with the connection to a host that has fallen behind.
+"""Models what TCP does with the connection to a host that is slow, or has fallen behind.
 
 An uplink is a FIFO queue, which is fair while all connections carry about the same. A host that was
-paused, cut off or down breaks that, so from then on its frames pass through a *backlog*:
+slow, paused, cut off or down breaks that, so from then on its frames pass through a *backlog*:
 
+- While it is slow, frames leave only as fast as it reads them, and the others get that bandwidth.
 - While it is paused, only what fits into its socket buffer leaves.
 - Its connection gets as much of the uplink as the busiest other one, and whatever is left over. So
   neither its backlog nor its catch-up starves the hosts that form the quorum.
@@ -17,9 +18,10 @@ backlog may send until its count has reached `HostResources.fair_share_bytes`.
 
 import math
 from collections import defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
+from typing import NamedTuple
 
 from actors.host_limits.client_queue import Timer
 from actors.host_limits.resource_budget import CHUNK_BYTES, HostResources
@@ -29,10 +31,21 @@ from actors.protocols.types import NodeId
 SOCKET_BUFFER_BYTES = 128 * 1024
 """What a paused process still receives on a connection: the size with which Linux begins."""
 
+UNREAD_BYTES_MAX = 2 * CHUNK_BYTES
+"""How much may wait at a slow host on one connection, beyond what is on its way there."""
+
+
+class SlowPath(NamedTuple):
+    """The way to a slow host."""
+
+    bytes_per_s: float
+    round_trip_s: float
+
 
 @dataclass(slots=True)
 class _Chunk:
     ready_at: float
+    whole_size: float
     size: float
     """How many of its bytes have not taken the uplink yet."""
     on_left: Callable[[float], None]
@@ -47,6 +60,10 @@ class _Backlog:
     holds_heartbeats: bool = False
     """Set from a pause until the backlog is empty."""
     has_timer: bool = False
+    sent_bytes: float = 0.0
+    """The end of the last chunk that has taken the uplink, as a position in the connection."""
+    read_bytes: float = 0.0
+    """The position up to which a slow peer has read."""
 
 
 class Backlogs:
@@ -68,6 +85,7 @@ class Backlogs:
         self._timer = timer
         self._reserve = reserve
         self._by_peer: dict[NodeId, _Backlog] = {}
+        self._slow_paths: Mapping[NodeId, SlowPath] = {}
         self._counts: defaultdict[NodeId, float] = defaultdict(float)
         """The bytes of each connection, on the scale of the fair share."""
 
@@ -96,7 +114,7 @@ class Backlogs:
         backlog = self._by_peer[peer]
         if not backlog.chunks:
             self._forget_idle_time(peer)
-        backlog.chunks.append(_Chunk(ready_at, size, on_left))
+        backlog.chunks.append(_Chunk(ready_at, size, size, on_left))
         backlog.size += size
         self._release(peer, backlog)
 
@@ -107,7 +125,24 @@ class Backlogs:
             self._counts[peer] += size
             self._resources.raise_fair_share(self._counts[peer])
 
+    def awaited_position(self, peer: NodeId) -> float:
+        """Return what to pass to `on_read` for the chunk that has just left; 0 if nothing."""
+        return self._by_peer[peer].sent_bytes if peer in self._slow_paths else 0.0
+
+    def on_read(self, peer: NodeId, position: float = math.inf) -> None:
+        """Note that a peer has read, or lost, everything up to a position."""
+        if backlog := self._by_peer.get(peer):
+            backlog.read_bytes = max(backlog.read_bytes, min(position, backlog.sent_bytes))
+            self._release(peer, backlog)
+
     # --- Peers ---
+
+    def pace(self, paths: Mapping[NodeId, SlowPath]) -> None:
+        """Send to these peers only as fast as they read, and to all others without waiting."""
+        former, self._slow_paths = self._slow_paths, paths if self._has_uplink else {}
+        for peer in sorted({*former, *self._slow_paths}):
+            self.on_behind(peer)
+            self.on_read(peer)
 
     def on_behind(self, peer: NodeId) -> None:
         """Note that a peer has missed a frame, so that it will catch up."""
@@ -137,6 +172,7 @@ class Backlogs:
     def clear(self) -> None:
         """Lose all backlogs."""
         self._by_peer.clear()
+        self._slow_paths = {}
 
     # --- Turns ---
 
@@ -158,6 +194,7 @@ class Backlogs:
             chunk.size -= piece
             if not chunk.size:
                 backlog.chunks.popleft()
+                backlog.sent_bytes += chunk.whole_size
                 chunk.on_left(left_at)
         if not backlog.chunks and backlog.room_bytes == math.inf:
             backlog.holds_heartbeats = False
@@ -165,9 +202,20 @@ class Backlogs:
 
     def _allowed_bytes(self, peer: NodeId, backlog: _Backlog) -> float:
         now = self._timer.now()
+        if self._waits_for_reader(peer, backlog):
+            return 0.0
         if self._idle_at <= now:  # Nobody else needs the uplink.
             self._resources.raise_fair_share(self._counts[peer] + CHUNK_BYTES)
         return min(backlog.room_bytes, self._resources.fair_share_bytes(now) - self._counts[peer])
+
+    def _waits_for_reader(self, peer: NodeId, backlog: _Backlog) -> bool:
+        """Return whether a slow peer has enough to read until a further chunk could arrive."""
+        path = self._slow_paths.get(peer)
+        if path is None:
+            return False
+        queued_s = max(0.0, self._resources.uplink_free_at - self._timer.now())
+        on_the_way_bytes = path.bytes_per_s * (queued_s + path.round_trip_s)
+        return backlog.sent_bytes - backlog.read_bytes >= UNREAD_BYTES_MAX + on_the_way_bytes
 
     @property
     def _idle_at(self) -> float:
@@ -175,7 +223,8 @@ class Backlogs:
         return self._resources.uplink_free_at - self._timer.resolution_s
 
     def _plan_release(self, peer: NodeId, backlog: _Backlog) -> None:
-        if backlog.chunks and backlog.room_bytes >= 1 and not backlog.has_timer:
+        may_send = backlog.room_bytes >= 1 and not self._waits_for_reader(peer, backlog)
+        if backlog.chunks and may_send and not backlog.has_timer:
             backlog.has_timer = True
             due_at = max(self._timer.now(), self._idle_at)
             self._timer.call_at(due_at, partial(self._on_timer, peer, backlog))

@@ -26,10 +26,12 @@ from actors.protocols.messages import (
     Heartbeats,
     InGroup,
     Message,
+    ReadMark,
     Redirect,
     Replies,
 )
 from actors.protocols.node import Node
+from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel
 from actors.runtime.journal import RecordFile
@@ -143,14 +145,16 @@ class LimitedNodeRunner(NodeRunner):
         send = super().send
         sizes = list(map(len, encoded))
 
-        def pass_to_transport(part: slice) -> None:
+        def pass_to_transport(part: slice, position: float) -> None:
             self._leaving_bytes[False] -= sum(sizes[part])
-            send(to, encoded[part], apart)
+            mark = [encode(ReadMark(position))] if position else []
+            send(to, [*encoded[part], *mark], apart)
 
         def on_left(part: slice, left_at: float) -> None:
             self._leaving_bytes[False] += sum(sizes[part])
             due_at = left_at + self.limits.delay_s
-            self._leaving_for_hosts.put(due_at, 0, partial(pass_to_transport, part))
+            position = self.limits.backlogs.awaited_position(to)
+            self._leaving_for_hosts.put(due_at, 0, partial(pass_to_transport, part, position))
 
         requests = self._requests_in(encoded)
         self.limits.send_through_backlog(self._clock.now(), to, sizes, requests, on_left)
@@ -178,6 +182,9 @@ class LimitedNodeRunner(NodeRunner):
         """Pass the messages of one read to the node when the host could have received them."""
         if is_host_local(self.me, sender):
             super().received(sender, messages, sizes)
+            return
+        if ReadMark in map(type, messages):
+            self._receive_with_marks(sender, messages, sizes)
             return
         ordinary = [i for i, message in enumerate(messages) if type(message) not in URGENT_MESSAGES]
         if 0 < len(ordinary) < len(messages):  # Heartbeats overtake the other messages.
@@ -211,6 +218,40 @@ class LimitedNodeRunner(NodeRunner):
         # Last, because malformed messages raise an exception above, and must not count.
         self._arriving_bytes[is_request] += sum(sizes)
 
+    def _receive_with_marks(
+        self, sender: NodeId, messages: list[Message], sizes: list[int]
+    ) -> None:
+        """Handle each `ReadMark` after the messages before it."""
+        start = 0
+        for index, message in enumerate(messages):
+            if type(message) is not ReadMark:
+                continue
+            if start < index:
+                self.received(sender, messages[start:index], sizes[start:index])
+            start = index + 1
+            if message.is_returned:
+                self.limits.backlogs.on_read(sender, message.position)
+            else:
+                returned = [encode(ReadMark(message.position, is_returned=True))]
+                self._after_messages(
+                    self._clock.now(), partial(self.transport.send, sender, returned)
+                )
+        if start < len(messages):
+            self.received(sender, messages[start:], sizes[start:])
+
+    def _after_messages(self, at: float, act: Callable[[], object]) -> None:
+        """Call `act` behind the messages that have come so far, by passing the same queues."""
+        self._arriving.put(at, 0, partial(self._inbox.put, at, 0, act))
+
+    def set_speeds(self, speeds: HostSpeeds) -> None:
+        """Take the speeds of this host and of the others."""
+        self.limits.set_speeds(self.me.number, speeds)
+
+    def connected(self, peer: NodeId) -> None:
+        """Log a connection, on which nothing is unread yet."""
+        super().connected(peer)
+        self.limits.backlogs.on_read(peer)
+
     def disconnected(self, peer: NodeId) -> None:
         """Notify the node of a lost connection behind all messages that came before."""
         if is_host_local(self.me, peer):
@@ -218,11 +259,8 @@ class LimitedNodeRunner(NodeRunner):
             return
         self.limits.backlogs.discard(peer)
         arrives_at = self._clock.now() + self.limits.delay_s
-        # The notice must not overtake messages, so it passes the same queues. After the network
-        # delay it enters `_arriving`, which passes it to `_inbox`, which notifies the node.
         notify_node = partial(super().disconnected, peer)
-        enter_inbox = partial(self._inbox.put, arrives_at, 0, notify_node)
-        self._clock.call_at(arrives_at, self._arriving.put, arrives_at, 0, enter_inbox)
+        self._clock.call_at(arrives_at, self._after_messages, arrives_at, notify_node)
 
     def _deliver(
         self, sender: NodeId, messages: list[Message], sizes: list[int], is_last: bool

@@ -57,9 +57,14 @@ class HostResources:
         # A budget that is not shared needs no lock, and `Lock` is the quickest context manager.
         self._lock = Lock() if path is None else _FileLock(self._file)
         self._free_at = cast(MutableSequence[float], memory)
+        self._cores = range(_FIRST_CORE, _FIRST_CORE + limits.modelled_cores)
+        self._sender_s_per_byte = _s_per_byte(limits.egress_mbit_s)
+        self.set_rates(limits)
+
+    def set_rates(self, limits: HostLimits) -> None:
+        """Give the interface the rates of these limits. What is reserved keeps its times."""
         self._egress_s_per_byte = _s_per_byte(limits.egress_mbit_s)
         self._ingress_s_per_byte = _s_per_byte(limits.ingress_mbit_s)
-        self._cores = range(_FIRST_CORE, _FIRST_CORE + limits.modelled_cores)
 
     def reserve_cpu(self, now: float, cpu_s: float) -> float:
         """Reserve CPU; return when that work is done."""
@@ -111,8 +116,8 @@ class HostResources:
             self._free_at[_FAIR_SHARE] = max(self._free_at[_FAIR_SHARE], share_bytes)
 
     def transmission_s(self, size: float) -> float:
-        """Return how long a host needs to send `size` bytes. All hosts are alike."""
-        return size * self._egress_s_per_byte
+        """Return the least time in which another host sends `size` bytes: that at full speed."""
+        return size * self._sender_s_per_byte
 
     def close(self) -> None:
         """Stop sharing the budget."""

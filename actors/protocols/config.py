@@ -7,17 +7,19 @@ stands in its field, too (`actors.protocols.traits`).
 
 from math import inf
 from operator import attrgetter
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
 import msgspec
 from msgspec import Meta
 
+from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds, speeds_of_hosts
 from actors.protocols.traits import InWords, Trait, settings_with
 
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
 CrashModel = Literal["crash_stop", "epoch", "full"]
 GroupLeaders = Literal["balanced", "sticky"]
+LaggingReplicas = Literal["leave_behind", "wait"]
 Transport = Literal["sockets", "tcp", "ray"]
 Reads = Literal["get", "scan"]
 Writes = Literal["mixed", "put", "exchange", "insert", "update", "read_and_update"]
@@ -227,6 +229,19 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         """Whether CPU time is modelled."""
         return any(_cpu_costs(self))
 
+    def at_speeds(self, speeds: Speeds) -> Self:
+        """Return the limits of a host with these speeds."""
+        if speeds == FULL_SPEEDS:
+            return self
+        return msgspec.structs.replace(
+            self,
+            egress_mbit_s=self.egress_mbit_s * speeds.link,
+            ingress_mbit_s=self.ingress_mbit_s * speeds.link,
+            disk_mb_s=self.disk_mb_s * speeds.disk,
+            disk_sync_ms=self.disk_sync_ms / speeds.disk,
+            **{key: getattr(self, key) / speeds.cpu for key in CPU_COSTS},
+        )
+
 
 OVERHEADS = settings_with(Trait.OVERHEAD, HostLimits)
 CPU_COSTS = settings_with(Trait.CPU_COST, HostLimits)
@@ -255,6 +270,22 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         ),
         Trait.CAPACITY,
     ] = 3
+    slow_hosts: Annotated[
+        str,
+        Meta(
+            title="Slow hosts",
+            description="hosts whose cpu, link or disk has only a share of its speed, such as "
+            "follower link 25%; empty = none",
+        ),
+        Trait.CAPACITY,
+    ] = ""
+    lagging_replicas: Annotated[
+        LaggingReplicas,
+        Meta(
+            description="a leader goes on without a follower that cannot keep up (leave_behind), "
+            "or stays within about 64 batches of it (wait)"
+        ),
+    ] = "leave_behind"
     groups: Annotated[
         int,
         Meta(
@@ -476,6 +507,14 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         ),
         Trait.TUNED | Trait.TUNING,
     ] = 256 << 20
+
+    def host_speeds(self, leader: int = 0) -> HostSpeeds:
+        """Return the speeds of the `slow_hosts`, given who leads when the load begins."""
+        return speeds_of_hosts(self.slow_hosts, self.replicas, leader)
+
+    def limits_of(self, host: int) -> Self:
+        """Return these settings with the limits that one modelled host has."""
+        return self.at_speeds(self.host_speeds().get(host, FULL_SPEEDS))
 
     @property
     def group_count(self) -> int:

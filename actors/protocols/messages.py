@@ -375,6 +375,16 @@ class Heartbeats(Message, frozen=True, tag=-2):
     groups: list[tuple[int, Alive]]
 
 
+class ReadMark(Message, frozen=True, tag=-4):
+    """Follows a frame to a slow modelled host on Ray, which returns it once it has read that frame.
+
+    It stands for the acknowledgements of TCP, so it is free, and no node ever sees it.
+    """
+
+    position: float
+    is_returned: bool = False
+
+
 GROUP_MESSAGES = (InGroup, Heartbeats)
 """With several groups, they carry all other messages. Their tags leave the others to protocols."""
 

@@ -20,6 +20,7 @@ from actors.operating_system import (
     bytes_waiting_for_network,
     is_virtual_interface,
     machine_id,
+    shaped_rate_mbit_s,
 )
 from actors.runtime.cores import QuotaUsage, cpu_quota
 from actors.runtime.machine import declared_link_mbit_s, number_of_variable
@@ -63,7 +64,7 @@ class Interface:
         # A virtual interface reports 10,000 Mbit/s, whatever is behind it.
         if rate_mbit_s is None and not is_virtual_interface(self._name):
             rate_mbit_s = float(getattr(psutil.net_if_stats().get(self._name), "speed", 0))
-        return rate_mbit_s or math.nan
+        return min(rate_mbit_s, shaped_rate_mbit_s(self._name)) if rate_mbit_s else math.nan
 
     def counts(self) -> dict[str, float]:
         """Return the bytes in each direction since this was created."""
@@ -82,8 +83,7 @@ class HostMeter:
     `is_alone` says that no other host is at that address, and `has_clients` that clients share it
     with a host. The real link of a host that `is_modelled` is not sampled.
 
-    Create a meter in the thread that does the work, once it is pinned. The limits are read only
-    then, so each run needs a new meter.
+    Create a meter in the thread that does the work, once it is pinned. Each run needs a new one.
     """
 
     def __init__(
@@ -98,22 +98,29 @@ class HostMeter:
         self._machine = MachineTimes()
         self._core_wait = CoreWait()
         self._quota = QuotaUsage()
-        self._limits = {
-            "host_cores": host_cores(),
-            "link_mbit_s": link.rate_mbit_s() if link else math.nan,
-            "own_node": float(link is not None),
-            "has_clients": float(has_clients),
-        }
-        if math.isfinite(self._quota.cores):
-            self._limits["quota_cores"] = self._quota.cores
-            group = f"{machine_id()} {cpu_quota().group}".encode()
-            self._limits["quota_group"] = zlib.crc32(group) >> 8  # Exact in any float.
+        self._link = link
+        self._has_clients = has_clients
+        self.read_limits()
         self._at_start = self._read_totals()
         self._totals = self._at_start
         self._queues_due_at_s = time.monotonic()
         self._shows_queues = bool(self._interface and bytes_waiting_for_network(ip))
         self._waiting_bytes = (0, 0)
         self._empty_readings = 0
+
+    def read_limits(self) -> None:
+        """Read the cores and the rate of the link, which later samples report."""
+        self._limits = {
+            "host_cores": host_cores(),
+            "link_mbit_s": self._link.rate_mbit_s() if self._link else math.nan,
+            "own_node": float(self._link is not None),
+            "has_clients": float(self._has_clients),
+        }
+        if math.isfinite(self._quota.cores):
+            quota = cpu_quota()
+            self._limits["quota_cores"] = quota.cores
+            group = f"{machine_id()} {quota.group}".encode()
+            self._limits["quota_group"] = zlib.crc32(group) >> 8  # Exact in any float.
 
     def sample(self) -> tuple[dict[str, float], dict[str, float]]:
         """Return the gauges, and the counts since the start, which never decrease."""

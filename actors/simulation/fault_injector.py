@@ -10,6 +10,7 @@ from collections.abc import Callable
 from actors.faults.injector import Injector
 from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId
 from actors.simulation.system import System
 
@@ -21,8 +22,8 @@ class FaultInjector(Injector[bool]):
     """Injects the faults of a schedule while the simulator runs.
 
     The load begins when this object is created and lasts `load_s`, and the measurement window
-    begins `window_start_s` later. When the load ends, paused nodes resume and all links are
-    restored. A restart that is not allowed raises RestartError when it is due.
+    begins `window_start_s` later. When the load ends, paused nodes resume and all faults are
+    healed. A restart that is not allowed raises RestartError when it is due.
     """
 
     def __init__(
@@ -93,7 +94,7 @@ class FaultInjector(Injector[bool]):
 
     def _change_links(self, action: Action) -> bool:
         if action.verb == "heal":
-            self._system.reconnect()
+            self._heal()
             return True
         host, *others = (target.number for target in action.targets)
         other = others[0] if others else None
@@ -101,6 +102,14 @@ class FaultInjector(Injector[bool]):
             self._system.cut(host, other, one_way=action.one_way)
         else:
             self._system.slow(host, other, action.delay_ms / 1e3)
+        return True
+
+    def _heal(self) -> None:
+        self._system.reconnect()
+        self._world.set_speeds(self._system.config.host_speeds())
+
+    def _limit(self, target: Target, slowdown: Slowdown) -> bool:
+        self._world.set_speeds(slowdown.applied(self._world.speeds, target.number))
         return True
 
     def _suspect(self, target: Target) -> bool:
@@ -131,8 +140,9 @@ class FaultInjector(Injector[bool]):
             if self._world.process(address).is_paused:
                 self._system.resume(address)
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
-        if network.cut or network.slowed_s:
-            self._system.reconnect()
+        is_limited = self._world.speeds != self._system.config.host_speeds()
+        if network.cut or network.slowed_s or is_limited:
+            self._heal()
             self._record_event("heal", detail=LOAD_HAS_ENDED)
 
 

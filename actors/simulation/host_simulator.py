@@ -39,6 +39,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.messages import URGENT_MESSAGES, kind_of
 from actors.protocols.node import Effect, Node, Send
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
+from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
 from actors.runtime.metrics import BIN_S, MetricsTable, end_of_bin_s
 from actors.simulation.network import Network, Pair
@@ -77,6 +78,7 @@ class HostSimulator(Simulator):
         if config.hosts_down:
             self.load_begins_at = end_of_bin_s(FAILOVER_TIMEOUTS * config.suspect_timeout_ms / 1e3)
         self.sync_max_s = DISK_SYNC_MAX_S
+        self.speeds = config.host_speeds()
         self._config = config
         self._unconnected = {
             NodeId(role, host) for host in config.down_hosts for role in ("replica", "coordinator")
@@ -101,6 +103,8 @@ class HostSimulator(Simulator):
         self._store_metrics(address)
         port = Port(self.process(address), self._create_limits(address, node))
         self._ports[address] = port
+        if self.speeds and port.limits is not None:
+            port.limits.set_speeds(address.number, self.speeds)
         if port.process.incarnation:
             self._unconnected.discard(address)
             for peer in self.nodes:
@@ -152,6 +156,15 @@ class HostSimulator(Simulator):
         super().resume(address)
         for backlogs in self._backlogs_of_other_hosts(address):
             backlogs.resume(address)
+
+    def set_speeds(self, speeds: HostSpeeds) -> None:
+        """Slow some hosts down, and restore all others."""
+        if speeds == self.speeds:
+            return
+        super().set_speeds(speeds)
+        for address, port in self._ports.items():
+            if port.limits is not None and address in self.nodes:
+                port.limits.set_speeds(address.number, speeds)
 
     def _announce_pause(self, address: NodeId) -> None:
         for backlogs in self._backlogs_of_other_hosts(address):
@@ -296,7 +309,7 @@ class HostSimulator(Simulator):
         messages: Sequence[MessageRecord],
         late_s: float,
     ) -> None:
-        """Send messages to a host that has fallen behind, unless its backlog is full."""
+        """Send messages to a host that is slow or behind, unless its backlog is full."""
         if limits.backlogs.is_full(to):
             port.frames_dropped += 1
             return
@@ -320,6 +333,7 @@ class HostSimulator(Simulator):
                 left_at=left_at,
                 is_urgent=False,
                 late_s=late_s,
+                position=limits.backlogs.awaited_position(to),
             )
             self._plan_crossing(left_at + self._delay_s, bundle)
 
@@ -417,6 +431,7 @@ class HostSimulator(Simulator):
         link = port.process.address, receiver
         if network.cut and link in network.cut:
             port.messages_cut += len(bundle.messages)
+            bundle.release_sender()
             if not bundle.messages:  # TCP retransmits the end of a connection.
                 self._plan(self.now + RETRANSMIT_S, self._itself, self._cross_link, bundle)
             return
@@ -476,6 +491,7 @@ class HostSimulator(Simulator):
         is_full = port.bytes_arriving[from_clients] > self._config.queue_bytes_max
         if is_full and not bundle.is_urgent:
             port.frames_dropped += bundle.frames
+            bundle.release_sender()
             return
         port.bytes_arriving[from_clients] += bundle.size
         sizes = [record.size for record in bundle.messages]
@@ -524,6 +540,8 @@ class HostSimulator(Simulator):
                 receiver.unread.append(Delivery(receiver, receiver.incarnation, sender, message))
             else:
                 node.on_message(sender, message, now)
+        if bundle.position:
+            bundle.release_sender()
         if not bundle.messages:
             notice_disconnect(sender, node, now)
         if is_last:

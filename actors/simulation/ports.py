@@ -34,6 +34,13 @@ class Bundle(msgspec.Struct, frozen=True):
     is_urgent: bool
     late_s: float = 0.0
     """An extra delay that the recording asks for. Other bundles may overtake this one."""
+    position: float = 0.0
+    """If its sender waits for a slow receiver to read it, its end in the connection."""
+
+    def release_sender(self) -> None:
+        """Tell a sender that waits that the bundle is read, or lost."""
+        if self.position and self.port.limits is not None:
+            self.port.limits.backlogs.on_read(self.receiver.address, self.position)
 
 
 class Port:

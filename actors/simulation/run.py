@@ -11,9 +11,10 @@ from collections.abc import Callable
 
 import numpy as np
 
-from actors.faults.schedule import FaultSchedule
+from actors.faults.schedule import LOAD_HAS_ENDED, EventRow, FaultSchedule
 from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
 from actors.host_limits.timeouts import timeout_conflict
+from actors.protocols.clients.client_pool import drain_timeout_s
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
@@ -86,15 +87,18 @@ def simulate_run(
             injector = FaultInjector(system, faults, to_window_s, left_s) if faults else None
             _run_load(system, left_s, is_enough, loaded_s, judged_share)
             ended_s = world.now - began_at
+            repairs = _end_slowness(system, ended_s) if config.slow_hosts else []
             _settle(system, has_faults=faults is not None)
         except SimulationError:
             raise
         except Exception as error:
             raise SimulationError(describe_failure(error)) from error
     # Each event begins with its time, which the injector counts from when the store was loaded.
-    events = [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else ()
+    events = [(loaded_s + row[0], *row[1:]) for row in injector.events] if injector else []
     measured = _measurements(system, world, ended_s)
-    return measured._replace(events=events, window_start_s=loaded_s if postponed_s else math.nan)
+    return measured._replace(
+        events=events + repairs, window_start_s=loaded_s if postponed_s else math.nan
+    )
 
 
 def _run_load(
@@ -124,6 +128,19 @@ def _up_to(open_bin: int, table: LatencyTable) -> LatencyTable:
     """Return a table that ends with the bin that has just begun, even if that has no reply yet."""
     missing_bins = max(0, open_bin + 1 - len(table.completed))
     return table._replace(completed=np.pad(table.completed, (0, missing_bins)))
+
+
+def _end_slowness(system: System, ended_s: float) -> list[EventRow]:
+    """Give slow hosts time for their last replies, and then their full speed to catch up.
+
+    Return the event of that repair if it has cut any wait short.
+    """
+    for clients in system.clients:
+        clients.stop()
+    wait_s = drain_timeout_s(system.config)
+    is_answered = system.world.wait(lambda: not system.outstanding, wait_s, BIN_S)
+    system.world.set_speeds({})
+    return [] if is_answered else [(ended_s + wait_s, "heal", "", LOAD_HAS_ENDED)]
 
 
 def _settle(system: System, *, has_faults: bool) -> None:

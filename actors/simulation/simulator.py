@@ -27,6 +27,7 @@ from actors.protocols.node import (
     Store,
     Throttle,
 )
+from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import NodeId, is_host_local
 from actors.simulation.disk import DiskFullError
 from actors.simulation.network import Network, NetworkPath
@@ -60,6 +61,7 @@ class Simulator:
         self.nodes: dict[NodeId, Node] = {}
         """Nodes that are up, including paused ones."""
         self.network = network or Network()
+        self.speeds: HostSpeeds = {}
         self.sync_max_s = 0.005
         """The longest time that a disk takes to sync its writes."""
         self.sent: Counter[type[Message]] = Counter()
@@ -189,6 +191,10 @@ class Simulator:
             self.log_event("resume", address)
             process.is_paused = False
             self._plan_deferred(process, self.now)
+
+    def set_speeds(self, speeds: HostSpeeds) -> None:
+        """Slow some hosts down, and restore all others. That changes nothing without limits."""
+        self.speeds = speeds
 
     def deliver_withheld(self) -> None:
         """Deliver the messages that `withholds` has selected, in order, and withhold no more."""

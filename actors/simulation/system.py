@@ -160,6 +160,12 @@ class System:
         return int(sum(clients.counts()["completed"] for clients in self.clients))
 
     @property
+    def outstanding(self) -> int:
+        """Number of requests that the client actors which are up wait for."""
+        nodes = self.world.nodes.values()
+        return sum(node.outstanding for node in nodes if isinstance(node, ClientPool))
+
+    @property
     def acknowledged(self) -> U32s:
         """Number of requests answered so far, by client."""
         return np.concatenate([clients.completed_per_client() for clients in self.clients])
@@ -307,10 +313,7 @@ class System:
 
         Replicas that are still recovering are ignored.
         """
-        client_actors = [node for node in self.world.nodes.values() if isinstance(node, ClientPool)]
-        if any(clients.outstanding for clients in client_actors):
-            return False
-        if any(self.unstable_batches().values()):
+        if self.outstanding or any(self.unstable_batches().values()):
             return False
         progress = {
             (group, replica.executor.batches)

@@ -18,6 +18,7 @@ from actors.protocols.messages import (
     Heartbeats,
     InGroup,
     Message,
+    ReadMark,
     kind_of,
 )
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
@@ -47,7 +48,7 @@ class FrameDecoder:
         kinds = (*SHARED_MESSAGES, *messages, *raft_kinds)
         self._kinds = frozenset((*kinds, Heartbeats))
         ungrouped: Any = reduce(or_, kinds)  # The union of these types.
-        any_message: Any = ungrouped | InGroup[ungrouped] | Heartbeats
+        any_message: Any = ungrouped | InGroup[ungrouped] | Heartbeats | ReadMark
         self._frame_of_one: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(
             list[any_message]
         )

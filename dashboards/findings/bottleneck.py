@@ -6,7 +6,7 @@ how busy the machine was.
 """
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import pandas as pd
@@ -21,6 +21,7 @@ from experiments.results.bottlenecks.host_resources import (
 from experiments.results.bottlenecks.limit_detection import doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
 from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
 from experiments.results.metrics.host_usage import usage_by_host
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.rows import Run
@@ -51,7 +52,8 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
         has_real_links = run.get("link_mbit_s", math.nan) > 0
         if not (has_real_links or has_real_hosts(run)):
             sentences.append(_compare_with_capacity(run))
-        sentences += _describe_utilization(usage, capacities)
+        of_hosts = capacities_by_host(run, counters).reindex(usage["host"]).set_axis(usage.index)
+        sentences += _describe_utilization(usage, of_hosts[list(capacities)])
     sentences += _describe_real_limits(run)
     if cause_of(run) is Cause.UNKNOWN:
         reason = "faults were injected" if run["faults"] else "no request was answered"
@@ -62,6 +64,8 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
     limit = limit_in_words(run)
     if is_peak(run):
         return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
+    if cause_of(run) is Cause.LAGGING_FOLLOWER:
+        return BottleneckSummary(f"The run is not sustainable: it had {limit}", sentences)
     if capacities and not run["tuned"]:  # `tuned` is empty unless the peak was searched for.
         sentences.append("To find the peak, run the suite with --peak.")
     headline = f"The run stayed below its peak: it was limited by {limit}"
@@ -82,8 +86,9 @@ def _compare_with_capacity(run: Run) -> str:
     """Compare the throughput of a run with the capacity that is computed for its hosts."""
     if not math.isfinite(run["capacity_rps"]):
         return "The capacity of these hosts is not known for this protocol."
-    # The measured throughput can slightly exceed the computed capacity.
-    reached = min(run["throughput_rps"] / run["capacity_rps"], 1.0)
+    reached = run["throughput_rps"] / run["capacity_rps"]
+    if cause_of(run) is not Cause.LAGGING_FOLLOWER:  # A burst can exceed it slightly.
+        reached = min(reached, 1.0)
     return (
         f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "
         f"This run reached {_format_share(reached)} of that."
@@ -94,10 +99,10 @@ def _format_share(share: float) -> str:
     return f"{share:.0%}" if share >= 0.01 else "less than 1%"
 
 
-def _describe_utilization(usage: pd.DataFrame, capacities: Mapping[str, float]) -> Iterator[str]:
+def _describe_utilization(usage: pd.DataFrame, capacities: pd.DataFrame) -> Iterator[str]:
     """Compare the utilization of the leader's host with that of the other hosts."""
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
-    shares = (usage[list(capacities)] / pd.Series(capacities)).clip(upper=1.0)
+    shares = (usage[capacities.columns] / capacities).clip(upper=1.0)
     leader = shares[usage["leads"]]
     other_hosts = shares[~usage["leads"]]
     if len(leader) and len(other_hosts):

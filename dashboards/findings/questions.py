@@ -15,6 +15,7 @@ from dashboards.plots import latency, open_loop, throughput, tuning
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
+from dashboards.plots.host_service import service_by_host
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.layout import place_settings
 from dashboards.plots.model_validation import capacity_and_throughput
@@ -74,6 +75,10 @@ QUESTIONS = (
         "How do throughput and latency depend on the way in which reads are served?",
         figures=[tuning.readers],
         asides=[tuning.reads_and_writes],
+    ),
+    Question(
+        "What does a slow host cost its own clients?",
+        figures=[service_by_host],
     ),
 )
 """The questions, from the most specific to the most general."""

@@ -18,7 +18,9 @@ from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf, latency_distribution
 from dashboards.plots.grid import facts_of, with_printed_values
+from dashboards.plots.highest_load import has_points
 from dashboards.plots.host_load import compared_settings, read_load
+from dashboards.plots.host_service import service_by_host
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency_under_load import latency_under_load
 from dashboards.plots.layout import AUTOMATIC, View, offered_values
@@ -368,6 +370,12 @@ _ENTRIES = (
     Entry(throughput.throughput_by_request_size),
     Entry(tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")),
     Entry(usage_of_hosts, read=_reader_of_runs(_all_runs, "counters"), follows=_PANELS),
+    Entry(
+        service_by_host,
+        read=_reader_of_runs(_all_runs, "counters"),
+        also_suits=has_points,
+        follows=_PANELS,
+    ),
     Entry(latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS),
     # These suit no points by themselves. A page or a user asks for them by name.
     Entry(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),

@@ -1,7 +1,7 @@
 """Plots how busy the hosts were in the runs of a `Comparison`.
 
-The leader and the other hosts each show their busiest resource: the CPU, the uplink or the
-downlink. The numbers come from the table of counters.
+The leader, each slow host and the other hosts show their busiest resource: the CPU, the uplink or
+the downlink. The numbers come from the table of counters.
 """
 
 import math
@@ -19,16 +19,20 @@ from dashboards.plots.layout import place_settings
 from dashboards.style import theme
 from experiments.overview import setting_words
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_hosts_of
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.variation import matching
 from experiments.results.estimates.intervals import interval
 from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
 from experiments.results.metrics.host_usage import usage_by_run
-from experiments.results.rows import Point, as_point, as_run, cell
+from experiments.results.rows import Point, as_point, as_run, cell, runs_in
 from experiments.results.storage import store
 
 _HEIGHT_PIXELS = 330
+
+_ROLE = "protocol", "leads", "slow_host"
+"""The hosts that agree in these share a bar."""
 
 
 _ROOM_FOR_NUMBERS = 1.35
@@ -49,9 +53,9 @@ class HostLoad(NamedTuple):
     unit: str
     """Empty if `used` is a share of the capacity, in percent."""
     hosts: pd.DataFrame
-    """The median of `used` over the runs, by `protocol`, `resource` and whether a host `leads`.
+    """The median of `used` over the runs, by `protocol`, `resource`, `leads` and `slow_host`.
 
-    So the hosts that do not lead share one row, which has their mean.
+    `slow_host` is a number, or -1. So the ordinary followers share one row, which has their mean.
     """
 
 
@@ -76,14 +80,17 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     """
     capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
     hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
+    own = _of_each_host(runs, counters).reindex(pd.MultiIndex.from_frame(hosts[["run_id", "host"]]))
+    own = own.set_axis(hosts.index)
+    hosts = hosts.assign(slow_host=hosts["host"].where(own["is_slow"], -1))
     # A row for each host of each run, and a column for each resource.
     if capacities:
-        usage, unit = 100 * hosts[list(capacities)] / pd.Series(capacities), ""
+        usage, unit = 100 * hosts[list(capacities)] / own[list(capacities)], ""
     elif hosts["cpu_cores"].notna().any():
         usage, unit = hosts[["cpu_cores"]], "cores"
     else:
         usage, unit = hosts[["network_mbit_s_out", "network_mbit_s_in"]], "Mbit/s"
-    mean_by_role = usage.groupby([hosts["protocol"], hosts["leads"]]).transform("mean")
+    mean_by_role = usage.groupby([hosts[key] for key in _ROLE]).transform("mean")
     bottleneck_of_host = mean_by_role.fillna(0.0).idxmax(axis=1)
     # From each row, take the column of the busiest resource of its role.
     column_numbers = usage.columns.get_indexer(pd.Index(bottleneck_of_host))
@@ -93,12 +100,22 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
         used=used.clip(max=100.0 if capacities else math.inf),
         resource=[RESOURCE_OF_USAGE[str(column)].name.value for column in bottleneck_of_host],
     )
-    keys = ["protocol", "resource", "leads"]
+    keys = [*_ROLE, "resource"]
     means_by_run = hosts.groupby([*keys, "run_id"])["used"].mean().reset_index()
     table = medians(means_by_run, keys, ["used"])
-    table = table.sort_values(["protocol", "leads"], ascending=[True, False])
+    table = table.sort_values(list(_ROLE), ascending=[True, False, True])
     names = " or ".join(table["resource"].unique())
     return HostLoad(names, unit, table)
+
+
+def _of_each_host(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return by run_id and host what it has of each resource, and whether it `is_slow`."""
+    tables = {}
+    for run in runs_in(runs):
+        samples = counters[counters["run_id"] == run["run_id"]]
+        table = capacities_by_host(run, samples)
+        tables[run["run_id"]] = table.assign(is_slow=table.index.isin(slow_hosts_of(run, samples)))
+    return pd.concat(tables)
 
 
 @theme.plot(
@@ -112,8 +129,8 @@ def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
     """
     hosts = load.hosts
     rows = hosts.to_dict("records")
-    with_leader = {row["protocol"] for row in rows if row["leads"]}
-    names = [_bar_name(row, with_leader) for row in rows]
+    with_several = {*hosts.loc[hosts["leads"] | hosts["protocol"].duplicated(), "protocol"]}
+    names = [_bar_name(row, with_several) for row in rows]
     if load.unit:
         unit = load.unit
         texts = [theme.measured_in_lines(as_point(row), "used", unit) for row in rows]
@@ -180,11 +197,13 @@ def _format_percent(row: Mapping[Any, Any]) -> str:
     return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"
 
 
-def _bar_name(row: Mapping[Hashable, Any], with_leader: Collection[str]) -> str:
-    """Name the protocol and the hosts of a bar. `with_leader` are protocols with one leader."""
+def _bar_name(row: Mapping[Hashable, Any], with_several: Collection[str]) -> str:
+    """Name the protocol and the hosts of a bar. `with_several` are protocols with other bars."""
     protocol = theme.label(str(row["protocol"]))
+    if (host := row.get("slow_host", -1)) >= 0:
+        return f"{protocol}, <b>slow host {host:.0f}{' (leader)' if row['leads'] else ''}</b>"
     if row["leads"]:
         return f"{protocol}, <b>leader</b>"
-    if row["protocol"] in with_leader:
+    if row["protocol"] in with_several:
         return f"{protocol}, other hosts"
     return f"{protocol}, all hosts"

@@ -128,7 +128,8 @@ def _longest(bars: pd.DataFrame, resource: str) -> float:
 def _near_limit(panel: Panel, bars: pd.DataFrame, resource: str) -> float | None:
     """Return the capacity of a resource if all hosts have the same, and one comes near it."""
     limits = {own_capacities(run)[resource] for run in runs_in(panel.points)}
-    is_near = len(limits) == 1 and _longest(bars, resource) >= NEAR_SHARE * max(limits)
+    are_equal = len(limits) == 1 and not panel.points["slow_hosts"].any()
+    is_near = are_equal and _longest(bars, resource) >= NEAR_SHARE * max(limits)
     return max(limits) if is_near else None
 
 

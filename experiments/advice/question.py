@@ -115,6 +115,8 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         for key, value in settings.items():
             if key in _CHOSEN_SETTINGS:
                 raise InputError(f"{key}: is chosen for each design; use `paxoscope run designs`")
+            if key == "slow_hosts":
+                raise InputError(f"{key}: the advice is for equal hosts; use `paxoscope run {key}`")
             if isinstance(value, list):
                 raise InputError(f"{key} = {value}: must be one value")
         further = {key: check_setting(key, value) for key, value in settings.items()}

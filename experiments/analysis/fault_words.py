@@ -27,12 +27,12 @@ def describe_faults(faults: str) -> str:
 
 
 def only_slows(faults: str) -> bool:
-    """Return whether a schedule delays messages, and stops nothing."""
+    """Return whether a schedule slows messages or hosts down, and stops nothing."""
     try:
         verbs = {event.action.verb for event in parse(faults)}
     except FaultError:  # Stored results can hold any text.
         return False
-    return verbs - {"heal"} == {"slow"}
+    return verbs <= {"heal", "slow", "limit"} and bool(verbs - {"heal"})
 
 
 def name_faults(faults: str) -> str:
@@ -115,6 +115,8 @@ def _describe_action(action: Action, subject: str) -> str:
     receivers = "all other hosts"
     if len(action.targets) > 1:
         receivers = _name_target(action.targets[1])
+    if slowdown := action.slowdown:
+        return f"the {slowdown.resource_name} of {subject} was slowed to {slowdown.share}"
     match action.verb:
         case "heal":
             return "all links were restored"

@@ -22,6 +22,7 @@ from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.rule import LIMITING_SETTING, AdvisedSetting, Change, Highest, Rule
 from experiments.analysis.run_facts import SAMPLES_MIN
 from experiments.results.bottlenecks import limits
+from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.bottlenecks.limit_detection import (
     BATCH_SHARE_MAX,
     REAL_SATURATED_SHARE,
@@ -29,6 +30,7 @@ from experiments.results.bottlenecks.limit_detection import (
 from experiments.results.bottlenecks.limits import Cause
 from experiments.results.estimates.peaks import AT
 from experiments.results.metrics import offered_load
+from experiments.results.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.suite import AUTO
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
@@ -145,14 +147,33 @@ _ABOUT_FAULTS = {
 
 _ABOUT_THE_MEASUREMENT = {
     "lagging-follower": Rule(
-        condition="A follower fell ever further behind, so the column `limited_by` is `lagging "
-        "follower`.",
-        finds=lambda runs: runs["limited_by"] == Cause.LAGGING_FOLLOWER,
+        condition="A follower of a real system fell ever further behind, so the column "
+        "`limited_by` is `lagging follower`.",
+        finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & are_real(runs),
         words="A follower received {follower_lag_share:.0%} less data than it needed, so it fell "
         "ever further behind. This throughput cannot be sustained, so it does not count as a peak",
         remedy="Use fewer clients.",
         remedy_sets={"clients": None},
         concerns=("throughput",),
+    ),
+    "not-sustainable": Rule(
+        condition="A replica of a protocol fell ever further behind, so the column `limited_by` is "
+        "`lagging follower`.",
+        finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & ~are_real(runs),
+        words="A replica executed {follower_lag_share:.0%} less than the others, so it fell ever "
+        "further behind. This throughput cannot be sustained, so it does not count as a peak",
+        settings=(AdvisedSetting("lagging_replicas", "wait", "Wait for it with {option}."),),
+        concerns=("throughput",),
+    ),
+    "starved-clients": Rule(
+        condition=f"For most of the window, over {STARVED_SHARE_MAX:.0%} of the waiting clients "
+        f"had a request that took over {STARVED_FACTOR} times the 99th percentile.",
+        finds=lambda runs: runs["starved_share"] > STARVED_SHARE_MAX,
+        words="{starved_share:.0%} of the waiting clients were starved. They sent so few requests "
+        "that the percentiles hide them",
+        remedy="Look at the figure `service_by_host`.",
+        concerns=("latency_ms_p",),
+        scope="latencies",
     ),
     "lag": Rule(
         condition="On Ray, hosts with limits received their messages later than the model "

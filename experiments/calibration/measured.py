@@ -108,6 +108,9 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     """
     usable = runs[(runs["faults"] == "") & (runs["regions"] == "") & (runs["throughput_rps"] > 0)]
     usable = usable[is_valid(usable)]
+    if len(usable) and (usable["slow_hosts"] != "").all():
+        raise InputError("has only runs with slow_hosts, and a profile describes equal hosts")
+    usable = usable[usable["slow_hosts"] == ""]
     names = list(usable["protocol"].unique())
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")

@@ -39,6 +39,11 @@ class Peak(NamedTuple):
     throughput_rps: float
     limit: str
 
+    @classmethod
+    def of(cls, run: Run) -> "Peak":
+        """Return the throughput and the limit of a run."""
+        return cls(float(run["throughput_rps"]), limit_name(run))
+
 
 def config_with(settings: Settings) -> RunConfig:
     """Return a simulated run with these settings, and with those that their names imply."""
@@ -60,7 +65,7 @@ def simulate_peaks(
         if not has_peak(config):
             raise InputError(f"{config.case}: has no peak; it needs limits, and no faults")
     runs = _run_cases(suite, folder, console, address)
-    return {name: Peak(float(run["throughput_rps"]), limit_name(run)) for name, run in runs.items()}
+    return {name: Peak.of(run) for name, run in runs.items()}
 
 
 def simulate_loads(

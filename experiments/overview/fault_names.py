@@ -14,6 +14,7 @@ _FAULTS = {
     "suspect": "suspects",
     "cut": "cut off",
     "slow": "slowed",
+    "limit": "slowed",
 }
 _REPAIRS = {"restart": "restarts", "resume": "resumes", "heal": "heals"}
 
@@ -69,6 +70,8 @@ def _briefly(action: Action) -> str:
         words.append("one way")
     if action.delay_ms:
         words.append(f"by {action.delay_ms:,g} ms")
+    if action.slowdown:
+        words.append(f"to {action.slowdown.share} of its {action.slowdown.resource_name}")
     return " ".join(filter(None, words))
 
 

@@ -4,8 +4,10 @@ A `heading` names a setting, `value_texts` stand below it, and `phrases` need no
 """
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any, NamedTuple
 
+from actors.protocols.speeds import parse_slow_hosts
 from experiments.overview.fault_names import fault_names
 from experiments.overview.places import place_name
 from experiments.results.estimates.points import CHOSEN
@@ -19,6 +21,8 @@ READS = {
     "any_replica": "at any replica",
 }
 """Where reads are served, by the value of `reads_from`."""
+
+_LAGGING_REPLICAS = {"leave_behind": "left behind", "wait": "waited for"}
 
 
 class _Words(NamedTuple):
@@ -53,6 +57,7 @@ _WORDS = {
     "reads_from": _Words("Reads"),
     "accept_to": _Words("Votes go to", "votes to {value}"),
     "faults": _Words("Fault", "{value}"),
+    "slow_hosts": _Words("Slow hosts", "{value}"),
     "backend": _Words("Where", "{value}"),
     "protocol_options": _Words("Options", "{value}"),
     "own_files": _Words("Code", "{value}"),
@@ -77,6 +82,7 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("profile", "none"): "no profile",
     ("protocol_options", ""): "default options",
     ("regions", ""): "one region",
+    ("slow_hosts", ""): "equal hosts",
     ("tuned", ""): "as set",
     ("workload", "none"): "no named workload",
 }
@@ -152,6 +158,9 @@ def _value_text(key: str, value: Any) -> str:
         return _SPECIAL_VALUES[key, value]
     if value == CHOSEN:
         return AUTO
+    if key == "slow_hosts":
+        with suppress(ValueError):  # Stored results can hold any text.
+            return ", ".join(each.in_words for each in parse_slow_hosts(value))
     if isinstance(value, str):
         return _name_text(key, value)
     return _number_text(key, value)
@@ -171,8 +180,8 @@ def _name_text(key: str, value: str) -> str:
     match key:
         case "protocol":
             return protocol_name(value)
-        case "reads_from":
-            return READS.get(value, value)
+        case "reads_from" | "lagging_replicas":
+            return (READS | _LAGGING_REPLICAS).get(value, value)
         case "region":
             return place_name(value)
         case "tuned":

@@ -52,7 +52,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
     has_workload = first["workload"] != "none"
     load = "arrival_rate_rps" if first["arrival_rate_rps"] else "clients"
     is_symmetric = first["egress_mbit_s"] == first["ingress_mbit_s"]
-    keys = "faults", "replicas", "workload" if has_workload else "request_bytes"
+    keys = "faults", "slow_hosts", "replicas", "workload" if has_workload else "request_bytes"
     texts = [phrase(key) for key in keys if is_shared(key) and first[key] != ""]
     if is_symmetric and first["egress_mbit_s"] and is_shared("egress_mbit_s", "ingress_mbit_s"):
         texts += setting_words.value_texts("egress_mbit_s", [first["egress_mbit_s"]]).values()

@@ -28,6 +28,8 @@ class Measurement(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Why the model misses this peak, as far as known."""
     situation: Situation | None = None
     """What limited the system, if that differs from the rest of its study."""
+    suite: str = ""
+    """The shipped suite that has measured it. Then the model has its load, and no search."""
 
 
 class MeasuredLatency(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -81,7 +83,7 @@ class MeasuredFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Measurements on equal hosts, where they are published, and how we model them."""
+    """Measurements on one kind of hosts, where they are published, and how we model them."""
 
     name: str
     source: str

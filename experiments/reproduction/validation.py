@@ -54,14 +54,27 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
         _case_name(study, peak.name): models[study.name] | peak.settings
         for study in studies
         for peak in study.measurements
+        if not peak.suite
     }
     load_cases = {
         _case_name(study, load.name): models[study.name] | study.latency_settings | load.settings
         for study in studies
         for load in study.latencies
     }
+    of_suites = {
+        _case_name(study, peak.name): {
+            **load_suite(peak.suite).base,
+            **models[study.name],
+            **peak.settings,
+        }
+        for study in studies
+        for peak in study.measurements
+        if peak.suite
+    }
+    load_cases |= of_suites
     peaks = simulate_peaks(peak_cases, folder, console, address) if peak_cases else {}
     runs = simulate_loads(load_cases, folder, console, address) if load_cases else {}
+    peaks |= {name: Peak.of(runs[name]) for name in of_suites}
     faults = {
         study.name: simulate_faults(study, models[study.name], folder, console, address)
         for study in studies

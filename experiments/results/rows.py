@@ -106,6 +106,7 @@ class Run(RunOrPoint):
     skipped_faults: float
     repair_cost_s: float
     follower_lag_share: float
+    starved_share: float
     window_full_share: float
     dissemination_full_share: float
     throttled_share: float

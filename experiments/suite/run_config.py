@@ -31,6 +31,7 @@ from actors.protocols.clients import regions
 from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, Config, WorkloadConfig
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
+from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Trait as Trait  # noqa: PLC0414 # Dashboards import no actors.
 from actors.runtime.metrics import BIN_S as BIN_S  # noqa: PLC0414 # As above.
 from actors.services.registry import SERVICES
@@ -49,6 +50,7 @@ from experiments.suite.revisions import (
     former_leaders,
     identifying_options,
 )
+from experiments.suite.slow_host_conflicts import slow_host_conflicts
 from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
@@ -381,8 +383,9 @@ def _normal_form(key: str, value: Value) -> Value:
             trace = expand_home(value)
             largest_value(str(trace))  # Raises if the file is not a valid trace.
             value = str(trace.resolve())
-        case "faults":
-            value = "; ".join(map(str, schedule.parse(value)))
+        case "faults" | "slow_hosts":
+            parse = schedule.parse if key == "faults" else parse_slow_hosts
+            value = "; ".join(map(str, parse(value)))
         case "hosts_down":
             value = _normal_hosts(value)
         case "host_labels":
@@ -471,6 +474,7 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     yield from _backend_conflicts(config)
     yield from group_conflicts(config)
     yield from _fault_conflicts(config)
+    yield from slow_host_conflicts(config, config.faults)
     if config.hosts_down:
         yield from _down_host_conflicts(config)
     if config.pairing == "duet":
@@ -483,6 +487,7 @@ def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         "modelled hosts": config.is_limited,
         "a real system": is_system(config.protocol),
         "faults": bool(config.faults),
+        "slow_hosts": bool(config.slow_hosts),
         "cores_per_host": config.cores_per_host > 0,
         f"crash_model = {config.crash_model}": config.crash_model != "crash_stop",
         f"run_length = {config.run_length}": config.run_length != "fixed",
@@ -671,6 +676,7 @@ _NULL_ACTOR_SETTINGS: Mapping[str, Value] = {
     "service": "null",
     "request_bytes": 20,
     "regions": "",
+    "slow_hosts": "",
     "jitter_ms": 0,
     "loss_fraction": 0,
 }

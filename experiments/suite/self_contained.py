@@ -115,7 +115,9 @@ def _options_except(options: type[Struct], kinds: tuple[type, ...]) -> Iterator[
 
 _LANGUAGES: Mapping[str, Callable[[str], bool]] = {
     # Their parsers only read the text.
-    **dict.fromkeys(("faults", "hosts_down", "host_labels", "client_labels"), lambda _: True),
+    **dict.fromkeys(
+        ("faults", "slow_hosts", "hosts_down", "host_labels", "client_labels"), lambda _: True
+    ),
     "profile": _is_content_of_profile,
     "workload": _is_content_of_workload,
     "regions": lambda text: not region_file.names_file(text),

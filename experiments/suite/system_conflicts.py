@@ -20,7 +20,7 @@ _NOT_MODELLED_LIMITS = ("dilation", "cores_per_host")
 real system, too.
 """
 
-_INSTEAD_OF_FAULT = {"suspect": "pause the leader", "slow": "use cut"}
+_INSTEAD_OF_FAULT = {"suspect": "pause the leader", "slow": "use cut or limit"}
 """The faults that a real system cannot have, and what to do instead."""
 
 
@@ -45,6 +45,8 @@ def system_conflicts(
     for key in ("regions", "jitter_ms", "loss_fraction", "transport"):
         if getattr(config, key) != getattr(defaults, key):
             yield key, f"must be left out: {reason}, and {_OWN_SOCKETS}"
+    if config.lagging_replicas != defaults.lagging_replicas:
+        yield "lagging_replicas", f"must be left out: {reason}, which has its own rule for them"
     if config.service not in system.services:
         yield "service", f"must be {' or '.join(system.services)} with protocol = {config.protocol}"
     for index, event in enumerate(schedule.parse(faults)):

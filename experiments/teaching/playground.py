@@ -512,6 +512,8 @@ def _make_schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
     )
     if problem := next(problems, None):
         raise InputError(f"faults: {problem}")
+    if any(event.action.slowdown for event in events):
+        raise InputError("faults: the playground has no limit; use slow, or `paxoscope run`")
     return FaultSchedule(events, window_s=duration_s, replicas=config.replicas)
 
 

@@ -114,9 +114,21 @@ class Testbed:
         """
         network.check_prerequisites(limits)
         for host in self.hosts:
-            self.network.limit_cpu(host, limits.cores)
-            self.network.limit_rate(host, limits.rate_mbit_s, limits.rate_mbit_s)
+            self.limit_host(host, limits)
+        self._limits_file.write_text(" ".join(map(str, limits)))
         self.declare_rate(limits.rate_mbit_s)
+
+    @property
+    def limits(self) -> Limits:
+        """The limits that all hosts were last given."""
+        if not self._limits_file.exists():
+            return network.UNLIMITED
+        return Limits(*map(float, self._limits_file.read_text().split()))
+
+    def limit_host(self, host: str, limits: Limits) -> None:
+        """Change the CPU quota and the link of one host."""
+        self.network.limit_cpu(host, limits.cores)
+        self.network.limit_rate(host, limits.rate_mbit_s, limits.rate_mbit_s)
 
     def declare_rate(self, rate_mbit_s: float) -> None:
         """Set the rate that later runs record for the links of the hosts; 0 = none is known."""
@@ -214,6 +226,10 @@ class Testbed:
     def _rate_file(self) -> Path:
         return self.folder / "link_mbit_s"
 
+    @property
+    def _limits_file(self) -> Path:
+        return self.folder / "limits"
+
     def _log_file(self, host: str) -> Path:
         """Return the file with the output of the last start of Ray on a host."""
         return self.folder / f"{host}.log"
@@ -262,6 +278,15 @@ def find(number: int) -> Testbed:
         numbers = ", ".join(map(str, existing)) or "none"
         raise InputError(f"there is no test bed {number}; up: {numbers}")
     return existing[number]
+
+
+def host_at(ip: str) -> tuple[Testbed, str] | None:
+    """Return the test bed on this machine with a host at an IP address, and that host; or None."""
+    if match := re.fullmatch(r"198\.18\.(\d+)\.(\d+)", ip):
+        bed, host = Testbed(int(match[1])), f"host-{int(match[2]) - 2}"
+        if host in bed.hosts:
+            return bed, host
+    return None
 
 
 def _wait_for_start(host: str, start: subprocess.Popen[bytes]) -> bool:

@@ -15,7 +15,7 @@ of a request covers a failover, as it does with clients that retransmit.
 import asyncio
 import math
 from collections import Counter, deque
-from collections.abc import Coroutine, Iterator
+from collections.abc import Coroutine, Iterator, Mapping
 from typing import Any, Literal, cast
 
 import numpy as np
@@ -114,6 +114,7 @@ class SystemClients(Load, SampledRunner):
         self.errors: Counter[str] = Counter()
         """How often each error occurred under load."""
         self._outstanding = 0
+        self._sent_to: Counter[ReplicaId] = Counter()  # The operations that have not ended.
         self._timeout_s = config.client_timeout_ms / 1e3
         self.routes = Routes(config.replicas, self._timeout_s)
         self._system = system
@@ -159,13 +160,16 @@ class SystemClients(Load, SampledRunner):
         """Requests that have begun and not ended."""
         return self._outstanding
 
+    def _outstanding_by_host(self) -> Mapping[ReplicaId, int]:
+        return self._sent_to
+
     def completed_per_client(self) -> U32s:
         """Return how many operations of each client have ended, with any outcome."""
         return np.array([client.sequence for client in self._clients.values()], U32)
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of operations by outcome, and of further attempts."""
-        return {**self._counts, **super().counts()}
+        return {**self._counts, **self._counts_by_host(), **super().counts()}
 
     def flush(self) -> None:
         """Add the latest latencies to `latencies` and `service_times`."""
@@ -271,7 +275,10 @@ class SystemClients(Load, SampledRunner):
         if (host := await self._reach_host(client, preferred, operation)) is None:
             return False
         self.recorder.sent(client.number, sequence, self._clock.now())
-        outcome, reply, host = await self._send_operation(client, host, operation)
+        asked = host
+        self._sent_to[asked] += 1
+        outcome, reply, host = await self._send_operation(client, asked, operation)
+        self._sent_to[asked] -= 1
         client.sequence = sequence
         if outcome != "ok":
             record = self.recorder.failed if outcome == "failed" else self.recorder.unknown
@@ -280,6 +287,7 @@ class SystemClients(Load, SampledRunner):
             return False
         self.recorder.ok(client.number, sequence, reply, self._clock.now(), host)
         self._counts[f"{kind}_replies"] += 1
+        self._answers_by_host[asked] += 1
         if reply[0] == Status.OK:
             self._counts["written_bytes"] += len(operation.value)
         return True

@@ -9,7 +9,7 @@ The arrival process decides when clients send (`arrivals`).
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import cast
 
 import numpy as np
@@ -26,8 +26,8 @@ from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message
 from actors.protocols.node import Effect, EffectBuffer
-from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
-from actors.protocols.types import NodeId, Role
+from actors.protocols.request_batch import EMPTY, HEADER, U32, LastOccurrence, RequestBatch, U32s
+from actors.protocols.types import NodeId, ReplicaId, Role
 
 RETRY = "retry"
 ARRIVAL = "arrival"
@@ -45,6 +45,11 @@ def client_actors(config: WorkloadConfig) -> NDArray[np.int16]:
     """Return the client actor of each client."""
     sizes = [len(client_range(config, actor)) for actor in range(config.client_actors)]
     return np.repeat(np.arange(config.client_actors, dtype=np.int16), sizes)
+
+
+def drain_timeout_s(config: WorkloadConfig) -> float:
+    """Return how long to wait for the last replies of a run. Clients retry lost requests."""
+    return 10.0 + 2 * config.client_timeout_ms / 1e3
 
 
 def make_arrival_process(config: WorkloadConfig, client_actor: int) -> ArrivalProcess:
@@ -73,6 +78,7 @@ class Load(ABC):
         self._ids: U32s = np.arange(share.start, share.stop, dtype=U32)
         self._arrival_process = make_arrival_process(config, client_actor)
         self._abandoned_since: list[float] = []  # When the requests arrived that were given up.
+        self._answers_by_host = [0] * config.replicas
 
     @property
     @abstractmethod
@@ -82,6 +88,10 @@ class Load(ABC):
     @abstractmethod
     def completed_per_client(self) -> U32s:
         """Return how many requests of each of these clients have ended."""
+
+    @abstractmethod
+    def _outstanding_by_host(self) -> Mapping[ReplicaId, int]:
+        """Return how many clients wait for each host."""
 
     def stop(self) -> None:
         """Send no new requests. Outstanding ones continue."""
@@ -110,7 +120,16 @@ class Load(ABC):
 
     def gauges(self) -> dict[str, float]:
         """Return the numbers of outstanding and of queued requests."""
-        return {"outstanding": self.outstanding, "waiting": self._arrival_process.queued_requests}
+        by_host = self._outstanding_by_host().items()
+        return {
+            "outstanding": self.outstanding,
+            "waiting": self._arrival_process.queued_requests,
+            **{f"outstanding_at.{host}": count for host, count in by_host if count},
+        }
+
+    def _counts_by_host(self) -> dict[str, float]:
+        by_host = enumerate(self._answers_by_host)
+        return {f"answered_by.{host}": count for host, count in by_host if count}
 
 
 class ClientPool(Load):
@@ -172,6 +191,9 @@ class ClientPool(Load):
         """Requests sent and not answered."""
         return int(np.count_nonzero(self._outstanding))
 
+    def _outstanding_by_host(self) -> Mapping[ReplicaId, int]:
+        return self._router.outstanding_by_host()
+
     @property
     def retried(self) -> int:
         """Requests that were retransmitted."""
@@ -201,6 +223,7 @@ class ClientPool(Load):
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
+            self._answers_by_host[sender.number] += HEADER.unpack_from(replies)[0]
             if self._answer_log is not None:
                 self._answered_by[RequestBatch.clients_of(replies)] = sender.number
 
@@ -307,4 +330,5 @@ class ClientPool(Load):
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of completed and of retransmitted requests."""
-        return {"completed": self._completed, "retried": self._router.retried}
+        totals = {"completed": self._completed, "retried": self._router.retried}
+        return totals | self._counts_by_host()

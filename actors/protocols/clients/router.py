@@ -19,6 +19,7 @@ Clients return to a failed own host when that host replies again. To give it the
 now and then repeats its last request there.
 """
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import NamedTuple, Protocol
 
@@ -114,6 +115,9 @@ class Routing(Protocol):
     def ask_again(self, hosts: Iterable[int]) -> None:
         """Repeat a request at each of these hosts."""
 
+    def outstanding_by_host(self) -> Counter[ReplicaId]:
+        """Return how many clients wait for each host."""
+
 
 RoutingType = Callable[[WorkloadConfig, LastRequests, Role, Clients, SendMessage], Routing]
 
@@ -142,6 +146,7 @@ class Router:
         self._group = group
         self._send_message = send
         self._client_facing_role = client_facing_role
+        self._hosts = hosts
         self._host_count = len(hosts)
         self._client_count = config.clients
         self._timeouts = RetryTimeouts(config)
@@ -339,6 +344,12 @@ class Router:
             self._begin_switch((choice.leader + 1) % self._host_count)
 
     # --- What clients wait for ---
+
+    def outstanding_by_host(self) -> Counter[ReplicaId]:
+        """Return how many clients wait for each host, by its number in the whole system."""
+        hosts = np.where(self._requests.is_read, self._read_host, self._ordering_host)
+        counts = np.bincount(hosts[self._waits_for_group]).tolist()
+        return Counter(dict(zip(self._hosts, counts, strict=False)))
 
     def _is_in_group(self) -> NDArray[np.bool_]:
         """Return whether the last request of each client belongs to this router's group."""

@@ -45,7 +45,8 @@ class Group:
             group_replicas=0,
             replicas=len(self.hosts),
             regions=self._member_regions(),
-            hosts_down="",  # It names hosts, and not members.
+            hosts_down="",  # These two name hosts, and not members.
+            slow_hosts="",
             retained_log_bytes_max=-(-config.retained_log_bytes_max // groups_per_host),
             journal_bytes_max=-(-config.journal_bytes_max // groups_per_host),
             seed=(config.seed + self.number * _SEED_STEP) % (1 << 63),

@@ -4,6 +4,7 @@ Each group has a `Router` of its own, which follows its leader and retransmits i
 group without a leader delays only the clients that wait for it.
 """
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from functools import partial
 
@@ -15,7 +16,7 @@ from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.groups.group import Group, groups_of
 from actors.protocols.messages import InGroup, Message
 from actors.protocols.request_batch import U32s
-from actors.protocols.types import NodeId, RemoteProtocolError, Role
+from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, Role
 
 
 class GroupRouter:
@@ -100,6 +101,10 @@ class GroupRouter:
             for group, router in zip(self._groups, self._routers, strict=True):
                 if host in group.hosts:
                     router.ask_again([group.hosts.index(host)])
+
+    def outstanding_by_host(self) -> Counter[ReplicaId]:
+        """Return how many clients wait for each host, in any group."""
+        return sum((router.outstanding_by_host() for router in self._routers), Counter())
 
 
 def _send_in(group: Group, send: SendMessage, member: NodeId, message: Message) -> None:

@@ -12,6 +12,7 @@ A replica that needs instances which others have dropped fetches a snapshot.
 
 - `_consensus` replicates values, and `_leadership` detects failures and starts elections. A
   subclass for Paxos or Raft creates both.
+- `_flow_control` may have the leader wait for a follower that falls behind.
 - `reads` answers reads without ordering them, for example under the leader's `_lease`.
 - `_recovery` lets a replica rejoin that has lost its votes in a crash. `_epochs` counts the
   restarts of each replica, so that messages from before a restart can be recognized.
@@ -23,6 +24,7 @@ from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.context import Context
 from actors.protocols.log.durable_state import DurableState, PromiseRecord
 from actors.protocols.log.failure_detector import HEARTBEAT
+from actors.protocols.log.flow_control import FlowControl
 from actors.protocols.log.leadership import Leadership
 from actors.protocols.log.learner import Learner, PayloadStore
 from actors.protocols.log.log import Log
@@ -97,6 +99,7 @@ class LeaderLog(Learner):
         self.can_split_votes = self._leadership.can_split_votes
         self._lease = self._leadership.lease
         self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
+        self._flow_control = FlowControl(context, orders_ids=payloads is not None)
         self._answers_reads = config.reads_from != "log"
         self._preferred_leader: PreferredLeader | None = None
         self._transferred_view: View | None = None
@@ -180,7 +183,9 @@ class LeaderLog(Learner):
 
     @property
     def can_propose(self) -> bool:
-        """Whether this replica leads and its window has a free slot."""
+        """Whether this replica leads, its window has a free slot, and it waits for no follower."""
+        if self._flow_control.is_on and self._flow_control.must_wait:
+            return False
         return self._consensus.can_propose
 
     @property
@@ -210,6 +215,8 @@ class LeaderLog(Learner):
     def mark_executed(self, instance: Instance) -> None:
         """Record that this replica has executed all instances up to `instance`."""
         self.executed = instance + 1
+        if self._flow_control.is_on:
+            self._flow_control.record_executed(self.executed, self._executor.batches)
         if self._answers_reads:
             self.reads.answer(self.executed)
 
@@ -229,6 +236,12 @@ class LeaderLog(Learner):
             self.journal.decide(undecided)
         if self._answers_reads and not self.is_recovering:
             self.reads.finish_step(self.executed, now)
+        if self._flow_control.is_on and self._flow_control.take_due_report():
+            self._report_to_leader(now)
+
+    def _report_to_leader(self, now: float) -> None:
+        if self.leader != self._me and not self.is_recovering:
+            self._leadership.send_alive([NodeId("replica", self.leader)], now)
 
     def _restore_promise(self, record: PromiseRecord) -> None:
         self._consensus.restore(record)
@@ -314,6 +327,7 @@ class LeaderLog(Learner):
         if peer in self._others:
             self.peers[peer.number].is_disconnected = True
             self._leadership.on_crash(peer.number, now)
+            self._flow_control.read_reports(now)
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         self._consensus.observe_view(message.view, sender)
@@ -321,10 +335,12 @@ class LeaderLog(Learner):
         self._record_progress(sender, message)
         self.peers[sender].is_disconnected = False
         self._leadership.on_alive(sender, message, now)
+        self._flow_control.read_reports(now)
 
     def _on_heartbeat(self, now: float) -> None:
         self._truncate()
         self._leadership.on_heartbeat(now)
+        self._flow_control.read_reports(now)
         self.reads.on_heartbeat(now)
         if self._preferred_leader is not None:
             self._preferred_leader.on_heartbeat(self.executed, now)

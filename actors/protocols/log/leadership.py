@@ -82,7 +82,8 @@ class Leadership(Part):
             self.lease.request(self._consensus.view, now)
         self._failure_detector.schedule_heartbeat(now)
 
-    def _send_alive(self, to: Sequence[NodeId], now: float) -> None:
+    def send_alive(self, to: Sequence[NodeId], now: float) -> None:
+        """Send a heartbeat."""
         undecided, executed = self._learner.log.first_undecided, self._learner.executed
         silent = self._peers.suspects(now)
         alive = Alive(self._consensus.view, undecided, executed, self.has_leader, silent)

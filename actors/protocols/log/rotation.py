@@ -91,7 +91,7 @@ class Rotation(Leadership):
             self._me, view, (), has_leader=self.has_leader
         )
         if is_heartbeat or is_new:
-            self._send_alive(self._others, now)
+            self.send_alive(self._others, now)
         if self.has_leader:
             return
         most_executed = max(peer.executed for peer in self._peers)
@@ -116,4 +116,4 @@ class Rotation(Leadership):
         if self._consensus.leader == self._me or self._learner.is_recovering:
             return
         if leaderless := self._failure_detector.leaderless(self._consensus.view):
-            self._send_alive([other for other in self._others if other.number in leaderless], now)
+            self.send_alive([other for other in self._others if other.number in leaderless], now)

@@ -188,7 +188,7 @@ class Elections(Leadership):
             self._out.broadcast(silent, self._request)
         self.has_leader = self._finds_leader(now)
         if is_heartbeat:
-            self._send_alive(self._others, now)
+            self.send_alive(self._others, now)
 
     def _are_votes_overdue(self, now: float) -> bool:
         return now >= self._campaigned_at + self._peers.busy_s

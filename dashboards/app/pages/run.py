@@ -37,6 +37,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.failures import attempt
+from dashboards.plots.host_service import served_by_run, service_by_host
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.hover import cpu_per_request
 from dashboards.plots.time_series.events import events_in_window, has_faults
@@ -248,6 +249,8 @@ def _figures(
             yield _events_table(run, events)
     if len(usage_by_run(one_run, counters)):
         yield graph_of("hosts", usage_of_hosts, one_run, counters)
+    if len(served_by_run(one_run, counters)) > 1:
+        yield graph_of("service", service_by_host, one_run, counters)
     if len(latency):
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
 

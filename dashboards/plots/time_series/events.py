@@ -30,13 +30,14 @@ _PHRASES = {
     "suspect": "{} suspects the leader",
     "cut": "{} cut off",
     "slow": "{} slowed down",
+    "limit": "{} slowed down",
     "heal": "network healed",
     "view": "{} leads",
     "recovered": "{} rejoins",
 }
 """The description of each kind of event. Its target replaces the braces."""
 
-_ENDED_BY = {"kill": "recovered", "pause": "resume", "cut": "heal", "slow": "heal"}
+_ENDED_BY = {"kill": "recovered", "pause": "resume", "cut": "heal", "slow": "heal", "limit": "heal"}
 """For each kind of fault that lasts, the kind of event that ends it."""
 
 

@@ -2,8 +2,8 @@
 
 The first of these causes that applies is the limit:
 
-1. Open-loop clients got the rate that they offered.
-2. A saturated real system left a follower ever further behind, so its throughput cannot last.
+1. Saturated hosts left a follower ever further behind, so the throughput cannot last.
+2. Open-loop clients got the rate that they offered.
 3. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
    or, if they were not full, the delay for which they wait.
 4. A client actor, the link of the clients, or a machine that actors share was saturated.
@@ -59,7 +59,7 @@ IDLE_SHARE = 0.1
 """Below this utilization, batches that grow take hardly any longer, so more clients help."""
 
 FOLLOWER_LAG_SHARE_MAX = 0.05
-"""By how much the traffic of followers may differ in a window: some of it is under way."""
+"""By how much the progress of followers may differ in a window: some of it is under way."""
 
 BATCH_LOSS_SHARE_MAX = 0.15
 """Share of a saturated resource that small batches may waste."""
@@ -91,10 +91,18 @@ def limited_by(run: Run) -> Cause:
     if run["faults"] or not run["throughput_rps"] > 0:
         return Cause.UNKNOWN
     config = config_of(run)
+    is_saturated = run["busiest_share"] >= _saturated_share(run, config)
+    if is_saturated and _has_left_a_follower(run):
+        return Cause.LAGGING_FOLLOWER
     if _got_offered_rate(run, config):
         return Cause.OFFERED_RATE
-    if run["busiest_share"] >= _saturated_share(run, config):
+    if is_saturated:
         return _cause_on_saturated_hosts(run, config)
+    return _cause_without_saturation(run, config)
+
+
+def _cause_without_saturation(run: Run, config: RunConfig) -> Cause:
+    """Return what limited a run in which no resource of a host was seen to be saturated."""
     for cause, column in _HARNESS.items():
         if column in run and cell(run, column) >= REAL_SATURATED_SHARE:
             return cause
@@ -171,12 +179,14 @@ def _got_offered_rate(run: Run, config: RunConfig) -> bool:
     return bool(is_answered) and not run["overloaded"] > 0
 
 
+def _has_left_a_follower(run: Run) -> bool:
+    # The lag of a real system is by traffic, and one of its hosts may have one more client.
+    one_client_share = 1 / run["clients"] if is_real(run) else 0.0
+    return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share
+
+
 def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:
-    """Return the saturated resource, unless the run left a follower behind or wasted it."""
-    # If clients are spread over the hosts, one host may have one more.
-    lag_share_max = FOLLOWER_LAG_SHARE_MAX + 1 / config.clients
-    if run.get("follower_lag_share", 0.0) > lag_share_max:
-        return Cause.LAGGING_FOLLOWER
+    """Return the saturated resource, unless the run wasted it."""
     if run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX:
         setting_names = batch_settings(config)
         batch_bytes_max = getattr(config, setting_names.size)

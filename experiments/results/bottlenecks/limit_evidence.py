@@ -12,7 +12,7 @@ The input is the table `counters`, with periodic samples of each actor of the ru
 """
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -25,6 +25,7 @@ from actors.protocols.registry import PROTOCOLS
 from experiments.errors import InputError
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, capacities, is_real
 from experiments.results.bottlenecks.limits import LINKS, RESOURCES, Cause, Limit, Place
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_hosts_of
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.estimates.precision import Floats
 from experiments.results.metrics.host_usage import USAGE, usage_by_host
@@ -92,7 +93,8 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     nodes = _nodes(config, counters)
 
     if config.is_limited:
-        utilizations, client_link_share = _utilizations(run, hosts), math.nan
+        available = capacities_by_host(run, counters) if config.slow_hosts else capacities(run)
+        utilizations, client_link_share = _utilizations(hosts, available), math.nan
     else:
         utilizations, client_link_share = _measure_unmodelled(
             run, hosts, nodes, physical_cores, host_of_actor
@@ -102,6 +104,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
     return {
         **_busiest_resource_columns(utilizations, hosts["leads"]),
+        **_slow_host_columns(utilizations, hosts.index, slow_hosts_of(run, counters)),
         **_batch_columns(config, run, by_actor, in_window(counters, *span)),
         "machine_share": float(np.fmax(own_share, _shared_cores_share(config, run, nodes))),
         "client_link_share": client_link_share,
@@ -169,12 +172,15 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
     """Return the utilization of the hosts' links by their send queues, and `client_link_share`.
 
     A link is in use for about the share of the time in which data waits for it, whatever rate it
-    states. A queue does not show where on the way the slow link is. So the links of the hosts are
-    assumed to be equally fast, and the one with the most traffic to be the one that is full.
+    states. A queue does not show where on the way the slow link is. So the full one is assumed
+    to be that with the most traffic for its stated rate, or without any rates the most traffic.
     An uplink is full only if its own host waits, and a downlink only if another node does.
     """
     host_nodes, client_nodes = nodes[nodes["has_host"]], nodes[~nodes["has_host"]]
     traffic = usage[["network_mbit_s_out", "network_mbit_s_in"]]
+    rates_mbit_s = host_nodes["link_mbit_s"].reindex(usage.index)
+    if rates_mbit_s.notna().all():
+        traffic = traffic.div(rates_mbit_s, axis=0)
     share_of_most_traffic = traffic / traffic.max().max()
     client_link_share = client_nodes["link_share"].max()
 
@@ -212,12 +218,11 @@ def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> flo
     return float(np.minimum(share, 1.0))
 
 
-def _utilizations(run: Run, usage: pd.DataFrame | Mapping[str, Floats]) -> Utilizations:
+def _utilizations(
+    usage: pd.DataFrame | Mapping[str, Floats], available: pd.DataFrame | Mapping[str, float]
+) -> Utilizations:
     """Return the utilization of the links and the cores, given the `USAGE` of each host."""
-    return {
-        RESOURCE_OF_USAGE[column].name: usage[column] / available
-        for column, available in capacities(run).items()
-    }
+    return {RESOURCE_OF_USAGE[column].name: usage[column] / available[column] for column in USAGE}
 
 
 def _disk_utilization(per_second: pd.DataFrame) -> "pd.Series[float]":
@@ -263,6 +268,26 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
     # Work is counted when it is queued, before it is done. So the share may slightly exceed 1.
     share = min(highest[busiest], 1.0)
     return {"busiest_resource": Limit(busiest, place).name, "busiest_share": share}
+
+
+def _slow_host_columns(
+    utilizations: Utilizations, hosts: "pd.Index[int]", slow_hosts: Sequence[int]
+) -> dict[str, str]:
+    """Return `busiest_resource` if a slow host has one that is about as busy as any other.
+
+    Senders fill their own links with what a slow host leaves them, so these are not the cause.
+    """
+    if not slow_hosts:
+        return {}
+    shares = pd.DataFrame(
+        {key: np.asarray(each, float) for key, each in utilizations.items()}, hosts
+    )
+    of_slow = shares.reindex(slow_hosts).fillna(0.0).clip(upper=1.0)
+    host = of_slow.max(axis=1).idxmax()
+    resource = of_slow.idxmax(axis=1)[host]
+    if not BALANCE_TOLERANCE * of_slow.max().max() > min(1.0, shares.max().max()):
+        return {}
+    return {"busiest_resource": Limit(Cause(resource), Place.SLOW_HOST, host=int(host)).name}
 
 
 def _busiest_place(shares: Floats, leads: np.ndarray[Any, Any]) -> Place:
@@ -329,7 +354,7 @@ def older_evidence(run: Run) -> dict[str, Any]:
     usage = {}
     for key in USAGE:
         usage[key] = np.array([cell(run, f"{key}_{kind}") for kind in host_kinds], float)
-    utilizations = _utilizations(run, usage)
+    utilizations = _utilizations(usage, capacities(run))
     machine_share = math.nan
     if not config.is_limited:
         actors_per_host = 2 if batch_settings(config).disseminates else 1

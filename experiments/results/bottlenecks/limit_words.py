@@ -52,7 +52,7 @@ def limit_in_words(row: RunOrPoint) -> str:
         case Cause.UNDETERMINED:
             words = "something that could not be determined"
         case Cause.LAGGING_FOLLOWER:
-            words = "a quorum that left a follower behind"
+            words = f"a quorum that left {limit.where or Place.FOLLOWER} behind"
         case Cause.UNKNOWN:
             words = ""
         case _:
@@ -96,14 +96,18 @@ def short_name(limit: Limit) -> str:
         return short_name(limit.once_tuned) + UNTUNED
     match limit.place:
         case Place.LEADER:
-            return f"leader's {limit.cause}"
+            name = f"leader's {limit.cause}"
         case Place.FOLLOWER:
-            return f"follower's {limit.cause}"
+            name = f"follower's {limit.cause}"
         case Place.BUSIEST_HOST:
-            return f"one host's {limit.cause}"
+            name = f"one host's {limit.cause}"
+        case Place.SLOW_HOST:
+            is_lagging = limit.cause is Cause.LAGGING_FOLLOWER
+            name = f"{limit.where} lags" if is_lagging else f"{limit.where}'s {limit.cause}"
         case Place.EVERY_HOST:
-            return f"all {limit.cause}s"
+            name = f"all {limit.cause}s"
         case Place.NOWHERE:
-            return limit.cause.value
+            name = limit.cause.value
         case _:
             assert_never(limit.place)
+    return name

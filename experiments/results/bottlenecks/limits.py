@@ -11,6 +11,7 @@ To add a cause, add a member to `Cause`. mypy then names each `match` that has t
 """
 
 import math
+import re
 from enum import Enum, StrEnum, auto
 from typing import NamedTuple, assert_never
 
@@ -110,6 +111,8 @@ class Place(StrEnum):
     FOLLOWER = "a follower"
     BUSIEST_HOST = "the busiest host"
     """One host of a protocol that has no single leader."""
+    SLOW_HOST = "a slow host"
+    """A host that has less than the others. A limit names it by its number."""
     EVERY_HOST = "every host"
     NOWHERE = ""
     """The limit is no resource of a host."""
@@ -139,13 +142,17 @@ class Limit(NamedTuple):
 
     With few clients, it works on the overhead of small batches, or the load is uneven.
     """
+    host: int | None = None
+    """The number of the host, if the place is a slow one."""
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Limit":
         """Return the limit of a run or a point."""
         cause = cause_of(row)
         if cause.kind is Kind.RESOURCE:
-            return cls(cause, busiest_resource(row).place, _is_below_capacity(row))
+            return busiest_resource(row)._replace(cause=cause, is_untuned=_is_below_capacity(row))
+        if cause is Cause.LAGGING_FOLLOWER and busiest_resource(row).place is Place.SLOW_HOST:
+            return busiest_resource(row)._replace(cause=cause)
         if cause is Cause.CLIENTS and row.get("busiest_share", 0.0) >= SATURATED_SHARE:
             return busiest_resource(row)._replace(is_untuned=True)  # More clients fill its batches.
         return cls(cause)
@@ -153,12 +160,13 @@ class Limit(NamedTuple):
     @classmethod
     def named(cls, name: str) -> "Limit":
         """Return the limit that is stored under a `name`. Any other text is an unknown limit."""
-        cause, _, place = name.removesuffix(UNTUNED).partition(" of ")
-        return cls(
-            _CAUSES.get(cause, Cause.UNKNOWN),
-            _PLACES.get(place, Place.NOWHERE),
-            name.endswith(UNTUNED),
-        )
+        tuned_name = name.removesuffix(UNTUNED)
+        if of_host := re.fullmatch(r"(.+?)(?: of|,) host (\d{1,9})", tuned_name, re.ASCII):
+            cause, place, host = of_host[1], Place.SLOW_HOST, int(of_host[2])
+        else:
+            cause, _, place_name = tuned_name.partition(" of ")
+            place, host = _PLACES.get(place_name, Place.NOWHERE), None
+        return cls(_CAUSES.get(cause, Cause.UNKNOWN), place, name.endswith(UNTUNED), host)
 
     @property
     def name(self) -> str:
@@ -167,12 +175,18 @@ class Limit(NamedTuple):
             return self.once_tuned.name + UNTUNED
         if self.place is Place.NOWHERE:
             return self.cause.value
-        return f"{self.cause} of {self.place}"
+        joint = "," if self.cause is Cause.LAGGING_FOLLOWER else " of"
+        return f"{self.cause}{joint} {self.where}"
+
+    @property
+    def where(self) -> str:
+        """The place in words, such as "the leader" or "host 2"."""
+        return self.place.value if self.host is None else f"host {self.host}"
 
     @property
     def once_tuned(self) -> "Limit":
         """The same cause and place, without `is_untuned`."""
-        return Limit(self.cause, self.place)
+        return self._replace(is_untuned=False)
 
     @property
     def is_peak(self) -> bool:

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import NamedTuple, Self
 
-from experiments.results.bottlenecks.limits import is_peak, measures_latency
+from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, measures_latency
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST, Estimate, contrast
 from experiments.results.estimates.intervals import Interval, ratio
@@ -58,6 +58,8 @@ def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) 
     """
     has_no_limits = point["backend"] == "simulation" and not point["busiest_resource"]
     if point["faults"] or has_no_limits or point["peak_role"] == BEST or is_peak(point):
+        return False
+    if cause_of(point) is Cause.LAGGING_FOLLOWER:  # It is above what the hosts can sustain.
         return False
     return is_one_of_several_loads or not measures_latency(point)
 

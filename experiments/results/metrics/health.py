@@ -27,7 +27,7 @@ from experiments.suite.run_config import BIN_S, RunConfig
 
 Tables = Mapping[str, pd.DataFrame]
 
-FAULTS = ("kill", "pause", "suspect", "cut", "slow")
+FAULTS = ("kill", "pause", "suspect", "cut", "slow", "limit")
 """The events that disturb a run; others end a fault, or are consequences."""
 
 LAST_GAP_S_MIN = 1.0

@@ -90,8 +90,12 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     hosts = nodes[nodes.index >= 0]
     # What Ray takes matters where the quota is tightest.
     busiest_first = hosts.sort_values("quota_share", ascending=False)
+    # The settings say what a host lacks that they slow down.
+    is_slowed = config.slow_hosts or " limit " in config.faults
+    limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {
-        **{key: float(hosts[key].min()) for key in (*REAL_LIMITS, "own_node")},
+        **{key: float(limits[key]) for key in REAL_LIMITS},
+        "own_node": float(hosts["own_node"].min()),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
         "congested_share": float(hosts["congested_share"].max()),
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),

@@ -30,6 +30,7 @@ from experiments.results.metrics.failover import (
     repair_cost_s,
     unavailability_s,
 )
+from experiments.results.metrics.follower_lag import follower_lag_share
 from experiments.results.metrics.health import Tables
 from experiments.results.metrics.host_usage import USAGE, usage_by_host
 from experiments.results.metrics.latency_tables import percentiles
@@ -38,6 +39,7 @@ from experiments.results.metrics.measurement_window import in_window, replies_by
 from experiments.results.metrics.node_usage import node_columns
 from experiments.results.metrics.offered_load import overloaded
 from experiments.results.metrics.redundancy import redundancy
+from experiments.results.metrics.served_clients import starved_share
 from experiments.results.metrics.steady_window import PARTS, changes_without_a_part
 from experiments.results.metrics.window_latency import (
     PERCENTILES,
@@ -80,10 +82,15 @@ def _client_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
     throughput = {"throughput_rps": completed / config.duration_s}
     in_flight = _in_flight_metrics(config, timeline)
     batch_requests, _ = open_batches(config)
+    latencies_ms = percentiles(window, tables["latency"], end_s)
+    span = config.warmup_s, config.duration_s
     return {
         **throughput,
         "latency_ms_mean": quotient(float(window["latency_ms_sum"].sum()), completed),
-        **percentiles(window, tables["latency"], end_s),
+        **latencies_ms,
+        "starved_share": starved_share(
+            tables["latency"], *span, latencies_ms["latency_ms_p99"], in_flight["in_flight"]
+        ),
         **lower_bounds(config, tables),
         **_rename_percentiles("service", percentiles(window, tables["service"], end_s)),
         **_operation_metrics(config, tables.get("operations")),
@@ -148,9 +155,8 @@ def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -
     mean_follower = hosts[~hosts["leads"]].mean()
     # One core that is busy for the whole window spends so many µs on each request.
     us_per_core = quotient(1e6 * config.duration_s, completed)
-    written_bytes = in_window(counters, *span).reindex(columns=["written_bytes"]).sum().item()
     return {
-        "follower_lag_share": _follower_lag_share(config, hosts, written_bytes),
+        "follower_lag_share": follower_lag_share(config, counters, hosts),
         "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
         "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
         "cpu_us_per_request_other_hosts": float(mean_follower["cpu_cores"]) * us_per_core,
@@ -222,21 +228,6 @@ def _in_flight_metrics(config: RunConfig, timeline: pd.DataFrame) -> dict[str, f
         "in_flight_last_third": (config.warmup_s + 2 * third_s, third_s),
     }
     return {key: float(in_window(by_bin, *span)["requests"].mean()) for key, span in spans.items()}
-
-
-def _follower_lag_share(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:
-    """Return how much less the slowest follower of a real system received than it needed.
-
-    It needs the written values, and as much as the fastest follower. nan if even that one received
-    hardly any: the system may compress values, or not replicate them.
-    """
-    received_mbit_s = hosts.loc[~hosts["leads"], "network_mbit_s_in"]
-    written_mbit_s = written_bytes * 8e-6 / config.duration_s
-    replicates_values = received_mbit_s.max() > 0.1 * written_mbit_s > 0
-    if not replicates_values:
-        return math.nan
-    needed_mbit_s = max(received_mbit_s.max(), written_mbit_s)
-    return float(1 - received_mbit_s.min() / needed_mbit_s)
 
 
 def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:

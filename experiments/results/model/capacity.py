@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache
+from operator import itemgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -35,6 +36,7 @@ from actors.protocols.request_batch import (
     U32,
     RequestBatch,
 )
+from actors.protocols.speeds import FULL_SPEEDS
 from actors.protocols.types import ReplicaId, describe_error
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, find_protocol
@@ -72,10 +74,16 @@ class Capacity(NamedTuple):
     def bottleneck(self) -> str:
         """The limit as the column `bottleneck` stores it, which names links by their settings."""
         resource = _STORED_RESOURCES.get(self.limit.cause, self.limit.cause)
-        host = "the follower" if self.limit.place is Place.FOLLOWER else self.limit.place
+        host = "the follower" if self.limit.place is Place.FOLLOWER else self.limit.where
         return f"{resource} of {host}"
 
 
+_SPEED_OF_RESOURCE = {
+    Cause.UPLINK: "link",
+    Cause.DOWNLINK: "link",
+    Cause.CPU: "cpu",
+    Cause.DISK: "disk",
+}
 _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 
@@ -122,6 +130,40 @@ def capacity(config: WorkloadConfig) -> Capacity:
     hosts = usage_per_host(config)
     if not hosts:
         return Capacity(np.inf, Limit())
+    of_slow_hosts = _capacities_with_slow_hosts(config) if config.host_speeds() else ()
+    return min((_capacity_at_full_speed(config, hosts), *of_slow_hosts), key=itemgetter(0))
+
+
+def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
+    """Yield what each slow host allows if no replica falls behind, and what all allow together.
+
+    The clients of a slow host send less, so at best the others do all that any host could do.
+    """
+    by_host = _usage_of_all_hosts(config)
+    unavoidable = _usage_of_all_hosts(config, serves_clients=False)
+    total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
+    speeds = [config.host_speeds().get(host, FULL_SPEEDS) for host in range(config.replicas)]
+    for resource, name in _SPEED_OF_RESOURCE.items():
+        shares = [getattr(each, name) for each in speeds]
+        for host, share in enumerate(shares):
+            if share < 1:
+                # A host receives each request, whether from its own client or from another host.
+                usage = by_host if resource is Cause.DOWNLINK else unavoidable
+                rates_rps = _rates_rps(config, UsagePerRequest(*usage[host].tolist()))
+                limit = Limit(resource, Place.SLOW_HOST, host=host)
+                yield Capacity(share * rates_rps[resource], limit)
+        if min(shares) < 1:
+            yield Capacity(sum(shares) * total[resource], Limit(resource, Place.EVERY_HOST))
+
+
+def _usage_of_all_hosts(config: WorkloadConfig, *, serves_clients: bool = True) -> UsageByHost:
+    usage = _usage_with_groups if config.group_count > 1 else _usage_of_one_log
+    return usage(config, between_hosts=True, serves_clients=serves_clients)
+
+
+def _capacity_at_full_speed(
+    config: WorkloadConfig, hosts: dict[Place, UsagePerRequest]
+) -> Capacity:
     capacities = [
         Capacity(rate_rps, Limit(resource, place))
         for place, usage in hosts.items()
@@ -155,9 +197,10 @@ def usage_per_host(
 ) -> dict[Place, UsagePerRequest]:
     """Return the cost of a request at the leader's host and at a follower's, if they are known.
 
-    With groups there is no single leader. Then the result has the highest usage of any host as
-    `BUSIEST_HOST`, and the lowest as `EVERY_HOST`. Without `between_hosts`, the messages between
-    hosts cost nothing. Raise InputError if a user's code fails.
+    These are the costs at full speed. With groups there is no single leader. Then the result has
+    the highest usage of any host as `BUSIEST_HOST`, and the lowest as `EVERY_HOST`. Without
+    `between_hosts`, the messages between hosts cost nothing. Raise InputError if a user's code
+    fails.
     """
     with _reporting_protocol_errors(config):
         if find_protocol(config.protocol).cost is None:
@@ -183,8 +226,13 @@ def busiest_cpu_s(config: WorkloadConfig) -> float:
     return max(usage.cpu_s for usage in usage_per_host(config).values())
 
 
-def _usage_of_one_log(config: WorkloadConfig, *, between_hosts: bool) -> UsageByHost:
-    """Return the cost of a request at each replica of one log. The leader comes first."""
+def _usage_of_one_log(
+    config: WorkloadConfig, *, between_hosts: bool, serves_clients: bool = True
+) -> UsageByHost:
+    """Return the cost of a request at each replica of one log. The leader comes first.
+
+    Unless it `serves_clients`, each replica leaves to the others whatever any of them could do.
+    """
     with _reporting_service_errors(config):
         sample = sample_requests(workload_settings(config))
     has_local_reads = config.reads_from != "log" and sample.read_share > 0
@@ -192,7 +240,9 @@ def _usage_of_one_log(config: WorkloadConfig, *, between_hosts: bool) -> UsageBy
         config, sample.writes if has_local_reads else sample.all, between_hosts=between_hosts
     )
     with _reporting_protocol_errors(config):
-        send_round = find_protocol(config.protocol).cost
+        protocol = find_protocol(config.protocol)
+        ordered.counts_own_requests = serves_clients or protocol.clients_go_to != "nearest"
+        send_round = protocol.cost
         assert send_round is not None
         send_round(ordered, config)
         # This fails if the round has served no request.
@@ -202,6 +252,8 @@ def _usage_of_one_log(config: WorkloadConfig, *, between_hosts: bool) -> UsageBy
     reader = ResourceUsage(config, sample.reads)
     reader.read(LEADER, reader.batch(LARGE_BATCH_BYTES))
     of_writes = (1 - sample.read_share) * by_host
+    if config.reads_from == "any_replica" and not serves_clients:
+        return of_writes
     of_reads = sample.read_share * np.array(reader.use(LEADER))
     spreads = [of_writes + np.outer(shares, of_reads) for shares in _read_shares(config)]
     return max(spreads, key=lambda usage: _lowest_rate_rps(config, usage))
@@ -226,7 +278,9 @@ def _lowest_rate_rps(config: WorkloadConfig, by_host: UsageByHost) -> float:
     return min(_rates_rps(config, UsagePerRequest(*by_host.max(axis=0).tolist())).values())
 
 
-def _usage_with_groups(config: WorkloadConfig, *, between_hosts: bool) -> UsageByHost:
+def _usage_with_groups(
+    config: WorkloadConfig, *, between_hosts: bool, serves_clients: bool = True
+) -> UsageByHost:
     """Return the cost of a request at each host that is up. Each group has its share of them."""
     groups = groups_of(config)
     group_config = groups[0].member_config()  # The settings of one group, as if it ran alone.
@@ -238,7 +292,11 @@ def _usage_with_groups(config: WorkloadConfig, *, between_hosts: bool) -> UsageB
     )
     members_by_group = _live_members(config, groups)
     usage_by_size = {
-        size: _usage_of_one_log(replace(group_config, replicas=size), between_hosts=between_hosts)
+        size: _usage_of_one_log(
+            replace(group_config, replicas=size),
+            between_hosts=between_hosts,
+            serves_clients=serves_clients,
+        )
         for size in set(map(len, members_by_group))
     }
     with _reporting_service_errors(config):
@@ -289,6 +347,8 @@ class ResourceUsage:
     """Adds up the cost of a round at each host. It implements `registry.Round` of the protocols."""
 
     def __init__(self, config: WorkloadConfig, sizes: Sizes, *, between_hosts: bool = True) -> None:
+        self.counts_own_requests = True
+        """Whether it costs a host anything to serve clients, and to pass their requests on."""
         self._config = config
         self._request_bytes, self._reply_bytes = sizes
         self._counts_messages = between_hosts
@@ -315,6 +375,9 @@ class ResourceUsage:
     def serve(self, host: ReplicaId, batch: bytes, replier: ReplicaId | None = None) -> None:
         """Send the requests of a batch from clients to a host. It replies, or `replier` does."""
         requests, _ = RequestBatch.header(batch)
+        self._requests += requests
+        if not self.counts_own_requests:
+            return
         frame_limit = self._config.requests_per_frame_max  # 0 means no limit.
         per_frame = min(requests, frame_limit or requests)
         replying_host = host if replier is None else replier
@@ -329,7 +392,6 @@ class ResourceUsage:
             size = client_bytes(self._config, size, per_frame, frame_limit, is_reply=is_reply)
             self._count_client_bytes(byte_counts, counted_host, size * requests / per_frame)
         self._cpu_s[host] += requests * self._config.cpu_us_per_client_request * 1e-6
-        self._requests += requests
 
     def read(self, host: ReplicaId, batch: bytes) -> None:
         """Let one host serve and execute a batch of reads that bypass the log."""
@@ -362,6 +424,8 @@ class ResourceUsage:
         is_receiver = is_peer if receiver is None else is_peer & (self._hosts == receiver)
         copies = int(np.count_nonzero(is_receiver))
         copies_sent = copies * (self._hosts == sender)  # 0 at all hosts but the sender.
+        if requests and not self.counts_own_requests:
+            copies_sent *= 0
         self._bytes_out += size * copies_sent + ack_bytes * is_receiver
         self._bytes_in += size * is_receiver + ack_bytes * copies_sent
         self._cpu_s += cpu_s * (copies_sent + is_receiver)

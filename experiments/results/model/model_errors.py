@@ -61,6 +61,8 @@ class Situation(Enum):
     DISSEMINATION = "shared dissemination"
     RELAYS = "relays"
     ROTATING_OWNERS = "rotating owners"
+    SLOW_LINK = "slow link"
+    SLOW_CPU = "slow CPU"
     NOT_MODELLED = "not modelled"
     QUEUE = "queue"
     DISTANCE = "distance"
@@ -83,6 +85,8 @@ _SITUATION_WORDS = {
     Situation.DISSEMINATION: "a calibrated CPU limits shared dissemination",
     Situation.RELAYS: "a CPU limits relays",
     Situation.ROTATING_OWNERS: "a CPU limits rotating owners",
+    Situation.SLOW_LINK: "one host has a slow link",
+    Situation.SLOW_CPU: "one host has a slow CPU",
     Situation.NOT_MODELLED: "the real limit is not modelled",
     Situation.QUEUE: "requests queue for a link below its peak",
     Situation.DISTANCE: "the distance dominates",

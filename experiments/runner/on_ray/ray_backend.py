@@ -48,6 +48,7 @@ from experiments.runner.sweep import RunEvent, carry_out, carry_out_together
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.terminal import Terminal
+from experiments.testbed.slow_nodes import set_node_speeds
 
 DOUBLINGS_MAX = 5
 """How often a run is repeated because of the machine's speed, usually with twice the dilation."""
@@ -262,9 +263,13 @@ class RayBackend:
         actor_classes = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
         arguments = workload, placement, run_id, self._agents
         if is_system(workload.protocol):
-            cluster: Cluster = SystemCluster(*arguments, SYSTEM_ACTORS)
+            cluster: Cluster = SystemCluster(
+                *arguments, SYSTEM_ACTORS, set_node_speeds=set_node_speeds
+            )
         else:
-            cluster = Cluster(*arguments, actor_classes, pool=self._pool)
+            cluster = Cluster(
+                *arguments, actor_classes, pool=self._pool, set_node_speeds=set_node_speeds
+            )
         async with cluster:
             is_shown = await start.wait() == 0  # Live metrics describe a single run.
             await cluster.run(

@@ -234,7 +234,8 @@ class PeakSettings:
             case Cause.MACHINE | Cause.CLIENT_LINK:
                 steps = (more_clients, other_options)
             case Cause.LAGGING_FOLLOWER:
-                steps = (self._fewer_clients,)
+                # A protocol that is not set to wait for it has the peak of its quorum.
+                steps = (self._fewer_clients if is_system(self._asked.protocol) else more_clients,)
             case Cause.UNKNOWN:
                 steps = (self._same_settings,)
             case Cause.BACKPRESSURE | Cause.OFFERED_RATE:  # The user has set these.
@@ -322,9 +323,10 @@ def _best_trial(trials: Sequence[Trial]) -> Trial:
 
 
 def _sustainable_rps(config: RunConfig, row: Run) -> float:
-    """Return the throughput of a trial, or 0 if a longer run could not keep it up."""
+    """Return the throughput of a trial, or 0 after a burst, or if a real system cannot keep it."""
     has_counted_a_burst = _correct_for_burst(config, row) is not None
-    if has_counted_a_burst or cause_of(row) is Cause.LAGGING_FOLLOWER:
+    is_lagging = cause_of(row) is Cause.LAGGING_FOLLOWER and is_system(config.protocol)
+    if has_counted_a_burst or is_lagging:
         return 0.0
     return float(row["throughput_rps"])
 

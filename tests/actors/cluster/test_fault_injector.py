@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from actors.cluster import fault_injector
 from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.fault_injector import LOAD_HAS_ENDED, FaultInjector
+from actors.cluster.slow_hosts import SlowHosts, refuse_real_speeds
 from actors.faults.schedule import FaultSchedule, parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
@@ -131,6 +132,7 @@ class Play:
                 window_start_s=window_start_s,
                 collect=collect,
                 events=self.events,
+                slow_hosts=SlowHosts(config, self.lifecycle, refuse_real_speeds),
             )
             begin(self.lifecycle)
             async with asyncio.timeout(TIMEOUT_S), self.lifecycle.group.run_supervised():

@@ -1,0 +1,63 @@
+"""Measures how evenly the clients of a run were served.
+
+A client that waits sends nothing. So a few requests can keep many clients waiting for most of the
+time, and yet be too few for any percentile.
+"""
+
+import math
+
+import numpy as np
+import pandas as pd
+
+from actors.protocols.clients.latency_histogram import bucket_value_s
+from experiments.results.metrics.measurement_window import in_window, sums_in_window
+from experiments.results.metrics.window_latency import window_bins
+from experiments.suite.run_config import BIN_S
+
+STARVED_FACTOR = 3
+"""A request is starved if it takes this many times the 99th percentile, and longer than a bin."""
+
+STARVED_SHARE_MAX = 0.05
+"""With a higher `starved_share`, the percentiles of a run mislead."""
+
+
+def starved_share(
+    latency: pd.DataFrame, warmup_s: float, duration_s: float, p99_ms: float, in_flight: float
+) -> float:
+    """Return the share of the `in_flight` requests that were starved at a typical moment.
+
+    That is the median over the window, so a stall that ends does not count.
+    """
+    if not (p99_ms > 0 and in_flight > 0):
+        return math.nan
+    took_s = bucket_value_s(latency["bucket"].to_numpy(np.int64))
+    is_starved = took_s > max(STARVED_FACTOR * p99_ms / 1e3, BIN_S)
+    counts = latency["count"].to_numpy(float)[is_starved]
+    answered_bins = latency["bin"].to_numpy(np.int64)[is_starved]
+    sent_bins = answered_bins - np.round(took_s[is_starved] / BIN_S).astype(np.int64)
+    window = window_bins(warmup_s, duration_s)
+    changes = np.zeros(len(window) + 1)
+    np.add.at(changes, np.clip(sent_bins - window.start, 0, len(window)), counts)
+    np.add.at(changes, np.clip(answered_bins - window.start, 0, len(window)), -counts)
+    return min(1.0, float(np.median(changes.cumsum()[:-1])) / in_flight)
+
+
+def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
+    """Return host, throughput_rps and latency_ms_mean of each host for which clients have waited.
+
+    The latency is by Little's law, so it includes the requests that got no reply in the window. If
+    there was none at all, it is the length of the window. Earlier releases did not count these.
+    """
+    clients = counters[counters["host"] < 0]
+    waiting = in_window(clients, warmup_s, duration_s).filter(regex=r"^outstanding_at\.\d+$")
+    by_actor = waiting.fillna(0.0).groupby(clients["actor"]).mean()
+    rows = []
+    for column, outstanding in by_actor.sum().items():
+        host = str(column).rpartition(".")[2]
+        answers = f"answered_by.{host}"
+        sums = sums_in_window(clients, warmup_s, duration_s, by="host", columns=[answers])
+        throughput_rps = float(sums[answers].sum()) / duration_s
+        if outstanding:
+            latency_s = outstanding / throughput_rps if throughput_rps else duration_s
+            rows.append((int(host), throughput_rps, 1e3 * latency_s))
+    return pd.DataFrame(sorted(rows), columns=["host", "throughput_rps", "latency_ms_mean"])
