@@ -250,12 +250,12 @@ def test_every_claim_is_listed() -> None:
 
 
 def test_every_verdict_on_a_point_is_explained() -> None:
-    assert names(read("guides/compare.md")) == list(VERDICTS)
+    assert names(read("reference/compare.md")) == list(VERDICTS)
 
 
 def test_every_main_measure_is_named() -> None:
-    guide = section(read("guides/suites.md"), "Choose what the table compares")
-    assert [each for each in MAIN_MEASURES if f"`{each}`" not in guide] == []
+    listed = section(read("reference/table.md"), "The subject and the main measure")
+    assert [each for each in MAIN_MEASURES if f"`{each}`" not in listed] == []
 
 
 # --- Metrics ------------------------------------------------------------------------------------
