@@ -184,6 +184,7 @@ SWARM: Settings = {
     "kv_get_fraction": (0.0, 0.5, 0.95),
     "reads_from": lambda config: _any_reads(config) if config.service == "kv" else "log",
     "regions": ("", "aws-2021"),
+    "lagging_replicas": ("leave_behind", "leave_behind", "wait"),
     "group_replicas": lambda config: (0, 0, 3, config.replicas) if _can_form_groups(config) else 0,
     "groups": GROUPS["groups"],
 }

@@ -283,7 +283,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         LaggingReplicas,
         Meta(
             description="a leader goes on without a follower that cannot keep up (leave_behind), "
-            "or stays within about 64 batches of it (wait)"
+            "or stays within half of execution_backlog_max batches of it (wait)"
         ),
     ] = "leave_behind"
     groups: Annotated[

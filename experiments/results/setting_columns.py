@@ -30,6 +30,8 @@ class SettingColumns(TypedDict):
     protocol: str
     protocol_options: str
     replicas: int
+    slow_hosts: str
+    lagging_replicas: str
     groups: int
     group_replicas: int
     group_leaders: str

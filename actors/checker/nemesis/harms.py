@@ -120,6 +120,14 @@ class Harms(AttackSteps):
             self._draw_links(), types, self._rng.choice((0.5, 1.0)), length_s, loses=False
         )
 
+    def _lose_everywhere(self, length_s: float) -> Harm:
+        """Lose most messages of some types between all hosts, so that their steps take long."""
+        types = types_in_use(self._system.config)
+        chosen = self._rng.sample(types, self._rng.randint(1, len(types) // 2))
+        actors = [node for host in self._hosts for node in self._system.nodes_of(host)]
+        links = "among all hosts", lambda _: set(permutations(actors, 2))
+        return self._filter(links, chosen, self._rng.choice((0.5, 0.7)), length_s, loses=True)
+
     def _silence_clients(self, length_s: float) -> Harm:
         """Hold back all requests, so that the hosts fall idle."""
         hosts = [node for host in self._hosts for node in self._system.nodes_of(host)]

@@ -50,7 +50,10 @@ class SwarmFaults(Harms):
         lengths_s = rng.choices(_LENGTHS_S, k=len(kinds))
         mix = Mix([*zip(kinds, lengths_s, strict=True)], [None, *triggers], rng.choice(_SPANS_S))
         self.faults_s = mix.span_s + WAIT_MAX_S + max(lengths_s) / 2
-        return self._faults_of(mix, rng.randint(2, FAULTS_MAX))
+        faults = [*self._faults_of(mix, rng.randint(2, FAULTS_MAX))]
+        if rng.random() < 0.5:  # A step that takes long meets many more faults.
+            faults.append(self._fault(self._lose_everywhere(self.faults_s), None, 0.0, 0.0))
+        return iter(faults)
 
     def _preset(self, *kinds: Kind, at_least: int, at_most: int) -> Iterator[Fault]:
         """Draw faults of these kinds, without triggers."""

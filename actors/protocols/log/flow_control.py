@@ -11,11 +11,8 @@ from math import inf
 from actors.protocols.log.context import Context, Part
 from actors.protocols.types import Instance
 
-LAG_BATCHES_MAX = 64
-"""The lag beyond what is under way. The authors' JPaxos and S-Paxos queue as many messages."""
-
-_REPORT_BATCHES = LAG_BATCHES_MAX // 4
-"""After so many batches a follower reports. Heartbeats alone would be too rare."""
+_REPORTS_PER_LAG = 4
+"""How often a follower reports within the lag that it may have. Heartbeats would be too rare."""
 
 
 class FlowControl(Part):
@@ -28,9 +25,12 @@ class FlowControl(Part):
         open_batches = (
             config.dissemination_window * config.replicas if orders_ids else config.window
         )
+        # By default that is 64, as many messages as the authors' JPaxos and S-Paxos queue.
+        lag_batches = config.execution_backlog_max // 2
+        self._report_batches = max(1, lag_batches // _REPORTS_PER_LAG)
         # A report is up to two round trips old: one for the decision, and one for the report.
-        self._lag_batches_max = LAG_BATCHES_MAX + 2 * open_batches
-        self._recent: deque[tuple[int, Instance]] = deque()
+        self._lag_batches_max = lag_batches + 2 * open_batches
+        self._recent: deque[tuple[int, Instance]] = deque(maxlen=self._lag_batches_max + 1)
         """For each recent instance with batches: how many were executed with it, and its end."""
         self._required: Instance = 0
         """Each follower must have executed the instances below this one."""
@@ -64,7 +64,7 @@ class FlowControl(Part):
 
     def take_due_report(self) -> bool:
         """Return whether this replica reports its progress now."""
-        is_due = self._batches >= self._reported_batches + _REPORT_BATCHES
+        is_due = self._batches >= self._reported_batches + self._report_batches
         if is_due:
             self._reported_batches = self._batches
         return is_due

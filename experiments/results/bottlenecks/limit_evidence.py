@@ -12,7 +12,7 @@ The input is the table `counters`, with periodic samples of each actor of the ru
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
@@ -271,7 +271,7 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
 
 
 def _slow_host_columns(
-    utilizations: Utilizations, hosts: "pd.Index[int]", slow_hosts: Sequence[int]
+    utilizations: Utilizations, hosts: "pd.Index[int]", slow_hosts: list[int]
 ) -> dict[str, str]:
     """Return `busiest_resource` if a slow host has one that is about as busy as any other.
 
@@ -282,12 +282,12 @@ def _slow_host_columns(
     shares = pd.DataFrame(
         {key: np.asarray(each, float) for key, each in utilizations.items()}, hosts
     )
-    of_slow = shares.reindex(slow_hosts).fillna(0.0).clip(upper=1.0)
-    host = of_slow.max(axis=1).idxmax()
-    resource = of_slow.idxmax(axis=1)[host]
-    if not BALANCE_TOLERANCE * of_slow.max().max() > min(1.0, shares.max().max()):
+    of_slow = shares.reindex(slow_hosts).fillna(0.0).to_numpy()
+    row, column = np.unravel_index(of_slow.argmax(), of_slow.shape)
+    if not BALANCE_TOLERANCE * of_slow[row, column] > min(1.0, shares.max().max()):
         return {}
-    return {"busiest_resource": Limit(Cause(resource), Place.SLOW_HOST, host=int(host)).name}
+    busiest = Limit(Cause(shares.columns[int(column)]), Place.SLOW_HOST, host=slow_hosts[row])
+    return {"busiest_resource": busiest.name}
 
 
 def _busiest_place(shares: Floats, leads: np.ndarray[Any, Any]) -> Place:

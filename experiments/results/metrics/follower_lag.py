@@ -28,7 +28,8 @@ def _by_execution(config: RunConfig, counters: pd.DataFrame) -> float:
     """Return how many fewer batches the slowest replica executed, beyond those under way."""
     replicas = counters[counters["role"] == "replica"]
     span = config.warmup_s, config.duration_s
-    executed = sums_in_window(replicas, *span, by="host", columns=["batches_executed"]).squeeze(1)
+    sums = sums_in_window(replicas, *span, by="host", columns=["batches_executed"])
+    executed = sums["batches_executed"]
     if not executed.max() > 0:
         return math.nan
     # Each open batch has the request of at least one client.

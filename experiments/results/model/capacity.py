@@ -13,7 +13,6 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache
-from operator import itemgetter
 from typing import NamedTuple
 
 import numpy as np
@@ -130,8 +129,10 @@ def capacity(config: WorkloadConfig) -> Capacity:
     hosts = usage_per_host(config)
     if not hosts:
         return Capacity(np.inf, Limit())
-    of_slow_hosts = _capacities_with_slow_hosts(config) if config.host_speeds() else ()
-    return min((_capacity_at_full_speed(config, hosts), *of_slow_hosts), key=itemgetter(0))
+    capacities = [_capacity_at_full_speed(config, hosts)]
+    if config.host_speeds():
+        capacities += _capacities_with_slow_hosts(config)
+    return min(capacities, key=lambda candidate: candidate.throughput_rps)
 
 
 def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
