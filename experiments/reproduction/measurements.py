@@ -93,6 +93,8 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The peaks."""
     cores: float = 1.0
     """The CPU quota of a host."""
+    costs_of: str = ""
+    """The name of another study, whose settings and fitted costs this one takes."""
     post_hoc: bool = False
     """Whether the fitted measurements were chosen after a miss was seen."""
     situation: Situation | None = None

@@ -50,6 +50,7 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
     folder = out or Path("results") / "validation"
     studies = sources()
     models = {study.name: fitted_settings(study) for study in studies}
+    models |= {study.name: models[study.costs_of] for study in studies if study.costs_of}
     peak_cases = {
         _case_name(study, peak.name): models[study.name] | peak.settings
         for study in studies
@@ -118,7 +119,7 @@ def _role_in_fit(study: Source, *, is_fitted: bool) -> str:
     """
     if is_fitted:
         return FITTED
-    if not study.has_fit:
+    if not (study.has_fit or study.costs_of):
         return NOTHING_FITTED
     if study.post_hoc:
         return POST_HOC
