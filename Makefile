@@ -129,6 +129,7 @@ pictures: .venv/ready ## Make the modelled results of the manual anew, and draw 
 	$(BIN)/paxoscope reproduce family --figure designs --out build/pictures/reproduction-family
 	$(BIN)/paxoscope run raft_relief --out build/pictures/raft_relief
 	$(BIN)/paxoscope run failover --set case=crash --set protocol=raft --set repeats=3 --out build/pictures/failover
+	$(BIN)/paxoscope run slow_hosts --out build/pictures/slow_hosts
 	$(BIN)/python -m docs.generator.pictures build/pictures
 
 site: .venv/ready ## The playground as a web site, in the folder site

@@ -165,7 +165,10 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _set_paused(self, target: Target, is_paused: bool) -> bool:
         if is_paused:  # If it is killed while paused, its measurements cannot be collected then.
             await self.collect(self._nodes(target))
-        return await self.lifecycle.set_paused(self._nodes(target), is_paused)
+        has_changed = await self.lifecycle.set_paused(self._nodes(target), is_paused)
+        if not is_paused:  # It may handle the calls that have waited in any order.
+            await self.slow_hosts.announce(self._nodes(target))
+        return has_changed
 
     async def _announce_pauses(self) -> None:
         """Tell modelled hosts which of their actors are paused, if that has changed."""
@@ -189,8 +192,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Restart actors; return whether they have rejoined before the load ends."""
         await self.lifecycle.create(killed)
         await self._call_running(killed, "set_link_delays", self._delays_ms)
-        if self.slow_hosts.speeds:
-            await self.slow_hosts.announce(killed)
+        await self.slow_hosts.announce(killed)
         if self._announced_as_paused:
             await self._call_running(killed, "set_paused_peers", self._announced_as_paused)
         await self.lifecycle.join_run(killed, self._now_s())
@@ -230,8 +232,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         self._delays_ms = delays_ms
         hosts = self._actors.with_role("replica", "coordinator")
         is_running = await self._call_running(hosts, "set_link_delays", delays_ms)
-        if self.slow_hosts.speeds:  # Senders must not wait for the reader of what a cut has lost.
-            await self.slow_hosts.announce(hosts)
+        await self.slow_hosts.announce(hosts)  # So that none waits for what a cut has lost.
         return is_running
 
     async def _call_running(

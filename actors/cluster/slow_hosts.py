@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
+from threading import Lock
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.errors import ClusterError
@@ -13,12 +14,13 @@ SetNodeSpeeds = Callable[[Mapping[str, Speeds]], None]
 """Changes the real limits of nodes, given by their IP addresses. Raises ClusterError."""
 
 
-def refuse_real_speeds(_: Mapping[str, Speeds]) -> None:
-    """Raise ClusterError, as for any nodes whose limits cannot be changed."""
-    raise ClusterError(
-        "real hosts can be slowed down only on a test bed; model them with a profile, or use "
-        "`sudo paxoscope testbed run --rate-mbit-s 10 -- paxoscope run SUITE`"
-    )
+def refuse_real_speeds(speeds_by_ip: Mapping[str, Speeds]) -> None:
+    """Raise ClusterError for any but full speeds, as for nodes whose limits cannot be changed."""
+    if set(speeds_by_ip.values()) - {FULL_SPEEDS}:
+        raise ClusterError(
+            "real hosts can be slowed down only on a test bed; model them with a profile, or use "
+            "`sudo paxoscope testbed run --rate-mbit-s 10 -- paxoscope run SUITE`"
+        )
 
 
 class SlowHosts:
@@ -30,7 +32,10 @@ class SlowHosts:
         """The speeds that the settings give, without faults."""
         self._is_modelled = config.is_limited
         self._group = lifecycle.group
+        self._has_changed = False
         self._set_nodes = set_nodes
+        self._changed_ips: set[str] = set()
+        self._changing_nodes = Lock()  # The thread of a cancelled change goes on.
         self._ips = {
             actor.number: member.endpoint.host
             for actor, member in self._group.members.items()
@@ -41,28 +46,35 @@ class SlowHosts:
         """Give these speeds to some hosts, and full ones to all others. Raise ClusterError."""
         if speeds == self.speeds:
             return
-        if self._is_modelled:
-            self.speeds = speeds
-        else:
+        if not self._is_modelled:
             await asyncio.to_thread(self._set_real_speeds, speeds)
+        self.speeds, self._has_changed = speeds, True
         await self.announce(self._group.with_role("replica", "coordinator"))
 
     async def announce(self, actors: Iterable[NodeId]) -> None:
-        """Tell the speeds to those of some actors that run."""
-        await self._group.call_all(self._group.running(actors), "set_speeds", self.speeds)
+        """Tell the speeds to those of some actors that run, unless all have always been full."""
+        if self._has_changed:
+            await self._group.call_all(self._group.running(actors), "set_speeds", self.speeds)
 
     def restore_nodes(self) -> None:
-        """Undo all changes of real limits, which would outlast the run."""
-        if self.speeds and not self._is_modelled:
-            self._set_real_speeds({})
+        """Undo all changes of real limits, which would outlast the run, and allow no more."""
+        with self._changing_nodes:
+            if self._changed_ips:
+                self._set_nodes(dict.fromkeys(self._changed_ips, FULL_SPEEDS))
+            self._ips = {}
 
     def _set_real_speeds(self, speeds: HostSpeeds) -> None:
-        ips = self._ips
-        changed = {ips[host]: speeds.get(host, FULL_SPEEDS) for host in {*speeds, *self.speeds}}
-        if len(set(ips.values())) < len(ips):
-            raise ClusterError(
-                f"real hosts can be slowed down only on a test bed with --hosts {len(ips)}, where "
-                "each has a node of its own; or else model them with a profile"
-            )
-        self._set_nodes(changed)
-        self.speeds = speeds
+        with self._changing_nodes:
+            ips = self._ips
+            if len(set(ips.values())) < len(ips):
+                raise ClusterError(
+                    f"real hosts can be slowed down only on a test bed with --hosts {len(ips)}, "
+                    "where each has a node of its own; or else model them with a profile"
+                )
+            changed = {
+                ip: speeds.get(host, FULL_SPEEDS)
+                for host, ip in ips.items()
+                if speeds.get(host) != self.speeds.get(host)
+            }
+            self._changed_ips.update(changed)  # Before, because the change may fail halfway.
+            self._set_nodes(changed)

@@ -133,7 +133,8 @@ class Backlogs:
         """Note that a peer has read, or lost, everything up to a position."""
         if backlog := self._by_peer.get(peer):
             backlog.read_bytes = max(backlog.read_bytes, min(position, backlog.sent_bytes))
-            self._release(peer, backlog)
+            if backlog.chunks:  # By the timer, because a paused sender sends nothing.
+                self._timer.call_at(self._timer.now(), partial(self._continue, peer, backlog))
 
     # --- Peers ---
 
@@ -231,5 +232,8 @@ class Backlogs:
 
     def _on_timer(self, peer: NodeId, backlog: _Backlog) -> None:
         backlog.has_timer = False
+        self._continue(peer, backlog)
+
+    def _continue(self, peer: NodeId, backlog: _Backlog) -> None:
         if self._by_peer.get(peer) is backlog:  # Otherwise it is lost.
             self._release(peer, backlog)

@@ -15,9 +15,10 @@ def timeout_conflict(config: WorkloadConfig) -> str:
     regions = parse(config.regions)
     pairs = combinations(range(min(config.replicas, len(regions.names))), 2)
     farthest_ms = max((regions.delay_ms(*pair) for pair in pairs), default=0.0)
+    syncs_ms = sorted(config.limits_of(host).disk_sync_ms for host in range(config.replicas))
     steps_ms = {
         "a round trip": 2 * (config.network_delay_ms + farthest_ms),
-        "a sync": config.disk_sync_ms if config.crash_model == "full" else 0.0,
+        "a sync": syncs_ms[config.majority - 1] if config.crash_model == "full" else 0.0,
     }
     steps_ms["a round trip with a sync"] = sum(steps_ms.values())
     for step, time_ms in steps_ms.items():

@@ -264,7 +264,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=201,
-            title="Replicas (count)",
+            title="Hosts (count)",
             description="number of replicas n; odd, except for a real system; tolerates "
             "(n - 1) / 2 crashes, compartmentalized fewer",
         ),

@@ -18,7 +18,6 @@ from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf, latency_distribution
 from dashboards.plots.grid import facts_of, with_printed_values
-from dashboards.plots.highest_load import has_points
 from dashboards.plots.host_load import compared_settings, read_load
 from dashboards.plots.host_service import service_by_host
 from dashboards.plots.host_usage import usage_of_hosts
@@ -373,7 +372,6 @@ _ENTRIES = (
     Entry(
         service_by_host,
         read=_reader_of_runs(_all_runs, "counters"),
-        also_suits=has_points,
         follows=_PANELS,
     ),
     Entry(latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS),

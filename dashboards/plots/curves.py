@@ -112,7 +112,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
 
 
 def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[str]) -> str:
-    """Return settings with their values as HTML, such as "n = 3, window = 10"."""
+    """Return settings with their values as HTML, such as "3 hosts, window = 10"."""
     pairs = zip(keys, values, strict=True)
     labels = [setting_labels.label(key, value, services) for key, value in pairs]
     return ", ".join(label for label in labels if label)

@@ -19,7 +19,7 @@ from dashboards.plots.layout import place_settings
 from dashboards.style import theme
 from experiments.overview import setting_words
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
-from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_hosts_of
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.variation import matching
 from experiments.results.estimates.intervals import interval
@@ -114,7 +114,8 @@ def _of_each_host(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     for run in runs_in(runs):
         samples = counters[counters["run_id"] == run["run_id"]]
         table = capacities_by_host(run, samples)
-        tables[run["run_id"]] = table.assign(is_slow=table.index.isin(slow_hosts_of(run, samples)))
+        slow_hosts = [resource.host for resource in slow_resources(run, samples)]
+        tables[run["run_id"]] = table.assign(is_slow=table.index.isin(slow_hosts))
     return pd.concat(tables)
 
 

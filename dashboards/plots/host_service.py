@@ -14,6 +14,7 @@ from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.highest_load import load_notes, place_at_highest_load, with_drawn_runs
 from dashboards.plots.layout import AUTOMATIC, Panel, View
 from dashboards.style import theme
+from experiments.errors import InputError
 from experiments.results.estimates.points import medians
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.served_clients import service_by_host as service_of_run
@@ -41,6 +42,8 @@ def service_by_host(
     """Plot the service with the most clients. A host without clients has no bar."""
     layout = place_at_highest_load(runs, view, ["clients"])
     served = served_by_run(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
+    if served.empty:
+        raise InputError("figure 'service_by_host': these runs have not counted clients by host")
     subplots = [
         subplot
         for panel in layout.panels
@@ -83,7 +86,7 @@ def _bars_of(curves: Sequence[Curve], served: pd.DataFrame) -> pd.DataFrame:
 def _subplots(panel: Panel, bars: pd.DataFrame) -> Iterator[Subplot]:
     for index, (measure, title) in enumerate(PANELS.items()):
         highest = float(bars[f"{measure}_high"].max()) if len(bars) else 1.0
-        x = theme.linear_axis(title, theme.SI_TICKS) | {"range": [0, ROOM_FOR_LABELS * highest]}
+        x = theme.linear_axis(title, theme.PLAIN_TICKS) | {"range": [0, ROOM_FOR_LABELS * highest]}
         y = theme.categories(bars["group"]) | {"range": [len(bars) - 0.5, -0.5]}
         column, name = len(PANELS) * panel.column + index, f"{panel.row} {panel.column}"
         yield Subplot(panel.row, column, panel.labels, [*_traces(bars, measure)], x, y, "", name)

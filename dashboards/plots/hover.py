@@ -29,7 +29,7 @@ def hover_text(name: str, row: Point, further: Mapping[str, str] = {}) -> str:
     It lists the results, then the lines in `further`, then the settings that are not default.
     """
     facts = {
-        "Replicas": f"{row['replicas']}",
+        "Hosts": f"{row['replicas']}",
         "Clients": f"{row['clients']:,.0f}",
         "Throughput": theme.measured(row, "throughput_rps", "requests/s"),
         **_size_facts(row),

@@ -175,8 +175,8 @@ def _look(percentile: str) -> dict[str, Any]:
     "Latency without load",
     "The load is so low that no request queues, so the latency consists of message delays and "
     "processing time. A percentage compares a protocol with JPaxos, for the same number of "
-    "replicas and the same receivers of phase 2b messages.",
-    caption="Mean latency without load, by the number of replicas and the receivers of phase 2b "
+    "hosts and the same receivers of phase 2b messages.",
+    caption="Mean latency without load, by the number of hosts and the receivers of phase 2b "
     "messages. Percentages are relative to JPaxos.",
 )
 def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:

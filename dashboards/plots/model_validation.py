@@ -85,7 +85,7 @@ def _compares_backends(points: pd.DataFrame) -> bool:
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot the capacity, and the throughput in virtual and real time, by protocol and replicas."""
     rows = validation_bars(points)
-    rows["group"] = rows["protocol"].map(theme.label) + rows["replicas"].map(", n = {}".format)
+    rows["group"] = rows["protocol"].map(theme.label) + rows["replicas"].map(", {} hosts".format)
     rows["number"] = [_bar_text(row) for row in rows.to_dict("records")]
     top = float(np.nanmax(rows[list(_RATES)].to_numpy(np.float64), initial=1.0))
     figure = theme.figure(
@@ -142,7 +142,7 @@ SHIPPED_SHARE = 0.1
 
 _PREDICTED = "spaxos"
 """The protocol whose throughput depends on that share, and is drawn as a band."""
-_ORIGINS = {"jpaxos": "fitted at n = 3", "spaxos": "predicted", "multipaxos": "predicted"}
+_ORIGINS = {"jpaxos": "fitted at 3 hosts", "spaxos": "predicted", "multipaxos": "predicted"}
 """How the model arrives at the throughput of each protocol, for the legend."""
 _BAND_OPACITY = 0.18
 _SPLIT_OPACITY = 0.6
@@ -168,7 +168,7 @@ def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
     "The CPU time of a request at the leader is fitted, and the share of execution in it is "
     "assumed. The band shows the throughput of S-Paxos for all tested shares. Dotted lines are "
     "single shares, and the solid line is that of the host profile.",
-    caption="Throughput against the number of replicas, for several assumed shares of execution "
+    caption="Throughput against the number of hosts, for several assumed shares of execution "
     "in the CPU time of a request.",
 )
 def calibration(points: pd.DataFrame) -> go.Figure:

@@ -33,7 +33,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Throughput against the number of replicas",
+    "Throughput against the number of hosts",
     "A flat line means that a protocol keeps its throughput as hosts are added.",
     suits=_has_several_replicas,
 )

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from dashboards.style.phrases import count
-from experiments.overview.setting_words import sized_item
+from experiments.overview.setting_words import phrase, sized_item
 from experiments.results.estimates.points import CHOSEN
 from experiments.results.estimates.variants import variant_of
 from experiments.results.rows import RunOrPoint, cell
@@ -21,7 +21,7 @@ from experiments.suite.run_config import DECLARED, IMPLIED, format_value
 
 _SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]
 
-_SHORT_NAMES = {"replicas": "n", "batch_bytes_max": "batch size"}
+_SHORT_NAMES = {"batch_bytes_max": "batch size"}
 """What labels call these settings. Most others keep their names."""
 
 _UNITS = {"request_bytes": "bytes", "batch_bytes_max": "bytes"}
@@ -34,7 +34,7 @@ def title(key: str) -> str:
 
 
 def label(key: str, value: object, services: Iterable[str] = ()) -> str:
-    """Return a setting with its value as HTML for figures, such as "n = 3".
+    """Return a setting with its value as HTML for figures, such as "window = 4".
 
     The name is left out if the value is clear without it. `services` are those of the runs, and
     decide whether `request_bytes` is called a request size or a record size.
@@ -45,8 +45,8 @@ def label(key: str, value: object, services: Iterable[str] = ()) -> str:
         return figure_text(str(value)) or "default options"
     if key == "own_files":
         return figure_text(str(value))
-    if key == "tuned":
-        return "tuned for the peak" if value else "as set"
+    if key in {"replicas", "tuned"}:
+        return figure_text(phrase(key, value))
     if key == "arrival_rate_rps":
         load = format_html(key, value)
         return f"{load} offered" if value else load
@@ -91,12 +91,12 @@ def repeat_name(number: int) -> str:
 
 
 def point_name(run: RunOrPoint) -> str:
-    """Return the protocol, the number of replicas and the load of a run, as plain text."""
+    """Return the protocol, the number of hosts and the load of a run, as plain text."""
     if run["arrival_rate_rps"]:
         load = label("arrival_rate_rps", run["arrival_rate_rps"])
     else:
         load = count([run["clients"]], "client")
-    return f"{protocol_name(variant_of(run))}, n = {run['replicas']}, {load}"
+    return f"{protocol_name(variant_of(run))}, {phrase('replicas', run['replicas'])}, {load}"
 
 
 def non_default_settings(row: RunOrPoint) -> dict[str, str]:

@@ -25,6 +25,15 @@ def store(folder: Path) -> None:
     image_files.save({"reproduction.png": peaks, "failover.png": failover})
     with_panels = {"designs.png": designs, "raft_relief.png": relief}
     image_files.save(with_panels, _WIDTH_OF_PANELS_CM)
+    store_slow_hosts(folder)
+
+
+def store_slow_hosts(folder: Path) -> None:
+    """Replace the pictures of the suite `slow_hosts`."""
+    results = paxoscope.load(folder / "slow_hosts")
+    image_files.save({"slow_hosts.png": results.figure("throughput")}, _WIDTH_OF_PANELS_CM)
+    starving = {"case": "shared dissemination", "slow_hosts": "follower link 25%"}
+    image_files.save({"service_by_host.png": results.figure("service_by_host", where=starving)})
 
 
 if __name__ == "__main__":

@@ -63,6 +63,8 @@ def _describe_events(events: Sequence[Event]) -> Iterator[str]:
                 is_named_by_number = isinstance(target.who, int)
         if len(group) > 1:
             clause = _describe_cuts([event.action for event in group])
+        elif first.action.verb == "heal" and any(event.action.slowdown for event in events):
+            clause = "all hosts and links were restored"
         else:
             clause = _describe_action(first.action, subject)
         yield f"{clause} {_describe_time(first, previous)}"

@@ -18,6 +18,8 @@ The column `limited_by` names what limited a run.
 
 from collections.abc import Mapping
 
+import pandas as pd
+
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.rule import LIMITING_SETTING, AdvisedSetting, Change, Highest, Rule
 from experiments.analysis.run_facts import SAMPLES_MIN
@@ -145,6 +147,13 @@ _ABOUT_FAULTS = {
     ),
 }
 
+
+def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> "pd.Series[bool]":
+    """Return in which runs a replica of a protocol with this setting fell behind."""
+    has_setting = (runs["lagging_replicas"] == lagging_replicas) & ~are_real(runs)
+    return has_setting & (runs["limited_by"] == Cause.LAGGING_FOLLOWER)
+
+
 _ABOUT_THE_MEASUREMENT = {
     "lagging-follower": Rule(
         condition="A follower of a real system fell ever further behind, so the column "
@@ -157,12 +166,21 @@ _ABOUT_THE_MEASUREMENT = {
         concerns=("throughput",),
     ),
     "not-sustainable": Rule(
-        condition="A replica of a protocol fell ever further behind, so the column `limited_by` is "
-        "`lagging follower`.",
-        finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & ~are_real(runs),
-        words="A replica executed {follower_lag_share:.0%} less than the others, so it fell ever "
-        "further behind. This throughput cannot be sustained, so it does not count as a peak",
+        condition="A protocol left a replica behind, so the column `limited_by` is `lagging "
+        "follower`.",
+        finds=lambda runs: _lags_with(runs, "leave_behind"),
+        words="A replica fell ever further behind. This throughput is that of the others, and "
+        "cannot be sustained",
         settings=(AdvisedSetting("lagging_replicas", "wait", "Wait for it with {option}."),),
+        concerns=("throughput",),
+    ),
+    "growing-lag": Rule(
+        condition="A protocol waits for lagging replicas, but one had not reached its greatest lag "
+        "when the window began.",
+        finds=lambda runs: _lags_with(runs, "wait"),
+        words="A replica was still falling behind, so the throughput is higher than it will be",
+        remedy="Lengthen the warm-up with --set warmup_s=SECONDS.",
+        remedy_sets={"warmup_s": None},
         concerns=("throughput",),
     ),
     "starved-clients": Rule(

@@ -11,19 +11,19 @@ from experiments.testbed.network import Limits
 
 
 def set_node_speeds(speeds_by_ip: Mapping[str, Speeds]) -> None:
-    """Give hosts of a test bed a share of its limits. Raise ClusterError before changing any."""
+    """Give hosts of a test bed a share of its limits. Raise ClusterError."""
     try:
         changes = []
         for ip, speeds in speeds_by_ip.items():
-            if (found := testbed.host_at(ip)) is None:
-                return refuse_real_speeds(speeds_by_ip)
-            bed, host = found
-            changes.append((bed, host, _slowed(bed.limits, speeds)))
+            if found := testbed.host_at(ip):
+                bed, host = found
+                changes.append((bed, host, _slowed(bed.limits, speeds)))
+            else:
+                refuse_real_speeds({ip: speeds})
         for bed, host, limits in changes:
             bed.limit_host(host, limits)
     except (InputError, RunFailed) as error:
         raise ClusterError(f"a host cannot be slowed down: {error}") from error
-    return None
 
 
 def _slowed(limits: Limits, speeds: Speeds) -> Limits:

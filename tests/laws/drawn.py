@@ -63,6 +63,7 @@ _TEXTS = {
     "case": ("other",),
     "faults": FAULTS,
     "hosts_down": ("0", "1"),
+    "slow_hosts": ("1 link 50%", "1 cpu 50%"),
 }
 """Values of the settings that are free text."""
 

@@ -348,7 +348,8 @@ class Router:
     def outstanding_by_host(self) -> Counter[ReplicaId]:
         """Return how many clients wait for each host, by its number in the whole system."""
         hosts = np.where(self._requests.is_read, self._read_host, self._ordering_host)
-        counts = np.bincount(hosts[self._waits_for_group]).tolist()
+        awaited = hosts[self._waits_for_group]
+        counts = np.bincount(awaited[awaited >= 0]).tolist()  # A lost request is at no host.
         return Counter(dict(zip(self._hosts, counts, strict=False)))
 
     def _is_in_group(self) -> NDArray[np.bool_]:

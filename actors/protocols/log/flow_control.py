@@ -16,15 +16,15 @@ _REPORTS_PER_LAG = 4
 
 
 class FlowControl(Part):
-    """Knows whether a leader must wait, and when a follower must report."""
+    """Knows whether a leader must wait, and when a follower must report.
 
-    def __init__(self, context: Context, *, orders_ids: bool) -> None:
+    In Mencius, each replica is both. `open_batches` may be under way in the whole system.
+    """
+
+    def __init__(self, context: Context, open_batches: int) -> None:
         super().__init__(context)
         config = context.config
         self.is_on = config.lagging_replicas == "wait"
-        open_batches = (
-            config.dissemination_window * config.replicas if orders_ids else config.window
-        )
         # By default that is 64, as many messages as the authors' JPaxos and S-Paxos queue.
         lag_batches = config.execution_backlog_max // 2
         self._report_batches = max(1, lag_batches // _REPORTS_PER_LAG)

@@ -99,7 +99,10 @@ class LeaderLog(Learner):
         self.can_split_votes = self._leadership.can_split_votes
         self._lease = self._leadership.lease
         self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
-        self._flow_control = FlowControl(context, orders_ids=payloads is not None)
+        disseminated = config.dissemination_window * config.replicas
+        self._flow_control = FlowControl(
+            context, config.window if payloads is None else disseminated
+        )
         self._answers_reads = config.reads_from != "log"
         self._preferred_leader: PreferredLeader | None = None
         self._transferred_view: View | None = None

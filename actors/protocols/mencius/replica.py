@@ -103,14 +103,14 @@ class MenciusReplica:
         owner = self.shared.owner
         for value in owner.take_lost():
             self._batcher.add(self._sessions.select_pending(RequestBatch.decode(value)), self._now)
-        for batch in self._sessions.due_batches(lambda: owner.can_suggest, self._now):
+        for batch in self._sessions.due_batches(lambda: self.shared.can_suggest, self._now):
             owner.suggest(batch.encode(), self._now)
 
     def _execute(self) -> None:
         for instance, value in self.shared.take_decided():
             if value != NO_OP:
                 self._sessions.send_replies(self.executor.execute(value))
-            self.shared.executed = instance + 1
+            self.shared.mark_executed(instance)
 
     # --- State ---
 

@@ -3,8 +3,8 @@
 `Mencius` suggests and skips, `LostOwners` decides which owners are lost, and `Revocation` fills
 their instances. The base class `Learner` adds snapshots and catch-up.
 
-A replica calls `owner.suggest` while `owner.can_suggest`, and executes the values from
-`take_decided`.
+A replica calls `owner.suggest` while `can_suggest`, executes the values from `take_decided`, and
+calls `mark_executed`.
 
 The journal does not repeat decided values: after a restart, a decided instance holds the value that
 this replica has accepted there, or else the no-op. The journal has a `LearnRecord` for each
@@ -25,6 +25,7 @@ from actors.protocols.log.durable_state import (
     SkipRecord,
 )
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
+from actors.protocols.log.flow_control import FlowControl
 from actors.protocols.log.learner import Learner
 from actors.protocols.log.peers import Peers
 from actors.protocols.mencius.lost_owners import LostOwners
@@ -69,6 +70,7 @@ class MenciusLog(Learner):
         """This replica as the owner of its instances."""
         self.revocation = Revocation(context, self.log)
         self.lost_owners = LostOwners(context, self)
+        self._flow_control = FlowControl(context, config.window * config.replicas)
         self._stored_undecided: Instance = 0  # The journal has the decisions below it.
         self._reported_undecided: Instance = 0  # The first undecided one at the last heartbeat.
         self._handlers |= {
@@ -101,6 +103,19 @@ class MenciusLog(Learner):
         self.lost_owners.start(now)
         self.owner.start(now)
 
+    @property
+    def can_suggest(self) -> bool:
+        """Whether this replica's window has a free slot, and it waits for no other replica."""
+        if self._flow_control.is_on and self._flow_control.must_wait:
+            return False
+        return self.owner.can_suggest
+
+    def mark_executed(self, instance: Instance) -> None:
+        """Record that this replica has executed all instances up to `instance`."""
+        self.executed = instance + 1
+        if self._flow_control.is_on:
+            self._flow_control.record_executed(self.executed, self._executor.batches)
+
     def suspect_owner(self, now: float) -> None:
         """Revoke the next other owner that the log waits for, as if it had timed out."""
         if self._others:
@@ -116,6 +131,8 @@ class MenciusLog(Learner):
         elif self.log.first_undecided > self._stored_undecided:
             self._store_decisions()
         self._stored_undecided = self.log.first_undecided
+        if self._flow_control.is_on and self._flow_control.take_due_report():
+            self.lost_owners.check(now, is_heartbeat=True)
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of decisions, skips, revocations and transferred snapshots."""
@@ -144,6 +161,7 @@ class MenciusLog(Learner):
         self._truncate()
         self.log.drop_decided_ranges()
         self.lost_owners.on_heartbeat(now)
+        self._flow_control.read_reports(now)
         undecided = self.log.first_undecided
         if undecided < min(self.log.end, self._reported_undecided + len(self.peers)):
             self.owner.repeat_no_ops(self._others)  # The log has not advanced by a whole turn.
@@ -153,6 +171,7 @@ class MenciusLog(Learner):
         self.catch_up.record_peer_progress(sender, message.undecided, now)
         self._record_progress(sender, message)
         self.lost_owners.on_alive(sender, message, now)
+        self._flow_control.read_reports(now)
 
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float

@@ -45,7 +45,7 @@ _ABOUT_LISTS = (
 
 _SHORT_DESCRIPTIONS = {
     "protocol": "What to compare",
-    "replicas": "Number of replicas, such as 3, 5, 7",
+    "replicas": "Number of hosts, such as 3, 5, 7",
     "profile": "Modelled links and CPU, by name",
     "backend": "Simulate the hosts, or run them as Ray actors",
     "request_bytes": "Payload of a request, such as 100 B, 4 kB",

@@ -31,7 +31,7 @@ _PHRASES = {
     "cut": "{} cut off",
     "slow": "{} slowed down",
     "limit": "{} slowed down",
-    "heal": "network healed",
+    "heal": "healed",
     "view": "{} leads",
     "recovered": "{} rejoins",
 }

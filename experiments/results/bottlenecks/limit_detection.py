@@ -180,6 +180,11 @@ def _got_offered_rate(run: Run, config: RunConfig) -> bool:
 
 
 def _has_left_a_follower(run: Run) -> bool:
+    if run["slow_hosts"] and math.isnan(run["follower_lag_share"]):
+        # Hosts in different groups cannot be compared. But none keeps up beyond the capacity.
+        _, window_s = measured_window(run)
+        sustained_rps = run["throughput_rps"] - run["in_flight"] / window_s
+        return sustained_rps > (1 + FOLLOWER_LAG_SHARE_MAX) * run["capacity_rps"]
     # The lag of a real system is by traffic, and one of its hosts may have one more client.
     one_client_share = 1 / run["clients"] if is_real(run) else 0.0
     return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share

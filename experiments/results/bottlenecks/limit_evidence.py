@@ -12,7 +12,7 @@ The input is the table `counters`, with periodic samples of each actor of the ru
 """
 
 import math
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -25,7 +25,7 @@ from actors.protocols.registry import PROTOCOLS
 from experiments.errors import InputError
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, capacities, is_real
 from experiments.results.bottlenecks.limits import LINKS, RESOURCES, Cause, Limit, Place
-from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_hosts_of
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.estimates.precision import Floats
 from experiments.results.metrics.host_usage import USAGE, usage_by_host
@@ -104,7 +104,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
     return {
         **_busiest_resource_columns(utilizations, hosts["leads"]),
-        **_slow_host_columns(utilizations, hosts.index, slow_hosts_of(run, counters)),
+        **_slow_host_columns(utilizations, hosts.index, slow_resources(run, counters)),
         **_batch_columns(config, run, by_actor, in_window(counters, *span)),
         "machine_share": float(np.fmax(own_share, _shared_cores_share(config, run, nodes))),
         "client_link_share": client_link_share,
@@ -271,23 +271,22 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
 
 
 def _slow_host_columns(
-    utilizations: Utilizations, hosts: "pd.Index[int]", slow_hosts: list[int]
+    utilizations: Utilizations, hosts: "pd.Index[int]", slow: Sequence[Limit]
 ) -> dict[str, str]:
-    """Return `busiest_resource` if a slow host has one that is about as busy as any other.
+    """Return `busiest_resource` if one of the `slow` ones is about as busy as any other.
 
     Senders fill their own links with what a slow host leaves them, so these are not the cause.
     """
-    if not slow_hosts:
+    if not slow:
         return {}
-    shares = pd.DataFrame(
-        {key: np.asarray(each, float) for key, each in utilizations.items()}, hosts
-    )
-    of_slow = shares.reindex(slow_hosts).fillna(0.0).to_numpy()
-    row, column = np.unravel_index(of_slow.argmax(), of_slow.shape)
-    if not BALANCE_TOLERANCE * of_slow[row, column] > min(1.0, shares.max().max()):
-        return {}
-    busiest = Limit(Cause(shares.columns[int(column)]), Place.SLOW_HOST, host=slow_hosts[row])
-    return {"busiest_resource": busiest.name}
+    shares = {
+        Limit(resource, Place.SLOW_HOST, host=host): share
+        for resource, by_host in utilizations.items()
+        for host, share in zip(hosts, np.nan_to_num(np.asarray(by_host, float)), strict=True)
+    }
+    busiest = max(slow, key=lambda resource: shares.get(resource, 0.0))
+    is_as_busy = BALANCE_TOLERANCE * shares.get(busiest, 0.0) > min(1.0, max(shares.values()))
+    return {"busiest_resource": busiest.name} if is_as_busy else {}
 
 
 def _busiest_place(shares: Floats, leads: np.ndarray[Any, Any]) -> Place:

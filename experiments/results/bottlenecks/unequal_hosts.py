@@ -7,10 +7,12 @@ host that something else than the setting `slow_hosts` has slowed down counts, t
 import pandas as pd
 from msgspec.structs import asdict
 
+from actors.protocols.speeds import HostSpeeds, Speeds
 from experiments.results.bottlenecks.host_resources import capacities
+from experiments.results.bottlenecks.limits import Limit, Place
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.metrics.measurement_window import in_window, measured_window
-from experiments.results.model.capacity import BALANCE_TOLERANCE
+from experiments.results.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
 from experiments.results.rows import Run, as_run
 from experiments.suite.run_config import config_of
 
@@ -28,13 +30,26 @@ def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
     )
 
 
-def slow_hosts_of(run: Run, counters: pd.DataFrame) -> list[int]:
-    """Return the hosts of a run that had less than others throughout."""
+def slow_resources(run: Run, counters: pd.DataFrame) -> list[Limit]:
+    """Return each resource of a host that had less of it than other hosts throughout."""
     config = config_of(run)
-    if config.is_limited:
-        return sorted(config.host_speeds())
+    speeds = config.host_speeds() if config.is_limited else _measured_speeds(run, counters)
+    return [
+        Limit(resource, Place.SLOW_HOST, host=host)
+        for host in sorted(speeds)
+        for resource, name in SPEED_OF_RESOURCE.items()
+        if getattr(speeds[host], name) < 1
+    ]
+
+
+def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
+    """Return the speeds of real hosts beside the fastest. One that is nearly as fast has 1."""
     limits = _measured_limits(run, counters)
-    return limits.index[(BALANCE_TOLERANCE * limits < limits.max()).any(axis=1)].tolist()
+    shares = limits / limits.max()
+    shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
+    return dict(
+        zip(shares.index, map(Speeds, shares["host_cores"], shares["link_mbit_s"]), strict=True)
+    )
 
 
 def _measured_limits(run: Run, counters: pd.DataFrame) -> pd.DataFrame:

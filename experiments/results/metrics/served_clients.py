@@ -20,6 +20,8 @@ STARVED_FACTOR = 3
 STARVED_SHARE_MAX = 0.05
 """With a higher `starved_share`, the percentiles of a run mislead."""
 
+_OUTSTANDING, _ANSWERS = "outstanding_at.", "answered_by."
+
 
 def starved_share(
     latency: pd.DataFrame, warmup_s: float, duration_s: float, p99_ms: float, in_flight: float
@@ -45,19 +47,26 @@ def starved_share(
 def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
     """Return host, throughput_rps and latency_ms_mean of each host for which clients have waited.
 
-    The latency is by Little's law, so it includes the requests that got no reply in the window. If
-    there was none at all, it is the length of the window. Earlier releases did not count these.
+    The latency is by Little's law, so it includes the requests that got no reply in the window. It
+    is at most the time since the load began. Earlier releases did not count these.
     """
     clients = counters[counters["host"] < 0]
-    waiting = in_window(clients, warmup_s, duration_s).filter(regex=r"^outstanding_at\.\d+$")
-    by_actor = waiting.fillna(0.0).groupby(clients["actor"]).mean()
-    rows = []
-    for column, outstanding in by_actor.sum().items():
-        host = str(column).rpartition(".")[2]
-        answers = f"answered_by.{host}"
-        sums = sums_in_window(clients, warmup_s, duration_s, by="host", columns=[answers])
-        throughput_rps = float(sums[answers].sum()) / duration_s
-        if outstanding:
-            latency_s = outstanding / throughput_rps if throughput_rps else duration_s
-            rows.append((int(host), throughput_rps, 1e3 * latency_s))
-    return pd.DataFrame(sorted(rows), columns=["host", "throughput_rps", "latency_ms_mean"])
+    samples = in_window(clients, warmup_s, duration_s).filter(like=_OUTSTANDING).fillna(0.0)
+    waiting = _by_host(samples.groupby(clients["actor"]).mean().sum())
+    waiting = waiting[waiting > 0]
+    columns = clients.filter(like=_ANSWERS).columns
+    sums = sums_in_window(clients, warmup_s, duration_s, by="host", columns=columns)
+    all_answers = _by_host(sums.sum())
+    answers = all_answers.reindex(waiting.index, fill_value=0.0)
+    if len(waiting):  # In some protocols, hosts that nobody has asked reply for the leader.
+        answers[waiting.idxmax()] += all_answers.sum() - answers.sum()
+    throughput_rps = answers / duration_s
+    latency_s = (waiting / throughput_rps).clip(upper=warmup_s + duration_s)
+    served = {"throughput_rps": throughput_rps, "latency_ms_mean": 1e3 * latency_s}
+    return pd.DataFrame(served).rename_axis("host").reset_index()
+
+
+def _by_host(by_column: "pd.Series[float]") -> "pd.Series[float]":
+    """Return values by the host whose number ends the name of their column."""
+    hosts = [int(str(column).rpartition(".")[2]) for column in by_column.index]
+    return by_column.set_axis(pd.Index(hosts, int)).sort_index()

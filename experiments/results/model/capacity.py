@@ -77,12 +77,13 @@ class Capacity(NamedTuple):
         return f"{resource} of {host}"
 
 
-_SPEED_OF_RESOURCE = {
+SPEED_OF_RESOURCE = {
     Cause.UPLINK: "link",
     Cause.DOWNLINK: "link",
     Cause.CPU: "cpu",
     Cause.DISK: "disk",
 }
+"""The field of `Speeds` that each resource follows."""
 _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 
@@ -144,7 +145,7 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
     speeds = [config.host_speeds().get(host, FULL_SPEEDS) for host in range(config.replicas)]
-    for resource, name in _SPEED_OF_RESOURCE.items():
+    for resource, name in SPEED_OF_RESOURCE.items():
         shares = [getattr(each, name) for each in speeds]
         for host, share in enumerate(shares):
             if share < 1:

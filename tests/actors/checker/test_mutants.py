@@ -89,8 +89,6 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
 @pytest.mark.timeout(4 * HUNT_S)  # That is CPU time, and other tests share the cores.
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:
-    if mutant.name == "response-of-former-life":
-        pytest.xfail("the general generator misses it, as docs/internals/checker.md says")
     assert find_failing_seed(mutant) is not None
 
 

@@ -24,9 +24,12 @@ from actors.operating_system import physical_cores
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
-from experiments.errors import Terminated
+from experiments.errors import RunFailed, Terminated
+from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.signals import signals_as_exceptions
+from experiments.runner.sweep import limit_of
+from experiments.suite.run_config import RunConfig
 from tests.support.on_ray import assert_nothing_is_left, in_event_loop, processes
 from tests.support.safety import assert_safe
 
@@ -158,6 +161,21 @@ def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: Ray
     until_resume = leader["time_s"] < resumed_s - 2 * BIN_S
     assert modelled[until_resume].sum() < 0.85 * proposed[until_resume].sum()
     assert modelled.sum() == pytest.approx(leader["network_bytes_out"].sum(), rel=0.05)
+
+
+@pytest.mark.long
+def test_a_modelled_leader_gives_the_others_what_a_slow_host_cannot_take(live: RayBackend) -> None:
+    links = {"egress_mbit_s": 8.0, "ingress_mbit_s": 8.0, "slow_hosts": "1 link 25%"}
+    load = {"request_bytes": 4000, "clients": 16, "batch_bytes_max": 8192, "window": 4}
+    config = RunConfig(**links, **load, warmup_s=1.0, duration_s=2.0, client_timeout_ms=30_000.0)
+    run = limit_of(config, live.run(config))
+    assert run["throughput_rps"] == pytest.approx(0.75 * 250, rel=0.1)
+    assert limit_name(run) == "lagging follower, host 1"
+
+
+def test_real_hosts_that_cannot_be_slowed_down_fail_their_run(live: RayBackend) -> None:
+    with pytest.raises(RunFailed, match="test bed"):
+        live.run(RunConfig(slow_hosts="1 link 25%"))
 
 
 @pytest.mark.long

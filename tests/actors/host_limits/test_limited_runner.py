@@ -4,16 +4,18 @@ import asyncio
 from collections.abc import Sequence
 from types import SimpleNamespace
 
+import msgspec
 import pytest
 
 from actors.host_limits.actor_limits import ActorLimits
-from actors.host_limits.backlogs import SOCKET_BUFFER_BYTES
+from actors.host_limits.backlogs import SOCKET_BUFFER_BYTES, UNREAD_BYTES_MAX
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import CHUNK_BYTES, PACKET_BYTES, HostResources
 from actors.protocols.config import Config
-from actors.protocols.messages import Accept, Alive, Message, Replies, Requests
+from actors.protocols.messages import Accept, Alive, Message, ReadMark, Replies, Requests
 from actors.protocols.node import Effect
 from actors.protocols.spaxos.messages import BatchPayload
+from actors.protocols.speeds import Speeds
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
@@ -43,7 +45,7 @@ class Recorder:
     def reaches(self, peer: NodeId) -> bool:
         return peer not in self.unreached
 
-    def send(self, to: NodeId, encoded: Sequence[bytes], *, apart: bool) -> None:
+    def send(self, to: NodeId, encoded: Sequence[bytes], *, apart: bool = False) -> None:
         self.sent += [(to, each) for each in encoded]
         self.apart.append(apart)
 
@@ -489,3 +491,29 @@ def test_delays_beyond_the_modelled_time_are_counted() -> None:
 
 def test_the_counts_include_those_of_the_transport() -> None:
     assert Rig().limited.counts()["frames_dropped"] == 3
+
+
+def test_a_sender_waits_until_a_slow_host_has_read_what_it_has_sent() -> None:
+    rig = Rig()
+    rig.limited.set_speeds({PEER.number: Speeds(link=0.25)})
+    payload = encode(BatchPayload(0, 1, bytes(UNREAD_BYTES_MAX)))
+    for _ in range(5):
+        rig.send(PEER, payload)
+    rig.clock.run(1.0)
+    sent = [message for _, message in rig.network.sent]
+    assert 1 <= sent.count(payload) <= 2
+    mark = msgspec.msgpack.decode(sent[-1], type=ReadMark)
+    rig.receive(PEER, ReadMark(mark.position, is_returned=True))
+    rig.clock.run(2.0)
+    assert len(sent) < len(rig.network.sent) < 2 * 5
+    assert not rig.delivered
+
+
+def test_a_mark_returns_when_the_messages_before_it_are_read() -> None:
+    rig = Rig()
+    rig.limited.set_speeds({ME.number: Speeds(link=0.25)})
+    rig.clock.run(1.0)
+    rig.receive(PEER, BatchPayload(0, 1, bytes(10_000)), ReadMark(7.0))
+    assert rig.sent_at() == pytest.approx(1.03, abs=1e-3)  # A quarter came during the sending.
+    assert len(rig.delivered) == 1
+    assert rig.network.sent == [(PEER, encode(ReadMark(7.0, is_returned=True)))]

@@ -1,5 +1,6 @@
 """Runs, jobs and faults on a Ray cluster of several hosts on one machine."""
 
+import subprocess
 import sys
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -93,6 +94,34 @@ def test_spaxos_needs_less_of_the_network_of_its_leader(bed: Testbed, tmp_path: 
     # Unlike throughput, the cost of a request does not depend on the load of this machine.
     sent_per_request = sent_mbit_s / rows["throughput_rps"]
     assert sent_per_request["jpaxos"] > 2 * sent_per_request["spaxos"]
+
+
+def test_a_slow_host_gets_a_slower_link_for_its_run(bed: Testbed, tmp_path: Path) -> None:
+    slow = "slow_hosts=leader link 10%", "protocol=jpaxos", "clients=16"
+    with _sweep(bed, tmp_path, *slow) as sweep:
+        run = sweep.rows().loc["jpaxos"]
+    assert run["busiest_resource"] == "uplink of host 0"
+    assert run["network_mbit_s_out_leader_host"] == pytest.approx(LIMITS.rate_mbit_s / 10, rel=0.15)
+    assert run["link_mbit_s"] == LIMITS.rate_mbit_s
+    assert _shaped_rates_mbit_s(bed) == [LIMITS.rate_mbit_s] * 3
+
+
+@pytest.mark.long
+def test_the_fault_limit_changes_a_real_quota_until_the_heal(bed: Testbed, tmp_path: Path) -> None:
+    faults = "faults=0.5 limit host 1 cpu to 50%; 0.5 limit host 1 link to 50%; 1.5 heal"
+    with _sweep(bed, tmp_path, faults, "protocol=jpaxos", LIGHT) as sweep:
+        assert set(sweep.rows()["outcome"]) == {"ok"}
+    counters = store.counters(sweep.out)
+    limits = counters[counters["host"] == 1].sort_values("time_s")[["host_cores", "link_mbit_s"]]
+    full = [LIMITS.cores, LIMITS.rate_mbit_s]
+    assert limits.iloc[0].tolist() == limits.iloc[-1].tolist() == full
+    assert (2 * limits.min()).tolist() == full
+
+
+def _shaped_rates_mbit_s(bed: Testbed) -> list[float]:
+    script = "from actors.operating_system import shaped_rate_mbit_s as rate; print(rate('eth0'))"
+    commands = (bed.network.command(host, [sys.executable, "-c", script]) for host in bed.hosts)
+    return [float(subprocess.check_output(command)) for command in commands]
 
 
 TWO_LIMITS = """

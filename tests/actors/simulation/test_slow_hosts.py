@@ -1,0 +1,111 @@
+"""Slow hosts in the simulator, against arithmetic.
+
+A link carries 1,000 requests/s, so a leader of three hosts serves 500.
+"""
+
+import pytest
+
+from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.metrics.measurement_window import replies_by_bin
+from experiments.results.metrics.served_clients import service_by_host
+from experiments.runner.simulated.simulated_backend import simulate
+from tests.laws.drawn import PATIENT, row
+from tests.support.simulated import point
+
+LINKS = {"egress_mbit_s": 32.2, "ingress_mbit_s": 32.2, "network_delay_ms": 0.1}
+LOAD = {"request_bytes": 4000, "clients": 48, "window": 4, "dissemination_window": 2}
+LOAD |= {"batch_bytes_max": 16_500, "dissemination_batch_bytes_max": 16_500}
+RUN = LINKS | LOAD | PATIENT | {"warmup_s": 1.5, "duration_s": 2, "execution_backlog_max": 16}
+SLOW = {"slow_hosts": "follower link 25%"}
+WAIT = {"lagging_replicas": "wait"}
+
+
+@pytest.mark.sampled(every=2, first=1)
+@pytest.mark.parametrize(
+    ("settings", "expected_rps", "limit"),
+    [
+        (WAIT, 500, "uplink of the leader"),
+        # The other follower gets the three quarters of the uplink that the slow one cannot take.
+        (SLOW, 750, "lagging follower, host 1"),
+        (SLOW | WAIT, 250, "downlink of host 1"),
+        (SLOW | WAIT | {"protocol": "raft"}, 250, "downlink of host 1"),
+        (SLOW | WAIT | {"protocol": "spaxos"}, 250, "downlink of host 1"),
+        (SLOW | WAIT | {"protocol": "mencius", "window": 2}, 250, "downlink of host 1"),
+        ({"slow_hosts": "leader link 50%"}, 250, "uplink of host 0"),
+    ],
+)
+def test_a_slow_link_allows_what_it_can_carry(settings, expected_rps: float, limit: str) -> None:
+    run = row(point(**RUN | settings))
+    one_round_rps = RUN["clients"] / RUN["duration_s"]  # These may have been sent before.
+    assert run["throughput_rps"] == pytest.approx(expected_rps, abs=one_round_rps)
+    assert (limit_name(run), run["safety"]) == (limit, "ok")
+    assert run["capacity_rps"] == pytest.approx(
+        min(expected_rps, 250 if "host " in limit else 500), rel=0.03
+    )
+
+
+@pytest.mark.parametrize(
+    ("resource", "limits"),
+    [
+        ("cpu", {"cpu_us_per_executed_request": 2000}),
+        ("disk", {"crash_model": "full", "disk_mb_s": 2.01, "disk_sync_ms": 0.1}),
+    ],
+)
+def test_a_leader_that_waits_has_the_pace_of_a_slow_cpu_or_disk(resource: str, limits) -> None:
+    fast_links = {"egress_mbit_s": 1000, "ingress_mbit_s": 1000}
+    run = row(point(**RUN | fast_links | WAIT | limits, slow_hosts=f"2 {resource} 40%"))
+    assert run["throughput_rps"] == pytest.approx(200, rel=0.06)
+    assert limit_name(run).lower() == f"{resource} of host 2"
+
+
+def test_the_fault_limit_lasts_until_it_is_healed() -> None:
+    faults = "1 limit host leader link to 20%; 2 heal"
+    measured = simulate(point(**RUN | {"duration_s": 3, "warmup_s": 0.5}, faults=faults))
+    # What has reserved the link keeps its speed, so take the second half of each second.
+    replies = replies_by_bin(measured.tables["timeline"], 0.5, 3).reshape(6, 5).sum(axis=1)[1::2]
+    assert replies.tolist() == pytest.approx([250, 50, 250], abs=8)
+    assert measured.tables["events"]["event"].tolist() == ["limit", "heal"]
+
+
+def test_a_heal_leaves_the_slow_hosts_of_the_setting() -> None:
+    run = row(point(**RUN, slow_hosts="0 link 50%", faults="0 heal"))
+    assert run["throughput_rps"] == pytest.approx(250, rel=0.06)
+
+
+@pytest.mark.parametrize("fault", ["kill host 1", "cut host 1"])
+def test_a_leader_stops_waiting_for_a_slow_host_that_is_lost(fault: str) -> None:
+    settings = RUN | SLOW | WAIT | {"suspect_timeout_ms": 300, "faults": f"0.2 {fault}"}
+    measured = simulate(point(**settings))
+    assert replies_by_bin(measured.tables["timeline"], 2.5, 1).sum() == pytest.approx(1000, rel=0.1)
+
+
+def test_the_clients_of_a_host_that_is_left_behind_starve_unseen_by_the_percentiles() -> None:
+    config = point(**RUN | SLOW | {"duration_s": 5}, protocol="spaxos")
+    run = row(config)
+    assert run["starved_share"] == pytest.approx(1 / 3, abs=0.05)
+    served = service_by_host(simulate(config).tables["counters"], 1.5, 5).set_index("host")
+    assert served["throughput_rps"].sum() == pytest.approx(run["throughput_rps"], rel=0.02)
+    assert served["latency_ms_mean"][1] > 10 * run["latency_ms_p99"]
+
+
+def test_a_stall_of_all_clients_is_no_starvation() -> None:
+    run = row(point(**RUN | {"clients": 4}, faults="0.5 pause host 0; +0.5 resume it"))
+    assert run["starved_share"] == 0
+
+
+def test_a_paused_leader_sends_nothing_more_to_a_slow_follower_and_is_replaced() -> None:
+    timeouts = {"suspect_timeout_ms": 300, "client_timeout_ms": 300}
+    measured = simulate(point(**RUN | SLOW | timeouts, faults="0.1 pause host leader"))
+    assert "view" in measured.tables["events"]["event"].tolist()
+
+
+def test_a_slow_resource_that_has_room_is_not_named() -> None:
+    settings = {"protocol": "spaxos", "cpu_us_per_message": 1, "duration_s": 0.5, "warmup_s": 0.3}
+    run = row(point(**RUN | settings, slow_hosts="follower cpu 50%"))
+    assert limit_name(run) == "downlink of every host"
+
+
+def test_replies_of_other_hosts_count_for_the_leader_that_was_asked() -> None:
+    config = point(protocol="compartmentalized", network_delay_ms=10, clients=5, duration_s=1)
+    (served,) = service_by_host(simulate(config).tables["counters"], 0.5, 1).to_dict("records")
+    assert served["latency_ms_mean"] == pytest.approx(row(config)["latency_ms_mean"], rel=0.1)
