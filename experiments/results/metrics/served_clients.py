@@ -59,7 +59,7 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
     all_answers = _by_host(sums.sum())
     answers = all_answers.reindex(waiting.index, fill_value=0.0)
     if len(waiting):  # In some protocols, hosts that nobody has asked reply for the leader.
-        answers[waiting.idxmax()] += all_answers.sum() - answers.sum()
+        answers.iloc[int(waiting.argmax())] += all_answers.sum() - answers.sum()
     throughput_rps = answers / duration_s
     latency_s = (waiting / throughput_rps).clip(upper=warmup_s + duration_s)
     served = {"throughput_rps": throughput_rps, "latency_ms_mean": 1e3 * latency_s}
