@@ -10,7 +10,7 @@ from actors.protocols.verdict.history_verdict import HistoryVerdict
 from experiments.checking.judging import FailedCas, judge_file
 from experiments.checking.seeds import CheckResult, check_seeds
 from experiments.errors import ArgumentError
-from experiments.runner.signals import signals_as_exceptions, with_hint
+from experiments.signals import signals_as_exceptions, with_hint
 from experiments.terminal import Terminal
 
 

@@ -12,7 +12,7 @@ from experiments.advice.answer import Advice
 from experiments.advice.question import Question
 from experiments.calibration import calibrate as calibration
 from experiments.results.storage.calibration_file import Calibration
-from experiments.runner.signals import signals_as_exceptions
+from experiments.signals import signals_as_exceptions
 from experiments.suite.overrides import Setting, from_python
 from experiments.terminal import Terminal
 

@@ -8,8 +8,8 @@ from dashboards.report.results import Results
 from experiments.analysis.comparison import THRESHOLD_PERCENT, Comparison
 from experiments.errors import ArgumentError
 from experiments.results.storage import store
-from experiments.runner.signals import signals_as_exceptions
 from experiments.runner.suite_run import load_runnable, run_suite
+from experiments.signals import signals_as_exceptions
 from experiments.suite.overrides import Setting, from_python
 from experiments.terminal import Terminal
 

@@ -146,6 +146,7 @@ MOVED = {
     "experiments.runner.ray_connection": "experiments.runner.on_ray.ray_connection",
     "experiments.runner.ray_internals": "experiments.runner.on_ray.ray_internals",
     "experiments.runner.ray_pool": "experiments.runner.on_ray.ray_pool",
+    "experiments.runner.signals": "experiments.signals",
     "experiments.runner.simulated_backend": "experiments.runner.simulated.simulated_backend",
     "experiments.runner.simulation_cost": "experiments.planning.simulation_cost",
     "experiments.runner.suite_estimate": "experiments.runner.progress.suite_estimate",

@@ -189,7 +189,7 @@ _ABOUT_THE_MEASUREMENT = {
         finds=lambda runs: runs["starved_share"] > STARVED_SHARE_MAX,
         words="{starved_share:.0%} of the waiting clients were starved. They sent so few requests "
         "that the percentiles hide them",
-        remedy="Look at the figure `service_by_host`.",
+        remedy="Look at the figure of the clients by the host that serves them.",
         concerns=("latency_ms_p",),
         scope="latencies",
     ),

@@ -9,7 +9,7 @@ from typer.core import TyperGroup
 
 from experiments import errors
 from experiments.cli.options import note
-from experiments.runner.signals import signals_as_exceptions
+from experiments.signals import signals_as_exceptions
 from experiments.terminal import Terminal
 
 

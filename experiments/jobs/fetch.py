@@ -23,7 +23,7 @@ from experiments.results.storage.progress_file import (
     ProgressFile,
     mark_finished,
 )
-from experiments.runner.signals import with_hint
+from experiments.signals import with_hint
 from experiments.terminal import Terminal, visible
 
 OnResults = Callable[[Path], None]

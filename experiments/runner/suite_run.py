@@ -41,8 +41,8 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.time_estimate import Corrections, Sweep, format_duration
 from experiments.runner.search.peak_search import PeakPlan, copy_trials, peak_plan
-from experiments.runner.signals import with_hint
 from experiments.runner.sweep import missing_runs, pending_runs, plan_of, rows_of, run_all
+from experiments.signals import with_hint
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible

@@ -46,7 +46,7 @@ from experiments.results.storage.tables import OK, RunResult
 from experiments.runner.observer import SweepObserver
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.peak_search import PeakPlan, peak_plan
-from experiments.runner.signals import signals_deferred
+from experiments.signals import signals_deferred
 from experiments.suite import RunSpec, Suite, expand, run_id_of
 from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files

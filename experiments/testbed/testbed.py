@@ -21,7 +21,7 @@ from pathlib import Path
 from actors.cluster.real_systems.host_node import TESTBED_VARIABLE
 from actors.runtime.machine import LINK_VARIABLE
 from experiments.errors import InputError, RunFailed, Terminated
-from experiments.runner.signals import signals_ignored
+from experiments.signals import signals_ignored
 from experiments.testbed import network, ray_start
 from experiments.testbed.network import Limits, Network
 

@@ -33,6 +33,8 @@ STATED = {
         MEANS[Situation.LAN],
         FAULTS[FaultMeasure.AFTER],
         FAULTS[FaultMeasure.DURING],
+        PEAKS[Situation.SLOW_LINK],
+        PEAKS[Situation.SLOW_CPU],
         MEANS[Situation.DISK],
         MEANS[Situation.QUEUE],
     ],

@@ -4,7 +4,6 @@ import math
 
 import pandas as pd
 
-from actors.systems.registry import is_system
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.results.model.capacity import open_batches
 from experiments.suite.run_config import RunConfig
@@ -15,9 +14,9 @@ def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.Data
 
     `hosts` is the `usage_by_host` of the run.
     """
-    if is_system(config.protocol):
+    if "written_bytes" in counters:  # Only the clients of a real system count these.
         samples = in_window(counters, config.warmup_s, config.duration_s)
-        return _by_traffic(config, hosts, samples.reindex(columns=["written_bytes"]).sum().item())
+        return _by_traffic(config, hosts, float(samples["written_bytes"].sum()))
     has_own_nodes = "own_node" in counters and counters["own_node"].min() > 0
     may_be_unequal = config.slow_hosts or (has_own_nodes and not config.is_limited)
     is_comparable = "batches_executed" in counters and config.group_size == config.replicas

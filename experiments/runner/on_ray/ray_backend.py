@@ -43,8 +43,8 @@ from experiments.runner.on_ray.machine_speed import (
     invalidate_if_late,
 )
 from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.signals import run_async
 from experiments.runner.sweep import RunEvent, carry_out, carry_out_together
+from experiments.signals import run_async
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.terminal import Terminal

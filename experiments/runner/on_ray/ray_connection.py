@@ -32,7 +32,7 @@ from actors.protocols.types import format_error
 from experiments.errors import ConnectionFailed, InputError, RunFailed
 from experiments.results.storage import environment
 from experiments.runner.on_ray import ray_internals
-from experiments.runner.signals import signals_deferred
+from experiments.signals import signals_deferred
 
 CONNECT_TIMEOUT_S = 5.0
 

@@ -34,9 +34,9 @@ from experiments.results.storage.tables import is_valid
 from experiments.runner.backends import backends_for
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.search.peak_search import with_points
-from experiments.runner.signals import with_hint
 from experiments.runner.suite_run import this_command
 from experiments.runner.sweep import Backend, pending_runs, plan_of, rows_of, run_all
+from experiments.signals import with_hint
 from experiments.suite import Suite, repeats
 from experiments.suite.run_config import KINDS, Value
 

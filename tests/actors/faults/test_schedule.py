@@ -23,6 +23,7 @@ from actors.faults.schedule import (
     Who,
     parse,
 )
+from actors.protocols.speeds import RESOURCES, Slowdown
 from actors.protocols.types import NodeId
 from tests.actors.faults.test_validation import problems
 
@@ -117,10 +118,14 @@ def actions(draw: st.DrawFn) -> Action:
         "cut": links,
         "slow": links,
         "heal": st.just(()),
+        "limit": st.tuples(HOSTS),
     }
     verb = draw(st.sampled_from(get_args(Verb)))
     one_way = verb == "cut" and draw(st.booleans())
-    return Action(verb, draw(targets[verb]), one_way, draw(delays) if verb == "slow" else 0.0)
+    delay_ms = draw(delays) if verb == "slow" else 0.0
+    slowdowns = st.builds(Slowdown, st.sampled_from(RESOURCES), st.floats(1, 100))
+    slowdown = draw(slowdowns) if verb == "limit" else None
+    return Action(verb, draw(targets[verb]), one_way, delay_ms, slowdown)
 
 
 @st.composite
@@ -147,7 +152,7 @@ def test_formatted_events_are_parsed_to_equal_events(events: tuple[Event, ...]) 
 
 # --- Errors -------------------------------------------------------------------------------------
 
-VERBS = "kill, restart, pause, resume, suspect, cut, heal or slow"
+VERBS = "kill, restart, pause, resume, suspect, cut, heal, slow or limit"
 EVENT = "must be TIME [every PERIOD] VERB [TARGET], as in 2 kill host leader"
 CUT = "must be TIME cut TARGET [from OTHER] [one-way], as in 2 cut host leader"
 SLOW = "must be TIME slow TARGET [to OTHER] by DELAY, as in 2 slow host leader by 20ms"

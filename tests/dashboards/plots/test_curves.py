@@ -23,7 +23,7 @@ def test_each_protocol_has_one_curve_with_its_name() -> None:
 def test_each_value_of_a_swept_setting_has_a_named_curve() -> None:
     curves = split_into_curves(aggregate_repeats(runs_of(replicas=(3, 5))))
     names = [series.name for series in curves]
-    assert names == ["JPaxos, n = 3", "JPaxos, n = 5", "S-Paxos, n = 3", "S-Paxos, n = 5"]
+    assert names == ["JPaxos, 3 hosts", "JPaxos, 5 hosts", "S-Paxos, 3 hosts", "S-Paxos, 5 hosts"]
     assert [series.rank for series in curves] == [0, 1, 0, 1]
 
 
@@ -42,7 +42,7 @@ def test_points_of_a_curve_are_sorted_by_clients() -> None:
 def test_values_of_settings_are_escaped() -> None:
     points = aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5)))
     points["service"] = ["<script>" if n == 3 else "kv" for n in points["replicas"]]
-    assert split_into_curves(points)[0].name == "JPaxos, n = 3, service = &lt;script&gt;"
+    assert split_into_curves(points)[0].name == "JPaxos, 3 hosts, service = &lt;script&gt;"
 
 
 def test_long_values_are_shortened_but_stay_distinct() -> None:

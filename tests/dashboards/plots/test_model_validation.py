@@ -41,7 +41,9 @@ def test_limit_simulation_and_live_runs_are_side_by_side() -> None:
     limit, sim, live = bars_of(figure)
     names = [trace.name for trace in (limit, sim, live)]
     assert names == list(BAR_LABELS.values())
-    assert {tuple(trace.x) for trace in (limit, sim, live)} == {("JPaxos, n = 3", "S-Paxos, n = 3")}
+    assert {tuple(trace.x) for trace in (limit, sim, live)} == {
+        ("JPaxos, 3 hosts", "S-Paxos, 3 hosts")
+    }
     assert len({trace.offsetgroup for trace in (limit, sim, live)}) == 3
     assert list(limit.y) == list(LIMITS.values())
     assert list(sim.y) == pytest.approx([0.98 * rate for rate in LIMITS.values()])
@@ -173,7 +175,7 @@ def test_the_split_of_the_profile_is_solid_and_others_are_dotted(
     lines = calibration(points).data[2:]
     solid = [line for line in lines if line.line.dash == "solid"]
     assert [(line.name, line.line.color) for line in solid] == [
-        ("JPaxos (fitted at n = 3)", theme.colour("jpaxos")),
+        ("JPaxos (fitted at 3 hosts)", theme.colour("jpaxos")),
         ("S-Paxos (predicted)", theme.colour("spaxos")),
     ]
     assert list(solid[1].y) == [170e3, 280e3]
@@ -192,7 +194,7 @@ def test_every_line_ends_with_the_label_of_its_split(points: pd.DataFrame) -> No
 
 def test_axes_have_units(points: pd.DataFrame) -> None:
     layout = calibration(points).layout
-    assert layout.xaxis.title.text == "Replicas (count)"
+    assert layout.xaxis.title.text == "Hosts (count)"
     assert list(layout.xaxis.tickvals) == [3, 7]
     assert layout.yaxis.title.text == "Throughput (requests/s)"
 

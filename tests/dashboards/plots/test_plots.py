@@ -86,4 +86,4 @@ def test_curves_of_one_protocol_have_their_own_panels(plot: theme.Plot[...]) -> 
     figure = plot(aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5))))
     titles = {panel["xaxis"]: panel["title"] for panel in figure.layout.meta["panels"]}
     for trace in figure.select_traces({"hoverinfo": "text"}):
-        assert all(f"Replicas: {titles[trace.xaxis][0]}" in text for text in trace.hovertext)
+        assert all(f"Hosts: {titles[trace.xaxis][0]}" in text for text in trace.hovertext)

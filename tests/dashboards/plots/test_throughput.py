@@ -80,7 +80,7 @@ def test_no_limit_is_drawn_for_hosts_without_limits(points: pd.DataFrame) -> Non
 def test_hover_labels_show_the_bottleneck(points: pd.DataFrame) -> None:
     trace, *_ = lines_of(points)
     for text, count in zip(trace.hovertext, (3, 5, 7), strict=True):
-        assert f"Replicas: {count}" in text
+        assert f"Hosts: {count}" in text
         assert "(CPU of the leader)" in text
 
 

@@ -54,7 +54,7 @@ def test_invalid_runs_are_listed_with_their_reason_and_figures() -> None:
     figure = FIGURES["throughput_by_clients"]
     late, unsafe = provenance.excluded_runs(table, [figure, FIGURES["throughput_by_request_size"]])
     assert late.figures == unsafe.figures == [figure]
-    assert late.name == "JPaxos, n = 3, 1 client, simulated, repeat 1"
+    assert late.name == "JPaxos, 3 hosts, 1 client, simulated, repeat 1"
     assert "1.4 ms late" in late.reason
     assert "a request was lost" in unsafe.reason
 

@@ -33,7 +33,7 @@ def test_a_hover_label_has_two_settings_per_line() -> None:
 @pytest.mark.parametrize(
     ("key", "value", "words"),
     [
-        ("replicas", 3, "n = 3"),
+        ("replicas", 3, "3 hosts"),
         ("arrival_rate_rps", 0.0, "closed loop"),
         ("arrival_rate_rps", 20_000.0, "20.0 k requests/s offered"),
         ("request_bytes", 20, "request size = 20 bytes"),

@@ -117,6 +117,7 @@ def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
         validation, "simulate_peaks", lambda cases, *_: dict.fromkeys(cases, Peak(400.0, "CPU"))
     )
     latencies = {statistic.column: 1.0 for statistic in Statistic}
+    latencies |= {"throughput_rps": 400.0, "limited_by": "clients"}
     monkeypatch.setattr(
         validation, "simulate_loads", lambda cases, *_: dict.fromkeys(cases, latencies)
     )

@@ -98,7 +98,9 @@ def test_every_column_of_the_counters_is_described(
     written = counter_columns(tmp_path) | meter_columns(monkeypatch)
     documented = described("counters")
     by_type = {name for name in documented if name.endswith(".<Type>")}
-    assert set(documented) - by_type == {"run_id", *COUNTERS_COLUMNS, *written}
+    by_host = {"outstanding_at.<Host>", "answered_by.<Host>"}
+    assert by_host < set(documented)
+    assert set(documented) - by_type - by_host == {"run_id", *COUNTERS_COLUMNS, *written}
     assert by_type == {
         f"{reach}_{what}_{direction}.<Type>"
         for reach in ("network", "local")

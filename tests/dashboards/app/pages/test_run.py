@@ -59,7 +59,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     """The bottleneck comes before the numbers. CPU without a model is not shown as 0."""
     shown = page(root, "before", some_run(root / "before", "spaxos"))
     drawn = graphs(shown)
-    assert list(drawn) == ["over-time", "hosts", "distribution"]
+    assert list(drawn) == ["over-time", "hosts", "service", "distribution"]
     assert drawn_by_code(shown, monkeypatch) == drawn
     text = texts(shown)
     assert "below its peak" in text
@@ -95,7 +95,7 @@ def test_an_unsafe_run_shows_the_violation_and_its_figures(tmp_path: Path) -> No
     runs = failed(found.runs, 0, safety="executed twice")
     shown = page_of(tmp_path, runs, timeline=found.timeline, latency=found.latency)
     assert "guarantee: executed twice" in texts(shown)
-    assert list(graphs(shown)) == ["over-time", "hosts", "distribution"]
+    assert list(graphs(shown)) == ["over-time", "hosts", "service", "distribution"]
 
 
 def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:

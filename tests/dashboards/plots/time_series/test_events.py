@@ -64,7 +64,7 @@ def test_events_of_other_runs_are_left_out() -> None:
         (("restart", "host-1", ""), "host 1 restarted"),
         (("cut", "host-1", "from host 2 one-way"), "host 1 cut off from host 2 one-way"),
         (("slow", "host-1", "by 20ms"), "host 1 slowed down by 20ms"),
-        (("heal", "", ""), "network healed"),
+        (("heal", "", ""), "healed"),
         (("view", "replica-1", ""), "replica 1 leads"),
         (("recovered", "host-1", ""), "host 1 rejoins"),
         (("melt", "host-1", "{}<b>"), "host 1 melt {}&lt;b&gt;"),

@@ -112,7 +112,7 @@ def test_faults_are_labelled_and_shaded_until_their_repair() -> None:
     figure = runs_with_faults(
         *results_with_faults("2 cut host leader; +3 heal", protocols=("jpaxos",))
     )
-    assert texts(figure) == ["host 0 (leader) cut off", "replica 1 leads view 1", "network healed"]
+    assert texts(figure) == ["host 0 (leader) cut off", "replica 1 leads view 1", "healed"]
     shades = [shape for shape in figure.layout.shapes if shape.type == "rect"]
     assert [(shade.x0, shade.x1) for shade in shades] == [(2.0, 5.0)] * 2
 

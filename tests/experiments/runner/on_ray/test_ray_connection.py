@@ -109,7 +109,7 @@ INTERRUPTED_START = """
 import signal, subprocess, psutil, ray
 from experiments.errors import Terminated
 from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.signals import signals_as_exceptions
+from experiments.signals import signals_as_exceptions
 
 def fail(**_):
     subprocess.Popen(["sleep", "1000"])

@@ -12,8 +12,8 @@ from ray.exceptions import RayError
 
 from actors.cluster.actor_group import ActorGroup
 from actors.cluster.errors import ClusterError
+from experiments import signals
 from experiments.errors import Terminated
-from experiments.runner import signals
 from experiments.runner.on_ray import ray_connection, ray_pool
 from experiments.runner.on_ray.ray_pool import RayWorkerPool
 
