@@ -18,8 +18,14 @@ from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.storage import store
 from experiments.suite.run_config import one_of
 
-BY_NAME_ONLY = ("custom", "latency_under_load", "run_over_time", "latency_distribution")
-"""Figures that can be drawn from any runs. `names` leaves them out, but `figure` draws them."""
+BY_NAME_ONLY = (
+    "custom",
+    "latency_under_load",
+    "run_over_time",
+    "latency_distribution",
+    "service_by_host",
+)
+"""Figures that can be drawn from any runs. `figure` draws them even if `names` leaves them out."""
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
