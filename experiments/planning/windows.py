@@ -139,6 +139,10 @@ class _Pipeline:
             return self._open_loop_s(windows)
         return self._closed_loop_s(windows)
 
+    def _time_share(self, stage: _Stage) -> float:
+        """Return which share of its time in all stages a request spends in this one."""
+        return stage.open_s / self._in_hosts_s if self._in_hosts_s else 1 / len(self.stages)
+
     def _closed_loop_s(self, windows: Sequence[int]) -> float:
         """Return the latency by Little's law, from the time between two replies."""
         clients = self._config.clients
@@ -156,7 +160,7 @@ class _Pipeline:
                 waiting_s += stage.open_s * max(1 / window, margins.CONVOY_WAIT * convoy_share)
 
             # One more batch than the window holds is being filled.
-            in_stage = at_one_host * stage.open_s / self._in_hosts_s
+            in_stage = at_one_host * self._time_share(stage)
             requests = min(max(in_stage / (window + 1), requests), stage.requests_max)
             busy_s += stage.batch_s * (1 / requests - 1 / stage.requests_max)
             if stage is self.stages[0]:  # Ids are too small to keep a link busy.

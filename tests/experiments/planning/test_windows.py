@@ -42,6 +42,16 @@ def test_a_window_that_is_set_stays_and_the_other_is_planned() -> None:
     assert (planned.window, planned.dissemination_window) == (1, 8)
 
 
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_links_without_any_delay_get_the_windows_of_links_with_almost_none(protocol: str) -> None:
+    def windows(delay_ms: float) -> tuple[int, int]:
+        links = {"egress_mbit_s": 8, "network_delay_ms": delay_ms}
+        planned = with_planned_windows(point(**links, protocol=protocol, clients=16))
+        return planned.window, planned.dissemination_window
+
+    assert windows(0) == windows(1e-6)
+
+
 def test_a_planned_window_fits_into_a_frame() -> None:
     config = point(network_delay_ms=100, request_bytes=500_000, clients=1000)
     assert not any(conflicts(with_planned_windows(config)))
