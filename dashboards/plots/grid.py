@@ -44,6 +44,8 @@ _COLUMN_GAP, _COLUMN_GAP_WITH_TICKS, _COLUMN_GAP_WITH_TITLE = 0.03, 0.06, 0.1
 _LINE_LENGTH = 100
 """The characters of a line that fit across all panels."""
 
+_BAR_PIXELS = 26
+
 
 class Subplot(NamedTuple):
     """The traces of a panel, and its axes as Plotly takes them."""
@@ -125,6 +127,12 @@ def draw_grid(
         meta=layout.facts | facts,
         **options,
     )
+
+
+def height_for_bars(subplots: Sequence[Subplot]) -> int:
+    """Return the height of a panel that has room for the most horizontal bars of any subplot."""
+    most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
+    return _BAR_PIXELS * (most_bars + 1)
 
 
 def with_printed_values(figure: go.Figure, note: str) -> go.Figure:

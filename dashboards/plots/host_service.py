@@ -10,7 +10,7 @@ import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import ROOM_FOR_LABELS, measured_bars
 from dashboards.plots.curves import Curve
-from dashboards.plots.grid import Json, Subplot, draw_grid
+from dashboards.plots.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.plots.highest_load import load_notes, place_at_highest_load, with_drawn_runs
 from dashboards.plots.layout import AUTOMATIC, Panel, View
 from dashboards.style import theme
@@ -21,8 +21,6 @@ from experiments.results.metrics.served_clients import service_by_host as servic
 from experiments.results.rows import points_in, runs_in
 
 PANELS = {"throughput_rps": "Throughput (requests/s)", "latency_ms_mean": "Mean latency (ms)"}
-
-_BAR_PIXELS = 26
 
 
 def has_slow_hosts(points: pd.DataFrame) -> bool:
@@ -49,13 +47,12 @@ def service_by_host(
         for panel in layout.panels
         for subplot in _subplots(panel, _bars_of(panel.curves, served))
     ]
-    most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
     figure = draw_grid(
         service_by_host.title,
         layout,
         subplots,
         notes=load_notes(layout),
-        panel_height=_BAR_PIXELS * (most_bars + 1),
+        panel_height=height_for_bars(subplots),
         barmode="overlay",
     )
     return with_drawn_runs(figure, layout)

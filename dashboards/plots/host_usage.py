@@ -15,7 +15,7 @@ import plotly.graph_objects as go
 from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import Curve, varies
 from dashboards.plots.facets import can_share
-from dashboards.plots.grid import Json, Subplot, draw_grid
+from dashboards.plots.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.plots.guides import legend_entry
 from dashboards.plots.highest_load import (
     has_points,
@@ -42,8 +42,6 @@ NEAR_SHARE = 0.4
 _OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.5}
 """The opacity of the part of a bar that the actors with each role use."""
 
-_BAR_PIXELS = 26
-
 
 @theme.plot(
     "Resource usage of each host",
@@ -67,14 +65,13 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
             limits.append(limit)
     for index in range(len(resources)):
         _share_range(subplots[index :: len(resources)])
-    most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
     figure = draw_grid(
         usage_of_hosts.title,
         layout,
         subplots,
         legend=_legend(used),
         notes=load_notes(layout),
-        panel_height=_BAR_PIXELS * (most_bars + 1),
+        panel_height=height_for_bars(subplots),
         barmode="stack",
     )
     for number, (subplot, limit) in enumerate(zip(subplots, limits, strict=True), start=1):
