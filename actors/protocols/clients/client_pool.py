@@ -26,7 +26,7 @@ from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
 from actors.protocols.messages import Message
 from actors.protocols.node import Effect, EffectBuffer
-from actors.protocols.request_batch import EMPTY, HEADER, U32, LastOccurrence, RequestBatch, U32s
+from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
 from actors.protocols.types import NodeId, ReplicaId, Role
 
 RETRY = "retry"
@@ -223,7 +223,7 @@ class ClientPool(Load):
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
-            self._answers_by_host[sender.number] += HEADER.unpack_from(replies)[0]
+            self._answers_by_host[sender.number] += RequestBatch.header(replies)[0]
             if self._answer_log is not None:
                 self._answered_by[RequestBatch.clients_of(replies)] = sender.number
 
