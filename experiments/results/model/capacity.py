@@ -144,7 +144,8 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     by_host = _usage_of_all_hosts(config)
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
-    speeds = [config.host_speeds().get(host, FULL_SPEEDS) for host in range(config.replicas)]
+    slow_hosts = config.host_speeds()
+    speeds = [slow_hosts.get(host, FULL_SPEEDS) for host in range(config.replicas)]
     for resource, name in SPEED_OF_RESOURCE.items():
         shares = [getattr(each, name) for each in speeds]
         for host, share in enumerate(shares):
