@@ -12,6 +12,7 @@ from itertools import pairwise
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.faults import FAULTS_S, Condition, Fault, always
 from actors.protocols.messages import PrepareOk, SnapshotChunk, SnapshotQuery
+from actors.protocols.registry import LEADER
 from actors.protocols.status import status_of
 from actors.protocols.types import NodeId, ReplicaId
 
@@ -59,6 +60,19 @@ class RestartAttacks(AttackSteps):
         yield self._partition([host], others)
         yield self._crash(source, self._short_delay(0.002), self._is_sent(SnapshotChunk))
         yield self._heal()
+
+    def _source_changes(self) -> Iterator[Fault]:
+        """Let a lagging host get a part of a snapshot from one leader, and then reach the next."""
+        host, successor, *_ = self._rng.sample(self._others(LEADER), len(self._hosts) - 1)
+        yield self._partition([host], self._others(host))
+        yield self._heal(self._rng.uniform(0.1, 0.2))
+        yield self._partition([host], self._others(host, LEADER))
+        yield self._wait("a snapshot is sent", self._is_sent(SnapshotChunk))
+        # A burst is in flight, and the gaps that it leaves are never filled.
+        yield self._heal(self._rng.uniform(0.005, 0.04), self._is_sent(SnapshotChunk))
+        yield self._partition([host], [LEADER])
+        yield self._force_election(successor)
+        yield self._heal(self._rng.uniform(0.1, 0.2))
 
     def _restart_while_cut_off(self) -> Iterator[Fault]:
         """Restart a coordinator, fill its window while it is cut off, and restart its replica."""

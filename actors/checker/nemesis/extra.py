@@ -198,8 +198,8 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         varies_snapshots=True,
     )
     def transfers(self) -> Iterator[Fault]:
-        """Any faults, while the chunks of long snapshots are lost and reordered."""
-        return self._swarm()
+        """Chunks of a snapshot are lost and reordered, and another source takes over."""
+        return self._long_attack(self._source_changes)
 
     @EXTRA.add(**STEADY_LOAD, network=steady_network, awaits_catch_up=True)
     def detours(self) -> Iterator[Fault]:

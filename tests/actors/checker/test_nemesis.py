@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),
-    *("snapshots", "forgotten", "rivals", "unsynced", "promises", "terms"),
+    *("snapshots", "forgotten", "rivals", "unsynced", "promises", "terms", "transfers"),
 )
 OWNER_SCENARIOS = ("skips", "fills", "revokers")
 DELAY_SCENARIOS = ("late-answers", "out-of-sequence")
