@@ -27,11 +27,15 @@ demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, wri
 
 # Three processes for two cores: tests with Ray or a browser wait for a part of their time.
 test: ## All checks, and the tests of every feature
-test-long: ## The same, with more seeds, more values and long commands
-test test-long:
 	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
-	$(if $(filter test-long,$@),@$(MAKE) --no-print-directory ssh)
-	$(BIN)/pytest --numprocesses=3 $(if $(filter test-long,$@),--long)
+	$(BIN)/pytest --numprocesses=3
+
+# The long tests on test beds run alone. They take all cores for minutes, or measure them.
+test-long: ## The same, with more seeds, more values and long commands
+	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
+	@$(MAKE) --no-print-directory ssh
+	$(BIN)/pytest --long -m "not testbed" --numprocesses=3
+	$(BIN)/pytest --long -m testbed
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
 	$(BIN)/ruff check .
