@@ -84,11 +84,18 @@ class Testbed:
         self.number = number
         self.folder = FOLDERS / f"{NAME}{number}"
         self.network = Network(self.folder.name)
+        self.subnet = f"198.18.{number}."
+        """What the IP addresses of its hosts begin with."""
+
+    def ip(self, host: str) -> str:
+        """Return the IP address of a host, or of the head."""
+        last_byte = 1 if host == HEAD else 2 + _host_number(host)
+        return f"{self.subnet}{last_byte}"
 
     @property
     def address(self) -> str:
         """The address of Ray on this test bed."""
-        return f"{self._ip(HEAD)}:{RAY_PORT}"
+        return f"{self.ip(HEAD)}:{RAY_PORT}"
 
     @property
     def hosts(self) -> list[str]:
@@ -99,10 +106,10 @@ class Testbed:
         """Create so many hosts and start Ray on them. If it raises RunFailed, parts may exist."""
         self.declare_rate(0)
         self.network.add_switch()
-        self.network.add_host(HEAD, f"{self._ip(HEAD)}/24", network.UNLIMITED)
+        self.network.add_host(HEAD, f"{self.ip(HEAD)}/24", network.UNLIMITED)
         hosts = [f"host-{number}" for number in range(count)]
         for host in hosts:
-            self.network.add_host(host, f"{self._ip(host)}/24", network.UNLIMITED)
+            self.network.add_host(host, f"{self.ip(host)}/24", network.UNLIMITED)
         self.start_ray([HEAD], RESTARTS)
         self.start_ray(hosts, RESTARTS)
         self.set_limits(limits)  # Only now, because Ray would not start in time with a small quota.
@@ -161,7 +168,7 @@ class Testbed:
 
     def environment(self) -> Mapping[str, str]:
         """Return the environment for a command on the head. It contains Ray's addresses."""
-        jobs_address = f"http://{self._ip(HEAD)}:{JOBS_PORT}"
+        jobs_address = f"http://{self.ip(HEAD)}:{JOBS_PORT}"
         addresses = {"RAY_ADDRESS": self.address, "RAY_API_SERVER_ADDRESS": jobs_address}
         return {**_environment(), **addresses}
 
@@ -196,7 +203,7 @@ class Testbed:
         role = "client_actor" if host == HEAD else "host"
         command = list(ray_start.COMMAND)
         options = {
-            "node-ip-address": self._ip(host),
+            "node-ip-address": self.ip(host),
             "temp-dir": self.folder / host,
             "labels": f"paxoscope={role},node={host}",
             "num-cpus": NODE_CPUS,
@@ -206,7 +213,7 @@ class Testbed:
         if host == HEAD:
             command.append("--head")
             options |= {"port": RAY_PORT, "dashboard-port": JOBS_PORT}
-            options |= {"include-dashboard": True, "dashboard-host": self._ip(HEAD)}
+            options |= {"include-dashboard": True, "dashboard-host": self.ip(HEAD)}
         else:
             options |= {"address": self.address}
         return command + [f"--{option}={value}" for option, value in options.items()]
@@ -233,10 +240,6 @@ class Testbed:
     def _log_file(self, host: str) -> Path:
         """Return the file with the output of the last start of Ray on a host."""
         return self.folder / f"{host}.log"
-
-    def _ip(self, host: str) -> str:
-        last_byte = 1 if host == HEAD else 2 + _host_number(host)
-        return f"198.18.{self.number}.{last_byte}"
 
 
 def create(hosts: int, limits: Limits) -> Testbed:
@@ -282,11 +285,9 @@ def find(number: int) -> Testbed:
 
 def host_at(ip: str) -> tuple[Testbed, str] | None:
     """Return the test bed on this machine with a host at an IP address, and that host; or None."""
-    if match := re.fullmatch(r"198\.18\.(\d+)\.(\d+)", ip):
-        bed, host = Testbed(int(match[1])), f"host-{int(match[2]) - 2}"
-        if host in bed.hosts:
-            return bed, host
-    return None
+    beds = (Testbed(number) for number in range(1, NUMBER_MAX + 1))
+    hosts = ((bed, host) for bed in beds if ip.startswith(bed.subnet) for host in bed.hosts)
+    return next(((bed, host) for bed, host in hosts if bed.ip(host) == ip), None)
 
 
 def _wait_for_start(host: str, start: subprocess.Popen[bytes]) -> bool:

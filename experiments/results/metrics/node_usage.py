@@ -10,6 +10,7 @@ import math
 import numpy as np
 import pandas as pd
 
+from actors.faults import schedule
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.suite.run_config import RunConfig
@@ -91,7 +92,8 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     # What Ray takes matters where the quota is tightest.
     busiest_first = hosts.sort_values("quota_share", ascending=False)
     # The settings say what a host lacks that they slow down.
-    is_slowed = config.slow_hosts or " limit " in config.faults
+    verbs = {event.action.verb for event in schedule.parse(config.faults)}
+    is_slowed = config.slow_hosts or "limit" in verbs
     limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {
         **{key: float(limits[key]) for key in REAL_LIMITS},
