@@ -29,7 +29,7 @@ def test_the_readme_has_its_main_ratio() -> None:
 
 def test_the_main_ratio_of_modelled_hosts_stands_on_one_page() -> None:
     table = rows(section(read("explanations/findings.md"), "S-Paxos against JPaxos"))
-    (ratio,) = (row[-1] for row in table if row[0] == "peak, 11 replicas")
+    (ratio,) = (row[-1] for row in table if row[0] == "peak, 11 hosts")
     stated = re.compile(rf"\b{re.escape(ratio)}(?: times| \|)|ratio of {re.escape(ratio)}")
     manual = [page for page in PAGES if page.name != "CHANGELOG.md"]
     pages = [name_of(page) for page in manual if stated.search(page.read_text(encoding="utf-8"))]

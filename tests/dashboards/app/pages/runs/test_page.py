@@ -85,7 +85,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         expect(page.locator("#runs-count")).to_have_text("72 rows")
         choose(page, "Window shown", "window 5")
         page.wait_for_url("**where=window%3D5*")
-        choose(page, "Horizontal axis", "Replicas")  # The rows give it up.
+        choose(page, "Horizontal axis", "Hosts")  # The rows give it up.
         page.wait_for_url(lambda url: "x_axis=replicas" in url and "rows=" not in url)
         choose(page, "Vertical scale", "logarithmic")
         page.wait_for_url("**y_scale=log*")
