@@ -95,7 +95,7 @@ def test_an_unsafe_run_shows_the_violation_and_its_figures(tmp_path: Path) -> No
     runs = failed(found.runs, 0, safety="executed twice")
     shown = page_of(tmp_path, runs, timeline=found.timeline, latency=found.latency)
     assert "guarantee: executed twice" in texts(shown)
-    assert list(graphs(shown)) == ["over-time", "hosts", "service", "distribution"]
+    assert list(graphs(shown)) == ["over-time", "hosts", "distribution"]
 
 
 def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:
