@@ -77,7 +77,10 @@ def test_a_fit_tells_unlike_runs_apart_or_refuses_them() -> None:
     run = row(point(**settings, warmup_s=0.1)) | {"system_version": ""}
     harmless = {*THROTTLES, *settings_with(Trait.TUNED), "transport", "workload"}
     harmless |= {"run_length", "placement", "host_labels", "client_labels", "profile", "disk"}
-    for key in {*UNLIKE} - harmless - {"faults", "regions"}:
+    left_out = {"faults": "0 pause host 1", "regions": "aws-2021", "slow_hosts": "follower cpu 50%"}
+    for key, value in left_out.items():
+        assert len(measured.runs_of_system(pd.DataFrame([run, run | {key: value}]), None)) == 1
+    for key in {*UNLIKE} - harmless - {*left_out}:
         if (value := other_value(settings, key)) is not None:
             with suppress(InputError):
                 runs = measured.runs_of_system(pd.DataFrame([run, run | {key: value}]), None)
