@@ -127,7 +127,7 @@ scorecard: .venv/ready ## Validate the model anew, and store the errors that the
 	$(BIN)/python -m docs.generator.scorecard build/validation
 	$(BIN)/python -m docs.generator
 
-pictures: .venv/ready ## Make the modelled results of the manual anew, and draw its pictures of them
+pictures: .venv/ready ## Make the modelled results of the manual anew, and draw its pictures of them and of the dashboard
 	rm -rf build/pictures
 	$(BIN)/paxoscope reproduce --quick --out build/pictures/reproduction-quick
 	$(BIN)/paxoscope reproduce family --figure designs --out build/pictures/reproduction-family
@@ -135,6 +135,8 @@ pictures: .venv/ready ## Make the modelled results of the manual anew, and draw 
 	$(BIN)/paxoscope run failover --set case=crash --set protocol=raft --set repeats=3 --out build/pictures/failover
 	$(BIN)/paxoscope run slow_hosts --out build/pictures/slow_hosts
 	$(BIN)/python -m docs.generator.pictures build/pictures
+	$(BIN)/paxoscope run intro --out build/pictures/results/intro
+	$(BIN)/python -m docs.generator.screens build/pictures/results
 
 site: .venv/ready ## The playground as a web site, in the folder site
 	$(BIN)/paxoscope site site
