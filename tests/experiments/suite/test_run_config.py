@@ -18,6 +18,7 @@ from experiments.suite import parse
 from experiments.suite.run_config import KINDS, check_setting, format_value
 
 TEXTS = {
+    "slow_hosts": ["", "follower link 25%", "leader cpu 50%; 2 disk 10%"],
     "protocol": [*PROTOCOLS.shipped()],
     "protocol_options": ["", "relay_groups=3", "a=1 b=2"],
     "service": [*SERVICES.shipped()],

@@ -113,7 +113,8 @@ def run_with(
         ({"clients_node": QUOTA | {"quota_cpu_s": 0.02}}, "machine"),
         ({"leader": QUOTA | {"quota_cpu_s": 0.02, "has_clients": 1}}, "machine"),
         ({"hosts": QUOTA | {"quota_cpu_s": 0.02, "quota_group": 7}}, "machine"),
-        ({"leader": QUOTA | {"quota_cpu_s": 0.02, "quota_group": 7}}, "CPU of the leader"),
+        ({"hosts": QUOTA, "leader": {"quota_cpu_s": 0.02, "quota_group": 7}}, "CPU of the leader"),
+        ({"leader": QUOTA | {"quota_cpu_s": 0.02}}, "CPU of host 0"),  # It is the slow host.
         # The real cores of a modelled host only carry out its model.
         ({"hosts": QUOTA | {"quota_cpu_s": 0.02}, "egress_mbit_s": 1000}, "machine"),
     ],
