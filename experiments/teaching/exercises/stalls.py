@@ -41,9 +41,8 @@ class _MissingAnswer(NamedTuple):
 def stalled_batch(replay: Replay) -> Finding | None:
     """Explain the first batch that a replica never executes, if messages name batches by number."""
     if _LEADER not in replay.final:
-        crash_s = max(event.time_s for event in replay.events if event.verb == "crash")
         text = f"clients wait forever: replica {_LEADER} has crashed, and nobody takes its place"
-        return Finding(text, crash_s)
+        return Finding(text, _last_crash_s(replay))
     if not all(hasattr(delivery.message, "number") for delivery in replay.deliveries):
         return None
     next_batch = {host: state.first_undecided for host, state in replay.final.items()}
@@ -138,7 +137,25 @@ def stalled_view(replay: Replay) -> Finding | None:
     for failed_view in failed_views:
         spent_ms[failed_view.cause] += round(1e3 * failed_view.lasts_s)
     longest = max(failed_views, key=lambda failed_view: spent_ms[failed_view.cause], default=None)
-    return longest.finding if longest else None
+    return longest.finding if longest else _explain_missing_successor(replay)
+
+
+def _explain_missing_successor(replay: Replay) -> Finding | None:
+    """Explain a stall in which the last leader has crashed, and no other view has begun."""
+    view = max((state.view for state in replay.final.values()), default=0)
+    leader = leader_of(view, replay.hosts)
+    if leader in replay.final or 2 * len(replay.final) <= replay.hosts:
+        return None
+    text = (
+        f"clients wait forever: nobody starts a view after view {view}, which needs a quorum. "
+        f"Yet {named(replay.final, 'replica')} are up, which are a majority. "
+        f"Replica {leader}, the leader, has crashed."
+    )
+    return Finding(text, _last_crash_s(replay))
+
+
+def _last_crash_s(replay: Replay) -> float:
+    return max(event.time_s for event in replay.events if event.verb == "crash")
 
 
 def _failed_views(replay: Replay) -> Iterator[_FailedView]:

@@ -22,7 +22,7 @@ STALLS = {
     "timer fires once": ("Cop(y|ied)", r"is lost, .* never sent .* timer .* after 50 ms"),
     "ignores repeats": ("Copied", r"Copied from .* is lost, and a repeated Copy gets no answer"),
     "chain too short": ("Copy", r"Nobody sends batch 0 to replica 4"),
-    "quorum of all": ("Accept|PrepareOk", r"which are a majority\. Replicas? .* crashed"),
+    "quorum of all": ("", r"which are a majority\. Replicas? .* crashed"),
     "no return": ("Accept", r"instance 0\. .* votes of replicas 0, 1 and 2, "),
     "only higher views": ("Propose", r"Propose reaches replicas 1 and 2, but no answer"),
     "never leads": ("PrepareOk", r"never leads it\. .* promises of replicas .* majority\.$"),
