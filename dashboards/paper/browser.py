@@ -18,8 +18,8 @@ def find_browser() -> str:
     `BROWSER_PATH` is the only one that is tried, if it is set. A download comes before the
     system's browsers, because Ubuntu installs Chromium as a snap, which Kaleido may fail to drive.
     """
-    candidates = [os.getenv("BROWSER_PATH")]
-    if not candidates[0]:
+    candidates = [named := os.getenv("BROWSER_PATH")]
+    if not named:
         candidates = [Chromium.find_browser(skip_local=skip) for skip in (False, True)]
         candidates.append(shutil.which("chromium-headless-shell"))
     problems = []
@@ -27,8 +27,9 @@ def find_browser() -> str:
         if not (problem := _why_it_cannot_start(path)):
             return str(path)
         problems.append(f"{path} {problem}")
+    problems.append(f"{named} is no file" if named else "none was found")
     raise InputError(
-        f"drawing an image needs Chrome or Chromium, and {next(iter(problems), 'none was found')}; "
+        f"drawing an image needs Chrome or Chromium, and {problems[0]}; "
         "install chromium, run kaleido_get_chrome, or set BROWSER_PATH to one"
     )
 

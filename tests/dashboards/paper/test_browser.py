@@ -42,3 +42,9 @@ def test_the_missing_library_is_named(tmp_path, monkeypatch) -> None:
     install(monkeypatch, program(tmp_path / "download", LACKS_LIBRARY), None)
     with pytest.raises(InputError, match=r"download lacks the library libnss3\.so"):
         find_browser()
+
+
+def test_a_mistyped_path_is_named(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("BROWSER_PATH", str(tmp_path / "chromum"))
+    with pytest.raises(InputError, match="chromum"):
+        find_browser()
