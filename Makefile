@@ -34,8 +34,7 @@ test: ## All checks, and the tests of every feature
 test-long: ## The same, with more seeds, more values and long commands
 	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
 	@$(MAKE) --no-print-directory ssh
-	$(BIN)/pytest --long -m "not testbed" --numprocesses=3
-	$(BIN)/pytest --long -m testbed
+	$(BIN)/pytest --long -m "not testbed" --numprocesses=3; others=$$?; $(BIN)/pytest --long -m testbed && exit $$others
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
 	$(BIN)/ruff check .
