@@ -64,7 +64,7 @@ def _counts_table(counts: Iterable[MessageCount]) -> Table:
 
 
 def _load_table(costs: pd.DataFrame) -> Table:
-    title = f"Per request under load: n = 3, {PROFILE}; all hosts, and the busiest one"
+    title = f"Per request under load: 3 hosts, {PROFILE}; all hosts, and the busiest one"
     all_hosts_columns = numbers("clients", "req/s", "messages", "frames", "bytes")
     busiest_host_columns = numbers("busiest\nhost:\nmessages", "busiest\nhost:\nbytes")
     table = _narrow_table(title, "protocol", *all_hosts_columns, *busiest_host_columns)
