@@ -46,7 +46,7 @@ def assert_first_screen(page: Page) -> None:
 
     page.set_viewport_size(PHONE)
     expect(figures.first).to_be_in_viewport(ratio=0.5)
-    page.wait_for_function("document.documentElement.scrollWidth <= innerWidth")
+    page.wait_for_function("() => document.documentElement.scrollWidth <= innerWidth")
 
 
 def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
