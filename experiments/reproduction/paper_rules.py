@@ -165,12 +165,16 @@ def grade_latency(increases: Collection[float]) -> Verdict:
 
 def judge_latency(points: Points, suite: str) -> Finding:
     """Judge whether S-Paxos adds a third to the latency at a low load."""
-    jpaxos = _quickest_by_hosts(measured(points, suite, "jpaxos"))
+    of_jpaxos = measured(points, suite, "jpaxos")
+    jpaxos = _quickest_by_hosts(of_jpaxos)
     spaxos = _quickest_by_hosts(measured(points, suite, "spaxos"))
     percents = {
         hosts: Bounded.of(ratio(spaxos[hosts], jpaxos[hosts], MEAN_LATENCY)).as_percent_more()
         for hosts in jpaxos
+        if hosts in spaxos
     }
+    if not percents:
+        raise NotMeasuredError(f"The runs in {suite} were overloaded, so they have no latency.")
     side_by_side = zip(*map(possible_values, percents.values()), strict=True)
     verdict = agreed(grade_latency([value / 100 for value in values]) for values in side_by_side)
     reason = "This is the mean latency without load, over one client at each host."
@@ -178,6 +182,9 @@ def judge_latency(points: Points, suite: str) -> Finding:
         f"{format_percent(percent, '+.0f')} with {hosts} hosts"
         for hosts, percent in percents.items()
     ]
+    if overloaded := sorted({*of_jpaxos["replicas"]} - percents.keys()):
+        verdict = "undecided"
+        by_hosts += [f"overloaded with {hosts} hosts" for hosts in overloaded]
     return Finding(", ".join(by_hosts), verdict, reason, latency_evidence(percents))
 
 
@@ -193,7 +200,11 @@ def latency_evidence(percents: Mapping[int, Bounded] | Mapping[int, float]) -> E
 
 
 def _quickest_by_hosts(rows: pd.DataFrame) -> dict[int, Point]:
-    """Return the point with the better setting of `accept_to`, by the number of hosts."""
+    """Return the point with the better setting of `accept_to`, by the number of hosts.
+
+    An overloaded point has no latency, and is left out.
+    """
+    rows = rows.dropna(subset=MEAN_LATENCY)
     quickest = rows.sort_values(["replicas", MEAN_LATENCY]).drop_duplicates("replicas")
     return {row["replicas"]: row for row in points_in(quickest)}
 

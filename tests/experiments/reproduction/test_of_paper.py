@@ -1,3 +1,5 @@
+import math
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -13,6 +15,7 @@ from tests.experiments.reproduction.made_up_points import (
     table,
     with_too_few_clients,
 )
+from tests.support.mentions import numbers
 
 
 def test_a_claim_is_not_measured_if_one_of_its_points_has_no_valid_run() -> None:
@@ -164,3 +167,18 @@ def test_latency_is_judged_by_its_mean_for_every_number_of_replicas(
     rows = table("replicas", (3, 5), jpaxos=[100, 100], spaxos=[100, 100])
     rows["latency_ms_mean"] = [0.43, 0.43, 0.53, spaxos_ms]
     assert score("latency", {"srds12_unloaded": rows})["verdict"] == verdict
+
+
+@pytest.mark.parametrize(
+    ("latencies_ms", "verdict", "stated"),
+    [
+        ([0.4, 0.4, 0.52, math.nan], "undecided", [30, 3, 5]),
+        ([0.4, math.nan, 0.52, 0.52], "undecided", [30, 3, 5]),
+        ([0.4, 0.4, math.nan, math.nan], "not measured", []),
+    ],
+)
+def test_overloaded_hosts_have_no_latency_and_refute_nothing(latencies_ms, verdict, stated):
+    rows = table("replicas", (3, 5), jpaxos=[100, 100], spaxos=[100, 100])
+    found = score("latency", {"srds12_unloaded": rows.assign(latency_ms_mean=latencies_ms)})
+    assert (found["verdict"], numbers(found["ours"])) == (verdict, stated)
+    assert "nan" not in found["ours"]
