@@ -171,6 +171,11 @@ def parse(text: str) -> tuple[Event, ...]:
     return tuple(events)
 
 
+def verbs_of(text: str) -> set[str]:
+    """Return the verbs that occur in a fault schedule; raise FaultError."""
+    return {event.action.verb for event in parse(text)}
+
+
 NOBODY = -1
 """In place of the leader, while none leads."""
 

@@ -6,7 +6,7 @@ parses it into events. Each has a time, and an action with a verb and its target
 
 from collections.abc import Iterator, Sequence
 
-from actors.faults.schedule import Action, Event, FaultError, Target, parse
+from actors.faults.schedule import Action, Event, FaultError, Target, parse, verbs_of
 
 _VERBS = {
     "kill": "was killed",
@@ -29,7 +29,7 @@ def describe_faults(faults: str) -> str:
 def only_slows(faults: str) -> bool:
     """Return whether a schedule slows messages or hosts down, and stops nothing."""
     try:
-        verbs = {event.action.verb for event in parse(faults)}
+        verbs = verbs_of(faults)
     except FaultError:  # Stored results can hold any text.
         return False
     return verbs <= {"heal", "slow", "limit"} and bool(verbs - {"heal"})

@@ -92,8 +92,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     # What Ray takes matters where the quota is tightest.
     busiest_first = hosts.sort_values("quota_share", ascending=False)
     # The settings say what a host lacks that they slow down.
-    verbs = {event.action.verb for event in schedule.parse(config.faults)}
-    is_slowed = config.slow_hosts or "limit" in verbs
+    is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
     limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {
         **{key: float(limits[key]) for key in REAL_LIMITS},
