@@ -30,6 +30,7 @@ FOLDERS = Path("/run")
 
 NAME = "paxoscope-"
 NUMBER_MAX = 255
+_IP_PREFIX = "198.18."
 
 HEAD = "head"
 RAY_PORT = 6379
@@ -84,13 +85,11 @@ class Testbed:
         self.number = number
         self.folder = FOLDERS / f"{NAME}{number}"
         self.network = Network(self.folder.name)
-        self.subnet = f"198.18.{number}."
-        """What the IP addresses of its hosts begin with."""
 
     def ip(self, host: str) -> str:
         """Return the IP address of a host, or of the head."""
         last_byte = 1 if host == HEAD else 2 + _host_number(host)
-        return f"{self.subnet}{last_byte}"
+        return f"{_IP_PREFIX}{self.number}.{last_byte}"
 
     @property
     def address(self) -> str:
@@ -285,9 +284,10 @@ def find(number: int) -> Testbed:
 
 def host_at(ip: str) -> tuple[Testbed, str] | None:
     """Return the test bed on this machine with a host at an IP address, and that host; or None."""
-    beds = (Testbed(number) for number in range(1, NUMBER_MAX + 1))
-    hosts = ((bed, host) for bed in beds if ip.startswith(bed.subnet) for host in bed.hosts)
-    return next(((bed, host) for bed, host in hosts if bed.ip(host) == ip), None)
+    if not ip.startswith(_IP_PREFIX):
+        return None
+    bed = Testbed(int(ip.split(".")[2]))
+    return next(((bed, host) for host in bed.hosts if bed.ip(host) == ip), None)
 
 
 def _wait_for_start(host: str, start: subprocess.Popen[bytes]) -> bool:

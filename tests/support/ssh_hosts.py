@@ -105,11 +105,11 @@ class SshHosts:
 
     def address(self, host: str) -> str:
         """Return the IP address of a host, or of `LAPTOP`, in the network to measure."""
-        return f"198.18.{self.bed.number}.{self._last_byte(host)}"
+        return self.bed.ip(testbed.HEAD if host == LAPTOP else host)
 
     def control_address(self, host: str) -> str:
         """Return the IP address of a host, or of `LAPTOP`, in the control network."""
-        return f"198.19.{self.bed.number}.{self._last_byte(host)}"
+        return self.address(host).replace("198.18.", "198.19.", 1)
 
     def home(self, host: str) -> Path:
         """Return the home folder of `USER` on a host, or on `LAPTOP`."""
@@ -158,9 +158,6 @@ class SshHosts:
         self.bed.remove()
         for server in self._servers:
             server.wait()
-
-    def _last_byte(self, host: str) -> int:
-        return 1 + [LAPTOP, *self.names].index(host)
 
     def _add_control_network(self) -> None:
         """Connect all hosts to a bridge on the laptop, which has no route to anywhere else."""
