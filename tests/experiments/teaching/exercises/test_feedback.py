@@ -7,10 +7,12 @@ from unittest import mock
 import pytest
 
 from actors.checker import case_run
-from actors.protocols.messages import Propose
+from actors.checker.scenarios import Case
+from actors.protocols.messages import Accept, Propose
 from experiments.checking.case_options import read_case
 from experiments.teaching.exercises.judge import Verdict, judge
 from experiments.teaching.exercises.replay import Delivery, Replay
+from experiments.teaching.exercises.stalls import stalled_view
 from experiments.teaching.play_requests import read_recorded_case
 from tests.experiments.teaching.exercises.wrong_programs import wrong_program
 from tests.support.mentions import numbers
@@ -54,6 +56,15 @@ def test_a_stall_is_explained_and_opens_where_its_exchange_breaks_off(mistake: s
     shown = at_the_moment(verdict, replay)
     assert not message or any(re.fullmatch(message, type(m.message).__name__) for m in shown)
     assert ("is lost" in verdict.reason) <= any(each.is_lost for each in shown)
+
+
+def test_a_leader_that_waits_for_a_crashed_follower_is_shown_at_the_last_vote() -> None:
+    with mock.patch.object(case_run, "RECOVERY_DEADLINE_S", 1.5):
+        exercise = judge(wrong_program("quorum of all")).exercise
+        replay = Replay.of(Case(2, exercise, 3, "crash"))
+    reason, at_s = stalled_view(replay)
+    assert re.search(r"votes of replicas 0 and 1, .* Replica 2 has crashed", reason)
+    assert Accept in {type(each.message) for each in replay.deliveries if each.at_s == at_s}
 
 
 @pytest.mark.parametrize("mistake", ["no acknowledgement", "no return", "only higher views"])
