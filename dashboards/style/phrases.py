@@ -1,4 +1,4 @@
-"""Short phrases, such as "3 or 5 replicas", that describe the settings of a set of runs.
+"""Short phrases, such as "3 or 5 hosts", that describe the settings of a set of runs.
 
 Most functions take all values that one setting has in those runs. Headlines, captions and the
 methods paragraph of a paper are built from these phrases.
@@ -38,7 +38,7 @@ def span(numbers: Sequence[float]) -> str:
 
 
 def count(column: Collection[Any], noun: str) -> str:
-    """Return the `values` of a column with a noun, such as "3 or 5 replicas"."""
+    """Return the `values` of a column with a noun, such as "3 or 5 hosts"."""
     if set(column) == {1}:
         return f"{values(column)} {noun}"
     return f"{values(column)} {noun}s"

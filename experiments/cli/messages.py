@@ -39,7 +39,7 @@ def run(protocols: Sequence[str], replicas: Sequence[int], json_file: Path | Non
 
 
 def _counts_table(counts: Iterable[MessageCount]) -> Table:
-    title = "Messages per request: one request at a time, without batching"
+    title = "Messages per request on n hosts: one request at a time, without batching"
     # The columns without a header have the value of the formula, and the verdict.
     number_columns = numbers("n", "formula", "", "messages", "network", "")
     table = _narrow_table(title, "protocol", "accept_to", *number_columns)

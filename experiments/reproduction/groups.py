@@ -68,8 +68,8 @@ _EXCERPT = Source(
 
 _AT_SECOND_HAND = (
     "We know the paper's results only at second hand. The ratio, both peaks and the latency "
-    "are from Heidi Howard's notes. The growth of S-Paxos with its replicas is from the authors' "
-    "README. The claims on the leader's network, and on the clients, replicas and followers of "
+    "are from Heidi Howard's notes. The growth of S-Paxos with its hosts is from the authors' "
+    "README. The claims on the leader's network, and on the clients, hosts and followers of "
     "JPaxos, are from a reader's excerpt, apparently of the paper's introduction."
 )
 

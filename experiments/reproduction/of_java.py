@@ -159,7 +159,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="java-grows",
-        claim="With these costs, S-Paxos gains throughput with more replicas",
+        claim="With these costs, S-Paxos gains throughput with more hosts",
         paper="up to 7 to 11 hosts",
         suites=(_REPLICAS,),
         judge=_judge_grows,

@@ -168,7 +168,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="spaxos-grows",
-        claim="S-Paxos gains throughput with more replicas",
+        claim="S-Paxos gains throughput with more hosts",
         paper="up to 7 to 11 hosts",
         suites=(_REPLICAS,),
         judge=partial(rules.judge_growth, suite=_REPLICAS),
@@ -213,7 +213,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="jpaxos-replicas",
-        claim="More replicas lower the throughput of JPaxos slightly",
+        claim="More hosts lower the throughput of JPaxos slightly",
         paper="slightly lower",
         suites=(_REPLICAS,),
         judge=partial(rules.judge_jpaxos_replicas, suite=_REPLICAS),
