@@ -20,8 +20,8 @@ ROWS_MAX = 100
 _BAR_CELLS = 10
 _GAP_CELLS = 2
 _NAME_CELLS_MAX = 18
-_OPTIONAL = ("load", "bar", "detail", "plan", "limit")
-"""The roles of the columns that a narrow terminal loses, the least important first."""
+_OPTIONAL = ("load", "bar", "detail", "plan")
+"""The roles of the columns that a narrow terminal loses first, from the least important."""
 
 _TONES: Mapping[Tone, str] = {
     "plain": "",
@@ -59,6 +59,8 @@ class _Column(NamedTuple):
     role: str
     heading: str
     cells: Sequence[Text]
+    is_wrapped: bool = False
+    """Whether each word of a cell may need a line of its own."""
 
     @property
     def is_number(self) -> bool:
@@ -67,7 +69,10 @@ class _Column(NamedTuple):
     @property
     def width(self) -> int:
         """The cells that it takes. Numbers are never broken, and long names are."""
-        of_cells = max(each.cell_len for each in self.cells)
+        texts = [each.plain for each in self.cells]
+        of_cells = max(
+            map(cell_len, " ".join(texts).split() if self.is_wrapped else texts), default=0
+        )
         of_words = min(max(map(cell_len, self.heading.split()), default=0), _NAME_CELLS_MAX)
         return max(of_words, of_cells if self.is_number else min(of_cells, _NAME_CELLS_MAX))
 
@@ -78,11 +83,10 @@ class _Column(NamedTuple):
 
 
 def _fitted(texts: TextTable, width: int) -> Table:
-    """Return the table, without the `_OPTIONAL` columns for which there is no room."""
-    columns = list(_columns(texts))
-    for role in _OPTIONAL:
-        if sum(column.width + _GAP_CELLS for column in columns) > width:
-            columns = [column for column in columns if column.role != role]
+    """Return the table with as many columns as there is room for."""
+    for columns in _ever_narrower(list(_columns(texts))):
+        if sum(column.width + _GAP_CELLS for column in columns) <= width:
+            break
     has_room = sum(column.unbroken_width + _GAP_CELLS for column in columns) <= width
     table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
     for column in columns:
@@ -98,6 +102,16 @@ def _fitted(texts: TextTable, width: int) -> Table:
     for cells in zip(*(column.cells for column in columns), strict=True):
         table.add_row(*cells)
     return table
+
+
+def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
+    """Yield the columns, and then ever fewer. The limits are wrapped before they are left out."""
+    yield columns
+    for role in _OPTIONAL:
+        columns = [column for column in columns if column.role != role]
+        yield columns
+    yield [column._replace(is_wrapped=column.role == "limit") for column in columns]
+    yield [column for column in columns if column.role != "limit"]
 
 
 def _columns(texts: TextTable) -> Iterator[_Column]:

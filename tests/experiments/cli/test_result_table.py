@@ -28,6 +28,15 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
     assert lines[-1] == headline(study, study.table()).answer
 
 
+def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5])
+    texts = [printed(runs, width) for width in range(50, 100)]
+    narrowest = next(text for text in texts if "Limited" in text)
+    assert "leader's" in narrowest
+    assert "leader's CPU" not in narrowest
+    assert "leader's CPU" in texts[-1]
+
+
 @pytest.mark.parametrize(
     "runs",
     [
