@@ -19,22 +19,23 @@ NEWEST_PYTHON ?= 3.14
 export PYTHONDONTWRITEBYTECODE =
 test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-long test-fast test-versions test-oldest test-newest coverage
+.PHONY: demo test test-long before-tests test-fast test-versions test-oldest test-newest coverage
 .PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
 
 # Three processes for two cores: tests with Ray or a browser wait for a part of their time.
-test: ## All checks, and the tests of every feature
-	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
+test: before-tests ## All checks, and the tests of every feature
 	$(BIN)/pytest --numprocesses=3
 
 # The long tests on test beds run alone. They take all cores for minutes, or measure them.
-test-long: ## The same, with more seeds, more values and long commands
-	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
+test-long: before-tests ## The same, with more seeds, more values and long commands
 	@$(MAKE) --no-print-directory ssh
 	$(BIN)/pytest --long -m "not testbed" --numprocesses=3; others=$$?; $(BIN)/pytest --long -m testbed && exit $$others
+
+before-tests:
+	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
 
 test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
 	$(BIN)/ruff check .
@@ -131,7 +132,6 @@ pictures: .venv/ready ## Make the modelled results of the manual anew, and draw 
 	$(BIN)/paxoscope reproduce --quick --out build/pictures/reproduction-quick
 	$(BIN)/paxoscope reproduce family --figure designs --out build/pictures/reproduction-family
 	$(BIN)/paxoscope run raft_relief --out build/pictures/raft_relief
-	$(BIN)/paxoscope run failover --set case=crash --set protocol=raft --set repeats=3 --out build/pictures/failover
 	$(BIN)/paxoscope run slow_hosts --out build/pictures/slow_hosts
 	$(BIN)/python -m docs.generator.pictures build/pictures
 	$(BIN)/paxoscope run intro --out build/pictures/results/intro

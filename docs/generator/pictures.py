@@ -1,49 +1,75 @@
 """Draws the manual's pictures of modelled results.
 
-`make pictures` runs this with the folder into which it has made these results.
+`make pictures` runs this with the folder into which it has made the results of the findings. The
+results of a guide come from the commands on its page.
 """
 
+import os
+import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any, NamedTuple
+
+import plotly.graph_objects as go
 
 import paxoscope
 from dashboards.report.reproduction_report import draw
-from docs.generator import image_files
+from docs.generator import examples, image_files
 from experiments.reproduction.figures import FIGURES
 
+_DOCS = Path(__file__).parents[1]
 _WIDTH_OF_PANELS_CM = 20.0
-_TUTORIAL = Path(__file__).parents[1] / "start" / "first-experiment.md"
+
+
+class Example(NamedTuple):
+    """A figure of what the first command of a page has measured."""
+
+    page: str
+    figure: str
+    where: Mapping[str, Any] | None = None
+
+
+EXAMPLES = {
+    "first-experiment.png": Example("start/first-experiment.md", "throughput_by_replicas"),
+    "failover.png": Example("guides/failover.md", "faults_over_time"),
+    "peaks.png": Example("guides/peaks.md", "latency_by_throughput"),
+    "regions.png": Example("guides/regions.md", "latency_by_region"),
+    "results.png": Example("guides/results.md", "throughput_by_clients"),
+    "service_by_host.png": Example(
+        "guides/slow-host.md", "service_by_host", {"case": "left behind", "protocol": "spaxos"}
+    ),
+    "tuning.png": Example("guides/tuning.md", "best_settings"),
+    "workloads.png": Example("guides/workloads.md", "reads_and_writes"),
+}
 
 
 def store(folder: Path) -> None:
-    """Replace the pictures of the reproduction and of the findings."""
+    """Replace the pictures of the reproduction, of the findings and of the guides."""
     peaks = draw(folder / "reproduction-quick", FIGURES["throughput_by_replicas"])
     designs = draw(folder / "reproduction-family", FIGURES["designs"])
     assert peaks is not None, f"{folder} has no valid peak"
     assert designs is not None, f"{folder} has no valid run of a design"
-    relief = paxoscope.load(folder / "raft_relief").figure("relief")
-    failover = paxoscope.load(folder / "failover").figure("faults_over_time")
-    image_files.save({"reproduction.png": peaks, "failover.png": failover})
-    with_panels = {"designs.png": designs, "raft_relief.png": relief}
+    with_panels = {
+        "designs.png": designs,
+        "raft_relief.png": paxoscope.load(folder / "raft_relief").figure("relief"),
+        "slow_hosts.png": paxoscope.load(folder / "slow_hosts").figure("throughput"),
+    }
     image_files.save(with_panels, _WIDTH_OF_PANELS_CM)
-    store_slow_hosts(folder)
-    store_first_experiment(folder)
+    of_guides = {name: draw_example(each, folder) for name, each in EXAMPLES.items()}
+    image_files.save({"reproduction.png": peaks, **of_guides})
 
 
-def store_slow_hosts(folder: Path) -> None:
-    """Replace the pictures of the suite `slow_hosts`."""
-    results = paxoscope.load(folder / "slow_hosts")
-    image_files.save({"slow_hosts.png": results.figure("throughput")}, _WIDTH_OF_PANELS_CM)
-    starving = {"case": "shared dissemination", "slow_hosts": "follower link 25%"}
-    image_files.save({"service_by_host.png": results.figure("service_by_host", where=starving)})
-
-
-def store_first_experiment(folder: Path) -> None:
-    """Run the suite of the tutorial, and replace its picture."""
-    suite = folder / "first.toml"
-    suite.write_text(_TUTORIAL.read_text(encoding="utf-8").split("```toml")[1].split("```")[0])
-    results = paxoscope.run(suite, out=folder / "first", repeats=3)
-    image_files.save({"first-experiment.png": results.figure("throughput_by_replicas")})
+def draw_example(example: Example, parent: Path) -> go.Figure:
+    """Run the first command of its page in a folder below `parent`, and return the figure."""
+    folder = parent / example.page.removesuffix(".md")
+    folder.mkdir(parents=True, exist_ok=True)
+    fences = examples.follow((_DOCS / example.page).read_text(encoding="utf-8"), folder)
+    script = next(fence.text for fence in fences if fence.language == "sh")
+    path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
+    subprocess.run(script, shell=True, check=True, cwd=folder, env=os.environ | {"PATH": path})  # noqa: S602 - our own text.
+    (results,) = (folder / "results").iterdir()
+    return paxoscope.load(results).figure(example.figure, where=example.where)
 
 
 if __name__ == "__main__":

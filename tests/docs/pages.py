@@ -2,7 +2,8 @@
 
 import re
 from pathlib import Path
-from typing import NamedTuple
+
+from docs.generator.examples import fences
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -10,19 +11,6 @@ DOCS = ROOT / "docs"
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
 
 USERS_PAGES = [*sorted(DOCS.glob("start/*.md")), *sorted(DOCS.glob("guides/*.md"))]
-
-
-class Fence(NamedTuple):
-    """A block of code."""
-
-    language: str
-    text: str
-
-    @property
-    def file(self) -> str:
-        """The file that a comment in its first line names, or ""."""
-        named = re.match(r"# ([\w./-]+\.\w+)\n", self.text)
-        return named[1] if named and self.language not in ("sh", "console") else ""
 
 
 def read(name: str) -> str:
@@ -33,11 +21,6 @@ def read(name: str) -> str:
 def name_of(page: Path) -> str:
     """Return a unique name of a page, for the id of a test."""
     return str(page.relative_to(DOCS if page.is_relative_to(DOCS) else ROOT))
-
-
-def fences(page: str) -> list[Fence]:
-    """Return the fenced blocks of code, in order."""
-    return [Fence(*each) for each in re.findall(r"^```(\w*)\n(.*?)^```", page, re.S | re.M)]
 
 
 def blocks(page: str, language: str) -> list[str]:

@@ -1,8 +1,8 @@
 """The commands on the pages work for a user, who has neither the checkout nor its tests.
 
-Blocks of `sh` run, after the blocks that name a file have been written to it. Blocks of `console`
-need a cluster, root, a server that stays or minutes on Ray, or belong to a tutorial that has its
-own test. Their commands are only parsed.
+Blocks of `sh` run, after the blocks that name a file have been written to it. A block of `text`
+after one of them quotes its output. Blocks of `console` need a cluster, root, a server that stays
+or minutes on Ray, or belong to a tutorial that has its own test. Their commands are only parsed.
 """
 
 import os
@@ -16,13 +16,16 @@ from typing import Any
 import pytest
 import typer
 
+from docs.generator.examples import fences, follow
 from experiments.cli.app import app
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import load_suite, shipped_suites
-from tests.docs.pages import PAGES, USERS_PAGES, blocks, fences, name_of, read
+from tests.docs.pages import PAGES, USERS_PAGES, blocks, name_of, read
 from tests.support.command import Command
 
 ROOT_COMMAND: Any = typer.main.get_command(app)
+
+NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
 OWN_PROTOCOLS = {
     "primary_backup.py": "guides/protocol.md",
@@ -40,19 +43,28 @@ def pages_to_run() -> Iterator[Any]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("page", [*pages_to_run()])
-def test_the_commands_of_a_page_succeed_in_an_empty_folder(page: Path, tmp_path: Path) -> None:
+def test_the_commands_of_a_page_print_the_numbers_that_it_quotes(
+    page: Path, tmp_path: Path
+) -> None:
+    printed = None
+    for fence in follow(page.read_text(), tmp_path):
+        if fence.language != "text":
+            printed = output_of(fence.text, tmp_path) if fence.language == "sh" else None
+        elif printed is not None:
+            remaining = iter(NUMBER.findall(printed))  # A quote may leave out rows and columns.
+            assert all(each in remaining for each in NUMBER.findall(fence.text)), printed
+
+
+def output_of(script: str, folder: Path) -> str:
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    for fence in fences(page.read_text()):
-        if fence.file:
-            (tmp_path / fence.file).write_text(fence.text)
-        elif fence.language == "sh":
-            shell = ("sh", "-ec", fence.text)
-            command = Command(program=shell, folder=tmp_path, environment={"PATH": path})
-            try:
-                ended = command.ended()
-            finally:
-                command.kill()
-            assert ended.code == 0, f"{fence.text}\n{ended.out}\n{ended.err}"
+    environment = {"PATH": path, "COLUMNS": "120"}  # A narrow table leaves out columns.
+    command = Command(program=("sh", "-ec", script), folder=folder, environment=environment)
+    try:
+        ended = command.ended()
+    finally:
+        command.kill()
+    assert ended.code == 0, f"{script}\n{ended.out}\n{ended.err}"
+    return ended.out
 
 
 @pytest.mark.parametrize("page", USERS_PAGES, ids=name_of)
