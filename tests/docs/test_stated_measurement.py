@@ -2,12 +2,14 @@
 
 import re
 
+import pytest
+
 from experiments.reproduction.claim import format_ratio
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
-from experiments.reproduction.real_hosts.suites import LINKS
-from tests.docs.pages import PAGES, ROOT, name_of, read, rows, section
+from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS
+from tests.docs.pages import PAGES, name_of, read, rows, section
 
 SHIPPED = shipped_measurement()
 
@@ -21,10 +23,12 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
     ]
 
 
-def test_the_readme_has_its_main_ratio() -> None:
-    ratio = ratios_by_hosts(SHIPPED.points, LINKS)[SHIPPED.hardware.hosts_max]
-    without_interval = format_ratio(ratio._replace(ends=None))
-    assert f"{without_interval} the peak" in (ROOT / "README.md").read_text(encoding="utf-8")
+@pytest.mark.parametrize("page", ["../README.md", "explanations/findings.md"])
+def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
+    most_hosts = SHIPPED.hardware.hosts_max
+    ratios = (ratios_by_hosts(SHIPPED.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
+    stated = re.findall(r"\d\.\d times", read(page))[:2]
+    assert stated == [format_ratio(ratio._replace(ends=None)) for ratio in ratios]
 
 
 def test_the_main_ratio_of_modelled_hosts_stands_on_one_page() -> None:
