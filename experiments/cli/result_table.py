@@ -42,7 +42,7 @@ def print_result(console: Terminal, study: Study) -> None:
     if table is None:
         return
     texts = text_table(study, table, ROWS_MAX)
-    console.print(_fitted(texts, console.width))
+    console.print(_fitted(texts, console.width), crop=False)
     if texts.further_rows:
         console.print(f"The report has {counted(texts.further_rows, 'more row')}.")
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
@@ -111,7 +111,11 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
         columns = [column for column in columns if column.role != role]
         yield columns
     yield [column._replace(is_wrapped=column.role == "limit") for column in columns]
-    yield [column for column in columns if column.role != "limit"]
+    columns = [column for column in columns if column.role != "limit"]
+    yield columns
+    while columns[-1].role == "number":
+        columns = columns[:-1]
+        yield columns
 
 
 def _columns(texts: TextTable) -> Iterator[_Column]:

@@ -1,6 +1,7 @@
 """The terminal shows the comparison table, as wide as it can."""
 
 import io
+import re
 
 import pandas as pd
 import pytest
@@ -35,6 +36,15 @@ def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
     assert "leader's" in narrowest
     assert "leader's CPU" not in narrowest
     assert "leader's CPU" in texts[-1]
+
+
+@pytest.mark.parametrize("width", range(30, 80, 7))
+def test_a_narrow_terminal_shows_a_number_whole_or_not_at_all(width: int) -> None:
+    runs = sweep_of(gain_by_hosts, replicas=[3, 5], request_bytes=[20, 4000])
+    runs = runs.assign(latency_ms_p50=123.0, latency_ms_p99=456.0)
+    narrow, wide = ({*re.findall(r"\d[\d,.]*", printed(runs, each))} for each in (width, 200))
+    assert "150" in narrow
+    assert narrow <= wide
 
 
 @pytest.mark.parametrize(
