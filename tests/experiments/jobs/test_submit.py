@@ -132,7 +132,7 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
 ) -> None:
     """If a package is listed twice, the first version counts, because Python imports that one."""
     numpy = "0.1" if is_different else metadata.version("numpy")
-    others = {f"{each.name}=={each.version}" for each in metadata.distributions()}
+    others = [f"{each.name}=={each.version}" for each in metadata.distributions()]
     client.versions = " ".join([PYTHON, f"numpy=={numpy}", *others, "numpy==0.2"])
     result = _submit()
     assert result.exit_code == 0, result.output
