@@ -105,13 +105,15 @@ def _fitted(texts: TextTable, width: int) -> Table:
 
 
 def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
-    """Yield the columns, and then ever fewer. The limits are wrapped before they are left out."""
+    """Yield the columns, and then ever narrower ones. Words are wrapped before more is left out."""
     yield columns
     for role in _OPTIONAL:
         columns = [column for column in columns if column.role != role]
         yield columns
     yield [column._replace(is_wrapped=column.role == "limit") for column in columns]
     columns = [column for column in columns if column.role != "limit"]
+    yield columns
+    columns = [column._replace(is_wrapped=not column.is_number) for column in columns]
     yield columns
     while columns[-1].role == "number":
         columns = columns[:-1]
