@@ -174,7 +174,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
         if hosts in spaxos
     }
     if not percents:
-        raise NotMeasuredError(f"The runs in {suite} were overloaded, so they have no latency.")
+        raise NotMeasuredError(f"Runs in {suite} were overloaded or are missing.")
     side_by_side = zip(*map(possible_values, percents.values()), strict=True)
     verdict = agreed(grade_latency([value / 100 for value in values]) for values in side_by_side)
     reason = "This is the mean latency without load, over one client at each host."
@@ -182,9 +182,9 @@ def judge_latency(points: Points, suite: str) -> Finding:
         f"{format_percent(percent, '+.0f')} with {hosts} hosts"
         for hosts, percent in percents.items()
     ]
-    if overloaded := sorted({*of_jpaxos["replicas"]} - percents.keys()):
-        verdict = "undecided"
-        by_hosts += [f"overloaded with {hosts} hosts" for hosts in overloaded]
+    if lacking := sorted({*of_jpaxos["replicas"]} - percents.keys()):
+        verdict = agreed([verdict, "not reproduced"])  # Those hosts could only refute the claim.
+        by_hosts += [f"no latency with {hosts} hosts" for hosts in lacking]
     return Finding(", ".join(by_hosts), verdict, reason, latency_evidence(percents))
 
 

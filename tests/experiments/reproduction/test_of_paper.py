@@ -174,10 +174,11 @@ def test_latency_is_judged_by_its_mean_for_every_number_of_replicas(
     [
         ([0.4, 0.4, 0.52, math.nan], "undecided", [30, 3, 5]),
         ([0.4, math.nan, 0.52, 0.52], "undecided", [30, 3, 5]),
+        ([0.4, 0.4, 0.9, math.nan], "not reproduced", [125, 3, 5]),
         ([0.4, 0.4, math.nan, math.nan], "not measured", []),
     ],
 )
-def test_overloaded_hosts_have_no_latency_and_refute_nothing(latencies_ms, verdict, stated):
+def test_overloaded_hosts_have_no_latency_and_leave_the_verdict_open(latencies_ms, verdict, stated):
     rows = table("replicas", (3, 5), jpaxos=[100, 100], spaxos=[100, 100])
     found = score("latency", {"srds12_unloaded": rows.assign(latency_ms_mean=latencies_ms)})
     assert (found["verdict"], numbers(found["ours"])) == (verdict, stated)
