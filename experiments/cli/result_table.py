@@ -42,7 +42,11 @@ def print_result(console: Terminal, study: Study) -> None:
     if table is None:
         return
     texts = text_table(study, table, ROWS_MAX)
-    console.print(_fitted(texts, console.width), crop=False)
+    columns = list(_columns(texts))
+    shown = _fitted(columns, console.width)
+    console.print(_table(shown, console.width), crop=False)
+    if left_out := _measures(columns) - _measures(shown):
+        console.print(f"The report has {counted(left_out, 'more measure')}.")
     if texts.further_rows:
         console.print(f"The report has {counted(texts.further_rows, 'more row')}.")
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
@@ -82,11 +86,40 @@ class _Column(NamedTuple):
         return max(map(cell_len, [*self.heading.splitlines(), *map(str, self.cells)]))
 
 
-def _fitted(texts: TextTable, width: int) -> Table:
-    """Return the table with as many columns as there is room for."""
-    for columns in _ever_narrower(list(_columns(texts))):
-        if sum(column.width + _GAP_CELLS for column in columns) <= width:
-            break
+def _fitted(columns: list[_Column], width: int) -> list[_Column]:
+    """Return as many of the columns as there is room for, or else the fewest."""
+    choices = list(_ever_narrower(columns))
+    fitting = (each for each in choices if sum(c.width + _GAP_CELLS for c in each) <= width)
+    return next(fitting, choices[-1])
+
+
+def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
+    """Yield the columns, and then ever narrower ones.
+
+    Words are wrapped before the limits are left out, and before the further measures are.
+    """
+    yield columns
+    for role in _OPTIONAL:
+        columns = [column for column in columns if column.role != role]
+        yield columns
+    yield _wrapped(columns)
+    columns = [column for column in columns if column.role != "limit"]
+    yield columns
+    yield _wrapped(columns)
+    while columns[-1].role == "number":
+        columns = columns[:-1]
+        yield _wrapped(columns)
+
+
+def _wrapped(columns: list[_Column]) -> list[_Column]:
+    return [column._replace(is_wrapped=not column.is_number) for column in columns]
+
+
+def _measures(columns: list[_Column]) -> int:
+    return sum(column.role == "number" for column in columns)
+
+
+def _table(columns: list[_Column], width: int) -> Table:
     has_room = sum(column.unbroken_width + _GAP_CELLS for column in columns) <= width
     table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
     for column in columns:
@@ -102,22 +135,6 @@ def _fitted(texts: TextTable, width: int) -> Table:
     for cells in zip(*(column.cells for column in columns), strict=True):
         table.add_row(*cells)
     return table
-
-
-def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
-    """Yield the columns, and then ever narrower ones. Words are wrapped before more is left out."""
-    yield columns
-    for role in _OPTIONAL:
-        columns = [column for column in columns if column.role != role]
-        yield columns
-    yield [column._replace(is_wrapped=column.role == "limit") for column in columns]
-    columns = [column for column in columns if column.role != "limit"]
-    yield columns
-    columns = [column._replace(is_wrapped=not column.is_number) for column in columns]
-    yield columns
-    while columns[-1].role == "number":
-        columns = columns[:-1]
-        yield columns
 
 
 def _columns(texts: TextTable) -> Iterator[_Column]:

@@ -42,9 +42,11 @@ def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
 def test_a_narrow_terminal_shows_a_number_whole_or_not_at_all(width: int) -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5], request_bytes=[20, 4000])
     runs = runs.assign(latency_ms_p50=123.0, latency_ms_p99=456.0)
-    narrow, wide = ({*re.findall(r"\d[\d,.]*", printed(runs, each))} for each in (width, 200))
+    text, _, left_out = printed(runs, width).partition("The report has")
+    narrow, wide = ({*re.findall(r"\d[\d,.]*", each)} for each in (text, printed(runs, 200)))
     assert "150" in narrow
     assert narrow <= wide
+    assert bool(left_out) == ("456" not in narrow)
 
 
 @pytest.mark.parametrize(
