@@ -13,7 +13,7 @@ from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, Points, points_of
 from experiments.results.storage import reproduction_files as files
 from experiments.results.storage import store
-from experiments.results.storage.atomic_files import link_out, replace_file
+from experiments.results.storage.atomic_files import link_out, make_folder, replace_file
 from experiments.results.storage.reproduction_files import Score
 from experiments.results.storage.store import RUNS_FILE
 from experiments.runner.progress.progress_display import warn_of_other_version
@@ -55,7 +55,7 @@ def lock_options(folder: Path, options: Mapping[str, object]) -> None:
         existing = json.loads(path.read_bytes() if path.is_file() else content)
     except ValueError as error:
         raise InputError(f"{path}: not JSON: {error}") from error
-    folder.mkdir(parents=True, exist_ok=True)
+    make_folder(folder)
     replace_file(path, json.dumps(existing).encode())
     if existing != json.loads(content):
         reason = f"holds a reproduction of another kind, {existing}; choose --out"

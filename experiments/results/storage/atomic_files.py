@@ -13,6 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from actors import operating_system
+from experiments.results.storage.ownership import give_to_sudo_user
 
 
 def is_inside(path: Path, folder: Path) -> bool:
@@ -33,6 +34,7 @@ def make_folder(folder: Path) -> None:
             raise NotADirectoryError(errno.ENOTDIR, "is a file, not a folder", str(folder))
         make_folder(folder.parent)
         folder.mkdir(exist_ok=True)
+        give_to_sudo_user(folder)
         _sync_entries(folder.parent)
 
 
@@ -56,6 +58,7 @@ def replace_files(contents: Mapping[Path, bytes], folder: Path, *, is_synced: bo
     try:
         for path, content in contents.items():
             with errors_name(path), temporary_paths[path].open("xb") as file:
+                give_to_sudo_user(temporary_paths[path])
                 file.write(content)
                 if is_synced:
                     file.flush()

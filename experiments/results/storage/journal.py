@@ -23,6 +23,7 @@ from msgspec import msgpack
 
 from actors import operating_system
 from experiments.results.storage.atomic_files import errors_name
+from experiments.results.storage.ownership import give_to_sudo_user
 
 JOURNAL_FILE = "runs.journal"
 
@@ -75,6 +76,7 @@ class Journal:
             self._descriptor = self._open_and_lock(opening, self._path, flags)
             if not self._is_still_in_folder():  # Another writer has removed it since.
                 raise BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN))
+            give_to_sudo_user(self._path)
             self._opened = opening.pop_all()
         return self
 
