@@ -19,7 +19,7 @@ def refuse_real_speeds(speeds_by_ip: Mapping[str, Speeds]) -> None:
     if set(speeds_by_ip.values()) - {FULL_SPEEDS}:
         raise ClusterError(
             "real hosts can be slowed down only on a test bed; model them with a profile, or use "
-            "`sudo paxoscope testbed run --rate-mbit-s 10 -- paxoscope run SUITE`"
+            '`sudo "$(which paxoscope)" testbed run --rate-mbit-s 10 -- paxoscope run SUITE`'
         )
 
 

@@ -1,6 +1,7 @@
 """`paxoscope testbed`: start, use, list and remove test beds."""
 # ruff: noqa: PLC0415 # Slow modules are imported late, so that the help appears quickly.
 
+import os
 import shutil
 import time
 from typing import Annotated
@@ -10,7 +11,7 @@ import typer
 from experiments.cli.options import argument, option, quantity, refuse, typed
 from experiments.errors import InputError
 from experiments.testbed import cgroups
-from experiments.testbed.network import RATE_MBIT_S_MAX, Limits
+from experiments.testbed.network import RATE_MBIT_S_MAX, SUDO_PAXOSCOPE, Limits
 
 app = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
 
@@ -46,10 +47,11 @@ def up(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -> None:
     bed = testbed.create(hosts, Limits(rate, cores))
     took_s = time.monotonic() - began_s
     print(f"{_describe_testbed(bed.number, hosts, rate, cores)}; up in {took_s:.0f} s")
-    run_prefix = f"paxoscope testbed run --on {bed.number} --"
+    program = SUDO_PAXOSCOPE if "SUDO_UID" in os.environ else "paxoscope"
+    run_prefix = f"{program} testbed run --on {bed.number} --"
     print(f"  run a suite:  {run_prefix} paxoscope run demo")
     print(f"  submit a job: {run_prefix} paxoscope submit demo --follow")
-    print(f"  take it down: paxoscope testbed down {bed.number}")
+    print(f"  take it down: {program} testbed down {bed.number}")
 
 
 @app.command(context_settings={"allow_interspersed_args": False})
@@ -66,7 +68,8 @@ def run(  # noqa: PLR0917 # Each option is a parameter.
     """Run a command on a test bed. Paxoscope uses its Ray without an address."""
     from experiments.testbed import testbed
 
-    if shutil.which(command[0]) is None:  # A test bed has the files of the machine.
+    # A test bed has the files of the machine.
+    if shutil.which(command[0], path=testbed.command_path()) is None:
         raise InputError(f"{command[0]}: there is no such command")
     if on is not None:
         reason = "cannot be combined with --on, whose test bed keeps the hosts that it has"

@@ -10,7 +10,10 @@ from actors.faults import schedule
 from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.systems.registry import SYSTEMS
 
-_USE_TESTBED = "use `paxoscope testbed run --rate-mbit-s RATE --cores CORES`"
+_USE_TESTBED = (
+    'use `sudo "$(which paxoscope)" testbed run --rate-mbit-s RATE --cores CORES '
+    "-- paxoscope run SUITE`"
+)
 _OWN_SOCKETS = "its sockets are its own; use a cluster that has such a network"
 
 _NOT_MODELLED_LIMITS = ("dilation", "cores_per_host")

@@ -65,6 +65,9 @@ class Limits(NamedTuple):
 
 UNLIMITED = Limits()
 
+SUDO_PAXOSCOPE = 'sudo "$(which paxoscope)"'
+"""Runs Paxoscope as root. sudo's own PATH (`secure_path`) lacks the virtual environment."""
+
 
 def check_prerequisites(limits: Limits = UNLIMITED) -> None:
     """Raise InputError if this user cannot create hosts with such limits on this machine."""
@@ -77,7 +80,7 @@ def check_prerequisites(limits: Limits = UNLIMITED) -> None:
         if limit != 0 and not least <= limit <= most:  # Also refuses nan.
             raise InputError(f"{name} = {limit:g}: must be from {least:g} to {most:g}, or 0")
     if os.geteuid() != 0:
-        raise InputError("a test bed needs root to create network namespaces; use sudo")
+        raise InputError(f"a test bed needs root; start the command with `{SUDO_PAXOSCOPE}`")
     if missing := [tool for tool in _TOOLS if shutil.which(tool) is None]:
         tools = " and ".join(missing)
         raise InputError(f"a test bed needs {tools}: install iproute2 and util-linux")

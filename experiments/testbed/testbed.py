@@ -222,8 +222,6 @@ class Testbed:
         return {
             **({} if host == HEAD else _QUIET_RAY),
             **_environment(),
-            # Jobs run `python3`, which must be the one that has Ray.
-            "PATH": os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", "")]),
             "TMPDIR": str(self.folder / host),
             LINK_VARIABLE: "0" if host == HEAD else str(self._rate_file),
         }
@@ -262,7 +260,8 @@ def allocate(limits: Limits = network.UNLIMITED) -> Testbed:
             with suppress(FileExistsError):  # Another process has just taken it.
                 bed.folder.mkdir()
                 return bed
-    raise InputError(f"{NUMBER_MAX} test beds exist; remove one with `paxoscope testbed down N`")
+    removal = f"{network.SUDO_PAXOSCOPE} testbed down N"
+    raise InputError(f"{NUMBER_MAX} test beds exist; remove one with `{removal}`")
 
 
 def list_testbeds() -> list[Testbed]:
@@ -290,6 +289,14 @@ def host_at(ip: str) -> tuple[Testbed, str] | None:
     return next(((bed, host) for host in bed.hosts if bed.ip(host) == ip), None)
 
 
+def command_path() -> str:
+    """Return the PATH on a test bed. It starts with our virtual environment, which sudo drops.
+
+    So `paxoscope`, `ray` and a job's `python3` all come from the installation that is running.
+    """
+    return os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
+
+
 def _wait_for_start(host: str, start: subprocess.Popen[bytes]) -> bool:
     """Wait for a start of Ray, and return whether it was successful."""
     try:
@@ -307,4 +314,4 @@ def _environment() -> dict[str, str]:
     """Return the environment of this process, with what each process on a test bed needs."""
     # A JVM would choose another garbage collector under a quota, so that more than its CPU changes.
     java_options = f"-XX:-UseContainerSupport {os.getenv('JAVA_TOOL_OPTIONS', '')}".strip()
-    return {**os.environ, **_ENVIRONMENT, "JAVA_TOOL_OPTIONS": java_options}
+    return {**os.environ, **_ENVIRONMENT, "PATH": command_path(), "JAVA_TOOL_OPTIONS": java_options}

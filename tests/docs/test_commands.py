@@ -20,7 +20,7 @@ from docs.generator.examples import fences, follow
 from experiments.cli.app import app
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import load_suite, shipped_suites
-from tests.docs.pages import PAGES, USERS_PAGES, blocks, name_of, read
+from tests.docs.pages import PAGES, ROOT, USERS_PAGES, blocks, name_of, read
 from tests.support.command import Command
 
 ROOT_COMMAND: Any = typer.main.get_command(app)
@@ -72,9 +72,18 @@ def test_no_page_for_users_asks_them_to_run_our_tests(page: Path) -> None:
     assert "-m tests." not in page.read_text()
 
 
+def test_no_page_or_message_expects_sudo_to_find_paxoscope() -> None:
+    """The `secure_path` of sudo lacks the virtual environment."""
+    bare_name = re.compile(r"\bsudo(?: [\w=/-]+)* paxoscope ")
+    packages = "actors", "experiments", "dashboards"
+    modules = [module for package in packages for module in (ROOT / package).rglob("*.py")]
+    assert [path for path in (*PAGES, *modules) if bare_name.search(path.read_text())] == []
+
+
 def commands_of(page: str) -> Iterator[list[str]]:
     """Yield the arguments of each `paxoscope` in the blocks of a page, also behind `--`."""
-    for line in "".join([*blocks(page, "sh"), *blocks(page, "console")]).splitlines():
+    text = "".join([*blocks(page, "sh"), *blocks(page, "console")])
+    for line in text.replace('"$(which paxoscope)"', "paxoscope").splitlines():
         if "paxoscope " in line:
             words = shlex.split(line, comments=True)
             yield from (words[at + 1 :] for at, word in enumerate(words) if word == "paxoscope")

@@ -60,7 +60,7 @@ def test_a_system_refuses_its_settings_before_any_run(folder: Path) -> None:
 
 def test_links_are_cut_only_on_a_test_bed(folder: Path) -> None:
     runs = expand(Suite(name="one", base={"protocol": "tiny", "faults": "1 cut host 1"}))
-    with pytest.raises(InputError, match="paxoscope testbed"):
+    with pytest.raises(InputError, match="testbed run"):
         backends_for(runs, None)
 
 

@@ -23,6 +23,7 @@ class FakeTestbeds:
         self.there: list[Testbed] = []
         self.shapes: list[tuple[int, Limits]] = []
         self.fails = False
+        monkeypatch.delenv("SUDO_UID", raising=False)
         monkeypatch.setattr(network, "check_prerequisites", lambda: None)
         monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1)
         monkeypatch.setattr(beds, "list_testbeds", lambda: list(self.there))
@@ -92,6 +93,20 @@ def test_up_prints_the_limits_of_the_hosts(
 ) -> None:
     monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1 if can_limit_cpu else None)
     assert f"{shown}; up in" in _invoke("up", *options).stdout
+
+
+def test_under_sudo_up_prints_commands_with_sudo(
+    there: FakeTestbeds, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SUDO_UID", "1000")
+    assert _invoke("up").stdout.count(f"{network.SUDO_PAXOSCOPE} testbed ") == 3
+
+
+def test_the_inner_command_is_found_with_the_secure_path_of_sudo(
+    there: FakeTestbeds, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
+    assert _invoke("run", "--", "paxoscope", "--version").exit_code == 0
 
 
 def test_a_test_bed_that_fails_to_start_is_removed(there: FakeTestbeds) -> None:
@@ -198,8 +213,9 @@ def test_missing_root_rights_are_reported_in_one_line(
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
     result = _invoke(*command)
-    line = "paxoscope: a test bed needs root to create network namespaces; use sudo\n"
-    assert (result.exit_code, result.stderr) == (2, line)
+    (line,) = result.stderr.splitlines()
+    assert result.exit_code == 2
+    assert network.SUDO_PAXOSCOPE in line
 
 
 def test_after_ctrl_c_the_command_is_awaited(
