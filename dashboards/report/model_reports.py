@@ -41,11 +41,10 @@ def render_validation(folder: Path) -> str:
     has_latencies = any(latencies_by_study.values())
     return html.render(
         "validation.html",
-        title="Paxoscope: the model against real systems",
+        title="Paxoscope: model vs. measurements",
         validation=validation,
         figure=predicted_against_measured(points_by_study),
         latency_figure=latency_against_measured(latencies_by_study) if has_latencies else None,
-        peak_errors=validation.peak_errors(),
         mean_errors=validation.latency_errors(Statistic.MEAN),
         p99_errors=validation.latency_errors(Statistic.P99),
         error=format_error,

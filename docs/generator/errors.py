@@ -6,6 +6,7 @@ from docs.generator.markdown import table
 from experiments.results.model.model_errors import (
     CLOSE_P99_SHARE,
     CLOSE_SHARE,
+    POST_HOC,
     UNCOUNTED,
     Errors,
     FaultCost,
@@ -28,16 +29,23 @@ def page() -> Iterator[str]:
         "These are the results of `paxoscope reproduce validation`, whose report has every single "
         "point.\n[The scorecard](../internals/scorecard.md#the-scorecard-of-the-model) gives the "
         "method. A positive error means that the model is too high.\nPoints that the model was "
-        "fitted to, or that were chosen post hoc, do not count."
+        "fitted to do not count, and neither do post hoc peaks.\n"
+        "[The disclosures](../internals/scorecard.md#disclosures) list every choice made after a "
+        "result was seen."
     )
     yield "## Peak throughput"
     yield f"**{scorecard.sentence}**"
     yield table(
-        ["where", f"within {CLOSE_SHARE:.0%}", "errors"],
-        ([where.in_words, *_cells(errors)] for where, errors in scorecard.peak_errors().items()),
+        ["measured on", "where", f"within {CLOSE_SHARE:.0%}", "errors"],
+        (
+            [origin.value, where.in_words, *_cells(errors)]
+            for origin in scorecard.origins
+            for where, errors in scorecard.peak_errors(origin).items()
+        ),
     )
     yield "![The model's peaks against the measured ones](../images/errors-of-peaks.png)"
     yield "## Latency"
+    yield "All latencies were measured on external systems."
     p99_errors = scorecard.latency_errors(Statistic.P99)
     yield table(
         [
@@ -63,6 +71,7 @@ def page() -> Iterator[str]:
 
 def _faults(scorecard: Validation) -> Iterator[str]:
     yield "## Faults"
+    yield "All faults were measured on our own protocols."
     yield table(
         ["measure", "counts as right", "right", "errors"],
         (
@@ -101,7 +110,8 @@ def _study_row(study: Study) -> list[str]:
         _span([latency for latency in latencies if latency.statistic is statistic])
         for statistic in Statistic
     ]
-    return [study.name, _span(peaks), *latency_spans]
+    is_post_hoc = any(point.role == POST_HOC for point in study.points)
+    return [study.name, POST_HOC if is_post_hoc else _span(peaks), *latency_spans]
 
 
 def _span(compared: Sequence[Point] | Sequence[Latency]) -> str:

@@ -25,9 +25,13 @@ def store(folder: Path) -> None:
     validation = model_errors.read(folder / VALIDATION_FILE, Validation)
     without_folder = msgspec.json.encode(replace(validation, folder=""))
     SHIPPED_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")
-    peaks = validation.peaks_by_situation()
+    peaks = {
+        f"{origin.name.lower()}: {situation.value}": points
+        for origin in validation.origins
+        for situation, points in validation.peaks_by_situation(origin).items()
+    }
     means = validation.latencies_by_situation(Statistic.MEAN)
-    peaks_figure = predicted_against_measured({key.value: peaks[key] for key in peaks})
+    peaks_figure = predicted_against_measured(peaks)
     means_figure = latency_against_measured({key.value: means[key] for key in means})
     figures = {
         "errors-of-peaks.png": peaks_figure,

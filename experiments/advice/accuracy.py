@@ -26,7 +26,7 @@ LIGHT_LOAD_SHARE = 0.2
 
 
 class Precedent(NamedTuple):
-    """The errors of the model on real systems in a situation like that of the user."""
+    """The errors of the model on external systems in a situation like that of the user."""
 
     situation: Situation
     errors: Errors
@@ -57,13 +57,18 @@ def accuracy(question: Question, subject: Assessment) -> Accuracy:
     statistic = _statistic(question, subject)
     latency = _latency_precedent(question, subject, statistic) if statistic else None
     return Accuracy(
-        peak=Precedent(situation, errors_of_peaks()[situation]) if situation else None,
+        peak=_peak_precedent(situation) if situation else None,
         calibrated_percent=None if replaced else profile.error_percent,
         lacks_cpu_calibration=subject.design.resource is Cause.CPU and not is_cpu_calibrated,
         statistic=statistic,
         latency=latency,
         real_p99_ms_max=_real_p99_ms_max(question, subject, latency) if latency else None,
     )
+
+
+def _peak_precedent(situation: Situation) -> Precedent | None:
+    errors = errors_of_peaks().get(situation)
+    return Precedent(situation, errors) if errors else None
 
 
 def _peak_situation(

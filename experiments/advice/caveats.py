@@ -61,14 +61,14 @@ def _describe_effect(question: Question, doubt: Doubt) -> str:
 
 
 def model_errors(decision: Decision) -> str:
-    """Return how far the model erred on real systems that resemble the answer's design."""
+    """Return how far the model erred on external systems that resemble the answer's design."""
     accuracy, subject = decision.accuracy, decision.subject
     if accuracy is None or subject is None:
         return ""
     name = subject.design.name
     sentences = [*_describe_peak_errors(accuracy, name), *_describe_latency_errors(accuracy)]
     if accuracy.peak or accuracy.latency:
-        sentences.append("A positive error means that the model was too high.")
+        sentences.append("Errors are vs. external systems; positive means the model was too high.")
     if decision.question.has_disk:
         sentences.append("Measurements have not confirmed the model of a disk.")
     return " ".join(sentences)
@@ -83,7 +83,7 @@ def _describe_peak_errors(accuracy: Accuracy, name: str) -> Iterator[str]:
             "error there is unknown. Calibrate the model to learn it."
         )
     elif not peak:
-        yield f"The peak of {name} was not compared with real systems that have the same limit."
+        yield f"The peak of {name} has not been validated on external systems with this bottleneck."
     if accuracy.calibrated_percent is not None:
         yield f"The model was within {accuracy.calibrated_percent:g}% of your measured peaks."
 
@@ -96,6 +96,6 @@ def _describe_latency_errors(accuracy: Accuracy) -> Iterator[str]:
         situation = latency.situation.in_words
         yield f"Where {situation}, the model's {name} erred by {latency.errors.span}."
     else:
-        yield f"The model's {name} was not compared with real systems for this load and limit."
+        yield f"The model's {name} was not compared with external systems for this load and limit."
     if accuracy.real_p99_ms_max:
         yield f"So yours may be up to {format_rounded(accuracy.real_p99_ms_max)} ms: measure it."

@@ -11,7 +11,14 @@ from experiments.advice.candidates import RELAYS, ROTATING_OWNERS
 from experiments.advice.design import Design
 from experiments.advice.question import DEFAULT_REQUEST_BYTES, Question
 from experiments.results.bottlenecks.limits import LINKS, Cause
-from experiments.results.model.model_errors import Errors, Situation, Statistic, shipped_validation
+from experiments.results.model.model_errors import (
+    FITTED,
+    Errors,
+    Origin,
+    Situation,
+    Statistic,
+    shipped_validation,
+)
 
 OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
 """The designs whose peak the model overestimates if a CPU limits it, each with that situation."""
@@ -33,8 +40,17 @@ def peak_situation(design: Design) -> Situation:
 
 @cache
 def errors_of_peaks() -> dict[Situation, Errors]:
-    """Return the errors of the peaks in the shipped scorecard."""
-    return shipped_validation().peak_errors()
+    """Return the peak errors that an answer may state: independent tests on external systems."""
+    return shipped_validation().peak_errors(Origin.EXTERNAL)
+
+
+@cache
+def _peak_margins() -> dict[Situation, Errors]:
+    """Return the peak errors that a recommendation must allow for, including post hoc studies.
+
+    A post hoc hit is no evidence for the model, but a post hoc miss is still a reason for caution.
+    """
+    return shipped_validation().peak_errors(Origin.EXTERNAL, excluded_roles=[FITTED])
 
 
 @cache
@@ -45,7 +61,7 @@ def errors_of_latencies(statistic: Statistic) -> dict[Situation, Errors]:
 
 def peak_errors(design: Design) -> Errors:
     """Return how far the peak of a design may be off."""
-    return errors_of_peaks()[peak_situation(design)]
+    return _peak_margins()[peak_situation(design)]
 
 
 def is_peak_overestimated(design: Design) -> bool:
@@ -58,7 +74,7 @@ def peak_error_max(question: Question, design: Design) -> float:
 
     Even if a link is the limit in the model, a real CPU may be saturated before it.
     """
-    of_cpu = errors_of_peaks()[OVERESTIMATED.get(design.name, Situation.CPU)]
+    of_cpu = _peak_margins()[OVERESTIMATED.get(design.name, Situation.CPU)]
     through_cpu = design.cpu_share * (1 + of_cpu.highest) - 1
     return max(peak_errors(design).highest, through_cpu, small_request_error(question, design))
 
@@ -71,7 +87,7 @@ def small_request_error(question: Question, design: Design) -> float:
     """
     if design.resource not in LINKS or question.profile:
         return 0.0
-    measured = errors_of_peaks()[Situation.SMALL_REQUESTS].highest
+    measured = _peak_margins()[Situation.SMALL_REQUESTS].highest
     given_bytes = question.request_bytes
     request_bytes = DEFAULT_REQUEST_BYTES if given_bytes is None else given_bytes
     return measured * (SMALL_REQUEST_BYTES / max(request_bytes, SMALL_REQUEST_BYTES))

@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 
 from experiments.calibration.fit import Usage
-from experiments.results.model.model_errors import FaultMeasure, Situation, Statistic
+from experiments.results.model.model_errors import FaultMeasure, Origin, Situation, Statistic
 from experiments.suite.run_config import Value
 
 
@@ -96,7 +96,8 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     costs_of: str = ""
     """The name of another study, whose settings and fitted costs this one takes."""
     post_hoc: bool = False
-    """Whether the fitted measurements were chosen after a miss was seen."""
+    """Whether its settings, statistic or fitted points were chosen after a miss."""
+    origin: Origin = Origin.EXTERNAL
     situation: Situation | None = None
     """What limited the peaks."""
     latencies: list[MeasuredLatency] = []

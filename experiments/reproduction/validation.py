@@ -1,9 +1,9 @@
 """Tests the model against measurements of real systems: `paxoscope reproduce validation`.
 
-The module `measurements` has them, grouped into studies on equal hosts. The shipped measurement of
-our own protocols is one more study. If some measurements of a study are marked as `fitted`, the
-model's costs are fitted to these as `paxoscope calibrate` does, and the others are held out to test
-the fit. Peaks, latencies and faults are then simulated, and CPU times are computed from the costs.
+The module `measurements` has them, grouped into studies on equal hosts. If some measurements of a
+study are marked as `fitted`, the model's costs are fitted to these as `paxoscope calibrate` does,
+and the others are held out to test the fit. Peaks, latencies and faults are then simulated, and CPU
+times are computed from the costs.
 """
 
 from collections.abc import Iterator, Mapping
@@ -90,6 +90,7 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
             latencies=list(_compare_latencies(study, runs)),
             cpu_times=list(_compare_cpu_times(study, models[study.name])),
             faults=list(_compare_faults(study, faults.get(study.name, {}))),
+            origin=study.origin,
         )
         for study in studies
     ]
@@ -115,14 +116,14 @@ def _role_in_fit(study: Source, *, is_fitted: bool) -> str:
     """Return the role of a measurement of a study.
 
     The model is `FITTED` to this measurement, or to nothing in its study (`NOTHING_FITTED`), or to
-    others. In that last case it is `HELD_OUT`, or `POST_HOC` if those were chosen after a miss.
+    others (`HELD_OUT`). In a study that is declared `post_hoc`, the last two become `POST_HOC`.
     """
     if is_fitted:
         return FITTED
-    if not (study.has_fit or study.costs_of):
-        return NOTHING_FITTED
     if study.post_hoc:
         return POST_HOC
+    if not (study.has_fit or study.costs_of):
+        return NOTHING_FITTED
     return HELD_OUT
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from experiments.results.model.model_errors import (
     FaultMeasure,
+    Origin,
     Situation,
     Statistic,
     shipped_validation,
@@ -13,9 +14,10 @@ from experiments.results.model.model_errors import (
 from tests.docs.pages import ROOT
 
 SPAN = re.compile(r"[+-]\d+%(?: to [+-]\d+%)?")
-COUNT = re.compile(r"\d+ of \d+ measured peaks")
+COUNT = re.compile(r"\d+ of \d+ peaks of (?:external systems|our own protocols)")
 
-PEAKS = shipped_validation().peak_errors()
+PEAKS = shipped_validation().peak_errors(Origin.EXTERNAL)
+OWN_PEAKS = shipped_validation().peak_errors(Origin.OWN)
 MEANS = shipped_validation().latency_errors(Statistic.MEAN)
 FAULTS = shipped_validation().fault_errors()
 
@@ -25,16 +27,15 @@ STATED = {
         PEAKS[Situation.LINK],
         PEAKS[Situation.SMALL_REQUESTS],
         PEAKS[Situation.CPU],
-        PEAKS[Situation.DISSEMINATION],
         PEAKS[Situation.RELAYS],
-        PEAKS[Situation.ROTATING_OWNERS],
         MEANS[Situation.LINK],
         MEANS[Situation.DISTANCE],
         MEANS[Situation.LAN],
         FAULTS[FaultMeasure.AFTER],
         FAULTS[FaultMeasure.DURING],
         PEAKS[Situation.SLOW_LINK],
-        PEAKS[Situation.SLOW_CPU],
+        OWN_PEAKS[Situation.SLOW_LINK],
+        OWN_PEAKS[Situation.SLOW_CPU],
         MEANS[Situation.DISK],
         MEANS[Situation.QUEUE],
     ],
@@ -47,3 +48,4 @@ def test_a_page_states_the_count_and_the_errors_of_the_scorecard(page: str) -> N
     text = " ".join((ROOT / page).read_text(encoding="utf-8").split())
     assert SPAN.findall(text) == [errors.span for errors in STATED[page]]
     assert COUNT.findall(text) == COUNT.findall(shipped_validation().sentence)
+    assert len(COUNT.findall(text)) == 2

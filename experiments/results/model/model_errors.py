@@ -6,10 +6,11 @@ fitted to them, because only other values test the model. A calibration stores p
 system. The `Validation` stores all three for several sources of measurements, a `Study` for each,
 and the `FaultCost`s, to which nothing is fitted.
 
-How far the model errs depends on the `Situation`, so errors are summed up for each one.
+How far the model errs depends on the `Situation`, so errors are summed up for each one. Peaks of
+different `Origin` are never pooled.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from enum import Enum
 from functools import cache
 from itertools import groupby
@@ -40,7 +41,7 @@ PREDICTED = "predicted"
 """The role of a point that was not measured."""
 
 POST_HOC = "post hoc"
-"""The role of a point that was held out only after a miss had been seen."""
+"""The role of a point whose study chose its settings or its method after a miss."""
 
 UNCOUNTED = (FITTED, POST_HOC)
 """The roles of points that are no evidence for the model."""
@@ -50,6 +51,15 @@ CLOSE_SHARE = 0.15
 
 CLOSE_P99_SHARE = 0.3
 """Replaces `CLOSE_SHARE` for the 99th percentile of the latency, and for the longest wait."""
+
+
+class Origin(Enum):
+    """Whose code a study measured. Ours is weaker evidence, because the simulator runs it too."""
+
+    EXTERNAL = "external systems"
+    OWN = "our own protocols"
+    UNSTATED = "all systems"
+    """The results of earlier releases do not tell the two apart."""
 
 
 class Situation(Enum):
@@ -243,6 +253,7 @@ class Study(msgspec.Struct, frozen=True):
     latencies: list[Latency] = []
     cpu_times: list[CpuTime] = []
     faults: list[FaultCost] = []
+    origin: Origin = Origin.UNSTATED
 
     @property
     def faults_by_name(self) -> dict[str, list[FaultCost]]:
@@ -285,34 +296,41 @@ class Validation(msgspec.Struct, frozen=True):
 
     @property
     def sentence(self) -> str:
-        """How many predictions of peaks are right."""
-        points = self._test_points
-        hits = sum(not point.is_miss for point in points)
-        return (
-            f"The model predicts {hits} of {len(points)} measured peaks within {CLOSE_SHARE:.0%}."
-        )
+        """How many predictions of peaks are right, for each origin."""
+        counts = []
+        for origin in self.origins:
+            errors = Errors.of(self._peaks(origin, UNCOUNTED))
+            counts.append(f"{errors.hits} of {errors.values} peaks of {origin.value}")
+        if not counts:
+            return "No measured peak tests the model."
+        return f"The model is within {CLOSE_SHARE:.0%} for {', and for '.join(counts)}."
+
+    @property
+    def origins(self) -> list[Origin]:
+        """The origins that have peaks which test the model."""
+        return [origin for origin in Origin if self._peaks(origin, UNCOUNTED)]
 
     @property
     def details(self) -> list[str]:
         """The errors of the peaks and the mean latencies in each situation, and those of faults."""
-        of_peaks = [
-            f"Where {situation.in_words}, it errs by {errors.span}."
-            for situation, errors in self.peak_errors().items()
-        ]
-        of_latencies = [
-            f"Where {situation.in_words}, its mean latency errs by {errors.span}."
-            for situation, errors in self.latency_errors(Statistic.MEAN).items()
-        ]
-        of_faults = [
-            f"Its {measure.value} errs by {errors.span}."
-            for measure, errors in self.fault_errors().items()
-        ]
-        return of_peaks + of_latencies + of_faults
+        lines = []
+        for origin in self.origins:
+            lines.append(f"Peak throughput error, {origin.value}:")
+            lines += _span_lines(self.peak_errors(origin))
+        if means := self.latency_errors(Statistic.MEAN):
+            lines.append(f"Mean latency error, {Origin.EXTERNAL.value}:")
+            lines += _span_lines(means)
+        if faults := self.fault_errors():
+            lines.append(f"Error under faults, {Origin.OWN.value}:")
+            lines += [f"  {measure.value}: {errors.span}" for measure, errors in faults.items()]
+        return lines
 
-    def peaks_by_situation(self) -> dict[Situation, list[Point]]:
-        """Return the peaks that test the model, for each situation that has any."""
+    def peaks_by_situation(
+        self, origin: Origin, excluded_roles: Collection[str] = UNCOUNTED
+    ) -> dict[Situation, list[Point]]:
+        """Return the peaks of one origin, for each situation that has any."""
         peaks: dict[Situation, list[Point]] = {situation: [] for situation in Situation}
-        for point in self._test_points:
+        for point in self._peaks(origin, excluded_roles):
             in_model = (
                 Situation.CPU_OF_MODEL if point.is_limited_by_cpu else Situation.LINK_OF_MODEL
             )
@@ -328,9 +346,11 @@ class Validation(msgspec.Struct, frozen=True):
                     latencies[latency.situation].append(latency)
         return {situation: values for situation, values in latencies.items() if values}
 
-    def peak_errors(self) -> dict[Situation, Errors]:
-        """Return the errors of the peaks in each situation that has been tested."""
-        peaks = self.peaks_by_situation()
+    def peak_errors(
+        self, origin: Origin = Origin.EXTERNAL, excluded_roles: Collection[str] = UNCOUNTED
+    ) -> dict[Situation, Errors]:
+        """Return the errors of the peaks of one origin, for each situation that has any."""
+        peaks = self.peaks_by_situation(origin, excluded_roles)
         return {situation: Errors.of(points) for situation, points in peaks.items()}
 
     def latency_errors(self, statistic: Statistic) -> dict[Situation, Errors]:
@@ -348,11 +368,14 @@ class Validation(msgspec.Struct, frozen=True):
             for measure in FaultMeasure
         }
 
-    @property
-    def _test_points(self) -> list[Point]:
-        """The peaks of all studies that count as evidence for the model."""
-        points = [point for study in self.studies for point in study.points]
-        return [point for point in points if point.role not in UNCOUNTED]
+    def _peaks(self, origin: Origin, excluded_roles: Collection[str]) -> list[Point]:
+        studies = [study for study in self.studies if study.origin is origin]
+        points = [point for study in studies for point in study.points]
+        return [point for point in points if point.role not in excluded_roles]
+
+
+def _span_lines(by_situation: dict[Situation, Errors]) -> list[str]:
+    return [f"  {situation.in_words}: {errors.span}" for situation, errors in by_situation.items()]
 
 
 def format_error(share: float) -> str:

@@ -11,6 +11,7 @@ from experiments.advice import design_table, recommendation, sentences
 from experiments.advice.answer import Advice, of_designs_alone
 from experiments.advice.assessment import Reservation
 from experiments.advice.conclusions import Nearness, NoneIsEnough, Recommended, TooFewHosts
+from experiments.advice.model_error import errors_of_peaks, peak_errors
 from experiments.advice.need import Verdict
 from experiments.advice.question import Question
 from experiments.cli.advise import show
@@ -62,7 +63,7 @@ def test_too_few_hosts_leave_nothing_to_explain() -> None:
         (CPU_BOUND | {"load_rps": 100, "profile": "java17"}, None, Situation.LAN),
         (CPU_BOUND | {"load_rps": 100, "profile": CALIBRATED}, Situation.CPU, Situation.LAN),
         (CPU_BOUND | {"load_rps": 100, "profile": CALIBRATED, "cpu_us": 90}, None, Situation.LAN),
-        (CPU_BOUND | {"profile": CALIBRATED}, Situation.DISSEMINATION, Situation.LAN),
+        (CPU_BOUND | {"profile": CALIBRATED}, None, Situation.LAN),
     ],
 )
 def test_only_the_errors_of_a_situation_like_the_users_are_stated(
@@ -93,6 +94,13 @@ def test_peaks_that_real_cpus_have_missed_are_marked_whatever_is_recommended() -
     marked = [row.design.name for row in advice.decision.assessments if row.is_peak_overestimated]
     assert marked == ["relays", "rotating owners"]
     assert any(all(name in remark for name in marked) for remark in advice.remarks)
+
+
+def test_a_post_hoc_miss_is_not_stated_but_still_sets_the_margin() -> None:
+    advice = answer(request_bytes=100, one_order=True)
+    assert Situation.ROTATING_OWNERS not in errors_of_peaks()
+    margin = peak_errors(named(advice, "rotating owners")).highest
+    assert margin > errors_of_peaks()[Situation.CPU].highest
 
 
 def test_the_highest_peak_is_named_even_if_one_leader_is_about_as_near() -> None:

@@ -1,5 +1,5 @@
 import json
-from collections import defaultdict
+from collections import Counter, defaultdict
 from pathlib import Path
 
 import pytest
@@ -20,6 +20,7 @@ from experiments.results.model.model_errors import (
     VALIDATION_FILE,
     FaultMeasure,
     Latency,
+    Origin,
     Point,
     Situation,
     Statistic,
@@ -79,7 +80,7 @@ def test_a_scorecard_of_an_earlier_release_opens(tmp_path: Path) -> None:
     study = {"name": "s", "source": "", "about": "", "points": [point | {"measured_rps": 100}]}
     (tmp_path / VALIDATION_FILE).write_text(json.dumps({"folder": "", "studies": [study]}))
     report = folder_report.write(tmp_path).read_text()
-    assert "1 of 1" in report
+    assert f"1 of 1 peaks of {Origin.UNSTATED.value}" in report
     assert Situation.LINK.in_words not in report, "it does not say what limited the real system"
 
 
@@ -107,7 +108,25 @@ def test_fitted_points_do_not_count_and_misses_do() -> None:
     ]
     scorecard = Validation("", [Study("", "", "", points)])
     assert "1 of 2" in scorecard.sentence
-    assert "+10% to +100%" in scorecard.details[0]
+    assert "+10% to +100%" in scorecard.details[-1]
+
+
+def test_external_systems_and_our_own_protocols_are_never_pooled() -> None:
+    hit = Point("a", HELD_OUT, 110, "CPU", measured_rps=100, situation=Situation.CPU)
+    miss = replace(hit, model_rps=200)
+    external = Study("", "", "", [miss], origin=Origin.EXTERNAL)
+    own = Study("", "", "", [hit, hit], origin=Origin.OWN)
+    scorecard = Validation("", [external, own])
+    assert f"0 of 1 peaks of {Origin.EXTERNAL.value}" in scorecard.sentence
+    assert f"2 of 2 peaks of {Origin.OWN.value}" in scorecard.sentence
+    assert scorecard.peak_errors(Origin.EXTERNAL)[Situation.CPU].span == "+100%"
+    assert scorecard.peak_errors(Origin.OWN)[Situation.CPU].span == "+10%"
+
+
+def test_all_latencies_are_external_and_all_faults_are_our_own() -> None:
+    """The report and the manual say so, and do not split these errors by origin."""
+    assert {study.origin for study in STUDIES.values() if study.latencies} == {Origin.EXTERNAL}
+    assert {study.origin for study in STUDIES.values() if study.faults} == {Origin.OWN}
 
 
 def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
@@ -124,9 +143,18 @@ def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
     costs = defaultdict(lambda: dict.fromkeys(FaultMeasure, 1.0))
     monkeypatch.setattr(validation, "simulate_faults", lambda *_: costs)
     scorecard = validation.validate(tmp_path, Terminal(quiet=True))
-    roles = [each.role for study in scorecard.studies for each in study.points]
-    assert roles.count(POST_HOC) == 4
-    assert f" of {len(roles) - roles.count(FITTED) - 4} " in scorecard.sentence
+    counted: Counter[Origin] = Counter()
+    for study in scorecard.studies:
+        source, shipped = STUDIES[study.name], SHIPPED[study.name]
+        roles = [point.role for point in study.points]
+        assert roles == [point.role for point in shipped.points], "run `make scorecard`"
+        assert study.origin is shipped.origin, "run `make scorecard`"
+        if source.post_hoc:
+            assert set(roles) == {FITTED, POST_HOC}
+        else:
+            counted[source.origin] += sum(not peak.fitted for peak in source.measurements)
+    for origin, count in counted.items():
+        assert f" of {count} peaks of {origin.value}" in scorecard.sentence
     assert POST_HOC in folder_report.write(tmp_path).read_text()
 
 
