@@ -76,7 +76,7 @@ def reproduce(
         Literal["spaxos", "measured", "family", "validation"],
         typer.Argument(
             help="The S-Paxos paper on modelled hosts, the same measured on real hosts, all "
-            "protocols that offload the leader, or the model against measurements of real systems."
+            "protocols that offload the leader, or the model vs. stored measurements."
         ),
     ] = "spaxos",
     figure: Annotated[
@@ -101,7 +101,10 @@ def reproduce(
     ] = None,
     address: options.Address = None,
 ) -> int:
-    """Repeat the evaluation of S-Paxos and check its claims, or validate the model."""
+    """Test the reported claims of the S-Paxos paper, or validate the model.
+
+    We have read only its abstract: the claims come from published notes and the authors' code.
+    """
     from experiments.cli.scorecards import show_reproduction, show_validation
     from experiments.reproduction import reproduce as reproduction
     from experiments.reproduction.figures import suites_of

@@ -117,7 +117,7 @@ def reproduction_card(
         running,
         tasks.REPRODUCTION,
         title="S-Paxos paper",
-        text="Repeat the evaluation of the S-Paxos paper with short runs, and judge each claim.",
+        text="Test the S-Paxos paper's claims, taken from published notes and the authors' code.",
         action="Reproduce the paper",
         variant=variant,
     )
