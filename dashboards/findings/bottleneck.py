@@ -20,7 +20,7 @@ from experiments.results.bottlenecks.host_resources import (
 )
 from experiments.results.bottlenecks.limit_detection import doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
-from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak
+from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, is_unsustainable
 from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
 from experiments.results.metrics.host_usage import usage_by_host
 from experiments.results.metrics.measurement_window import in_window, measured_window
@@ -66,6 +66,9 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
         return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
     if cause_of(run) is Cause.LAGGING_FOLLOWER:
         return BottleneckSummary(f"The run is not sustainable: it had {limit}", sentences)
+    if is_unsustainable(run):
+        headline = f"The run is not sustainable: it saturated {limit}, and a replica fell behind"
+        return BottleneckSummary(headline, sentences)
     if capacities and not run["tuned"]:  # `tuned` is empty unless the peak was searched for.
         sentences.append("To find the peak, run the suite with --peak.")
     headline = f"The run stayed below its peak: it was limited by {limit}"

@@ -18,6 +18,7 @@ from experiments.overview.headline import headline
 from experiments.overview.names import Names
 from experiments.overview.study import Study
 from experiments.results.bottlenecks.limit_words import limit_in_words
+from experiments.results.bottlenecks.limits import is_unsustainable
 from experiments.results.comparison.table import REGION, ComparisonTable, Row
 from experiments.results.estimates.estimate import leading
 from experiments.results.estimates.points import aggregate_repeats, is_valid
@@ -129,7 +130,8 @@ def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
 def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     measure = table.question.measure
     points = [row.cell(measure).point for row in table.rows]
-    best, *tied = leading(points, measure)
+    sustainable = [point for point in points if not is_unsustainable(point)]
+    best, *tied = leading(sustainable or points, measure)
     fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
     others = f", level with {count([len(tied)], 'other row')}" if tied else ""
     superlative = "highest" if measure == THROUGHPUT else "lowest"

@@ -129,7 +129,7 @@ def _set_symbol(trace: go.Scatter, curve_number: int) -> None:
     shape = _SHAPES[curve_number % len(_SHAPES)]
 
     def reshaped(symbol: str) -> str:
-        old_shape = symbol.removesuffix("-open")
+        old_shape, _, _ = symbol.partition("-open")
         return symbol.replace(old_shape, shape) if old_shape in theme.SYMBOLS else symbol
 
     symbols = trace.marker.symbol or "circle"

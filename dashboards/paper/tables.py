@@ -194,7 +194,7 @@ def _as_marked(value: object) -> object:
     if isinstance(value, Interval):
         value = Estimate(*value)
     if isinstance(value, Estimate):
-        return Marked(value, AT_LEAST if value.is_lower_bound else "")
+        return Marked(value, value.mark)
     return value
 
 

@@ -54,6 +54,9 @@ def measured_bars(
     values = bars[measure]
     errors = theme.interval(bars, measure)
     attributes = marker_attributes(bars, hovers)
+    are_upper_bounds = [Estimate.of(point, measure).is_upper_bound for point in points_in(bars)]
+    if any(are_upper_bounds):
+        attributes["marker_pattern"] = theme.hatching(are_upper_bounds)
     if is_horizontal:
         return go.Bar(x=values, y=bars["group"], error_x=errors, orientation="h", **attributes)
     return go.Bar(x=bars["group"], y=values, error_y=errors, **attributes)
@@ -74,9 +77,11 @@ def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
 
 
 def bar_number(point: Point, measure: str) -> str:
-    """Return the label of a bar: its median, with the mark of a lower bound."""
+    """Return the label of a bar: its median, with the mark of a bound."""
     estimate = Estimate.of(point, measure)
-    return theme.format_si(estimate.value) if measure == THROUGHPUT else estimate.number
+    if measure == THROUGHPUT:
+        return estimate.mark + theme.format_si(estimate.value)
+    return estimate.number
 
 
 def groups_layout(bars: pd.DataFrame) -> dict[str, Any]:

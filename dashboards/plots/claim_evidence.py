@@ -2,7 +2,7 @@
 
 The `Evidence` of a claim has several series of values, which become lines or bars, and a `Mark` at
 the claimed value or range. Each value has a `bound`: "exact", or words such as "at least" if a run
-did not reach its peak throughput. Inexact values are hollow or hatched.
+did not reach its peak throughput. `bound_marks` decides how those look.
 """
 
 import math
@@ -12,7 +12,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.plots.guides import legend_entry
+from dashboards.plots import bound_marks
 from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.results.storage.claim_evidence import Evidence, Mark, Series
@@ -22,7 +22,7 @@ HEIGHT_PIXELS = 300
 _LABEL_SHARE = 1 / 6
 """The share of the horizontal axis that a label may need."""
 
-_SECONDARY_OPACITY = 0.5
+_SECONDARY_SHADE = -0.4
 _MARGIN = {"l": 8, "r": 16, "t": 20 + theme.TITLE_PIXELS, "b": 8}
 
 
@@ -39,8 +39,9 @@ def draw_evidence(evidence: Evidence) -> go.Figure:
     )
     for rank, series in enumerate(evidence.series):
         figure.add_trace(_bars(series) if evidence.kind == "bars" else _line(series, rank))
-    if any(bound != "exact" for series in evidence.series for bound in series.bounds):
-        figure.add_trace(legend_entry("not at a peak", marker={"symbol": "circle-open"}))
+    bounds = {bound for series in evidence.series for bound in series.bounds}
+    for entry, _ in bound_marks.explanations(bounds, has_bars=evidence.kind == "bars"):
+        figure.add_trace(entry)
     _add_mark(figure, evidence)
     return figure.update_layout(xaxis_title_font_size=12, yaxis_title_font_size=12)
 
@@ -51,7 +52,7 @@ def _line(series: Series, rank: int) -> go.Scatter:
     if series.is_secondary:
         marker["size"] = 5
         line |= {"dash": "dash" if rank % 2 == 0 else "dot", "width": 1.2}
-    marker["symbol"] = ["circle" if bound == "exact" else "circle-open" for bound in series.bounds]
+    marker["symbol"] = [bound_marks.symbol("circle", bound) for bound in series.bounds]
     return go.Scatter(
         mode="lines+markers",
         line=line,
@@ -62,11 +63,8 @@ def _line(series: Series, rank: int) -> go.Scatter:
 
 
 def _bars(series: Series) -> go.Bar:
-    opacity = _SECONDARY_OPACITY if series.is_secondary else 1
-    marker = {
-        "color": theme.with_opacity(series.protocol, opacity),
-        "pattern": theme.hatching(bound != "exact" for bound in series.bounds),
-    }
+    colour = theme.shade(series.protocol, _SECONDARY_SHADE if series.is_secondary else 0)
+    marker = bound_marks.bar_marker(series.bounds) | {"color": colour}
     values = _trace_attributes(series) | {"x": [_format_x(x) for x in series.x]}
     return go.Bar(marker=marker, **values)
 

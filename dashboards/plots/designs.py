@@ -13,6 +13,7 @@ from typing import NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots import bound_marks
 from dashboards.plots.bar_groups import bar_labels, bar_number, measured_bars
 from dashboards.plots.builders import Axis, Place, place_in_grid
 from dashboards.plots.curves import Curve, varies
@@ -26,7 +27,7 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text, shorten
 from experiments.analysis.fault_words import name_faults
 from experiments.overview import setting_words
-from experiments.results.bottlenecks.limits import is_peak
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.peaks import without_lower_loads
 from experiments.results.estimates.variants import Variant, has_groups, variant_of
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT, WAIT
@@ -233,8 +234,9 @@ def designs(points: pd.DataFrame) -> go.Figure:
             _add_bars(figure, panel, panel_points, all_designs, place)
     theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
-    if not all(is_peak(row) for panel in line_panels for row in points_in(by_panel[panel])):
-        figure.update_layout(meta={"marks": ["A hollow marker is only a lower bound."]})
+    bounds = {Limit.of(row).bound for panel in line_panels for row in points_in(by_panel[panel])}
+    if marks := [sentence for _, sentence in bound_marks.explanations(bounds, has_bars=False)]:
+        figure.update_layout(meta={"marks": marks})
     return _set_height_and_legend(figure, rows, has_legend=bool(line_panels))
 
 
@@ -282,7 +284,9 @@ def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Pla
         curve = Curve.of(variant_of(rows[0]), design_points, figure_text(str(design)), rank)
         line = measured_line(curve, "replicas", panel.measure)
         marker = line["marker"]
-        marker["symbol"] = [marker["symbol"] + ("" if is_peak(row) else "-open") for row in rows]
+        marker["symbol"] = [
+            bound_marks.symbol(marker["symbol"], Limit.of(row).bound) for row in rows
+        ]
         figure.add_trace(line, **place)
     title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
     figure.update_yaxes(theme.linear_axis(title), **place)

@@ -494,6 +494,6 @@ def _curve_bars(
     # Bars have no dashes, so further contenders with the same protocol are paler.
     marker = {"color": theme.with_opacity(curve.protocol, 0.6**curve.rank)}
     return [
-        measured_bars(rows, measure, hovers).to_plotly_json() | names | {"marker": marker},
+        measured_bars(rows, measure, hovers).update(marker=marker).to_plotly_json() | names,
         bar_labels(rows, measure).to_plotly_json() | names,
     ]

@@ -10,7 +10,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.plots import crossings
+from dashboards.plots import bound_marks, crossings
 from dashboards.plots.curves import Curve
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
@@ -28,9 +28,6 @@ _LOW_PANEL_HEIGHT_PIXELS = 130
 
 _CHARACTERS_ABOVE_BARS_MAX = 48
 """The characters of numbers that fit side by side above the bars in a row of panels."""
-
-_PALE = 0.35
-"""The opacity of a bar that is only a bound."""
 
 _LIGHTEST, _DARKEST = 0.5, -0.3
 """The shares of white and of black in the first and the last shade of a protocol."""
@@ -127,13 +124,8 @@ class _Drawing:
         kinds = {trace.get("meta") for trace in traces}
         for name in self._further:
             yield from self._percentile_explanations(name)
-        if any(cell.estimate.is_lower_bound for c in self._curves for cell in self._cells(c)):
-            look: Json = {"symbol": "circle-open", "size": 9, "line": {"width": 1.8}}
-            sentence = "Hollow markers are only lower bounds."
-            if self._has_bars:
-                look = _BAR_IN_LEGEND | {"opacity": _PALE}
-                sentence = "Pale bars are only lower bounds."
-            yield legend_entry("lower bound", marker=look), sentence
+        bounds = {cell.estimate.bound for curve in self._curves for cell in self._cells(curve)}
+        yield from bound_marks.explanations(bounds, has_bars=self._has_bars)
         if OVERLOADED in kinds:
             sentence = "An arrow marks an overloaded system, whose latency has no steady value."
             yield legend_entry(OVERLOADED, marker=_OVERLOAD_MARK), sentence
@@ -191,16 +183,16 @@ class _Drawing:
         return {"type": "scatter", "x": self._x.places(curve), "y": values.tolist()}
 
     def _bars(self, curve: Curve, cells: Sequence[Cell]) -> Json:
-        opacities = [_PALE if cell.estimate.is_lower_bound else 1 for cell in cells]
-        return {"type": "bar", "marker": {"color": self._colour(curve), "opacity": opacities}}
+        marker = bound_marks.bar_marker([cell.estimate.bound for cell in cells])
+        return {"type": "bar", "marker": marker | {"color": self._colour(curve)}}
 
     def _markers(self, curve: Curve, cells: Sequence[Cell]) -> Json:
         colour = {"color": self._colour(curve)}
         usual = self._marker(curve)
-        are_bounds = [cell.estimate.is_lower_bound for cell in cells]
+        bounds = [cell.estimate.bound for cell in cells]
         marker = {
-            "symbol": [usual["symbol"] + ("-open" if is_bound else "") for is_bound in are_bounds],
-            "size": [usual["size"] + (3 if is_bound else 0) for is_bound in are_bounds],
+            "symbol": [bound_marks.symbol(usual["symbol"], bound) for bound in bounds],
+            "size": [usual["size"] + (0 if bound == "exact" else 3) for bound in bounds],
             "line": {"width": 1.8, **colour},
             "opacity": 1,  # Plotly makes markers with several sizes translucent.
         }
@@ -247,13 +239,10 @@ class _Drawing:
     def _colour(self, curve: Curve) -> str:
         """Return the colour of a protocol. Several curves of one go from light to dark."""
         last_rank = max(each.rank for each in self._curves if each.protocol == curve.protocol)
-        colour = theme.colour(curve.protocol)
         if not last_rank:
-            return colour
+            return theme.colour(curve.protocol)
         mix = _LIGHTEST + (_DARKEST - _LIGHTEST) * curve.rank / last_rank
-        target = 255 if mix > 0 else 0
-        channels = (int(colour[start : start + 2], 16) for start in (1, 3, 5))  # "#rrggbb"
-        return "#" + "".join(f"{round(c + abs(mix) * (target - c)):02x}" for c in channels)
+        return theme.shade(curve.protocol, mix)
 
 
 def _numbers(cells: Sequence[Cell]) -> Json:

@@ -1,10 +1,12 @@
 """Marks the throughputs that are not known to be peaks, in a figure that also has peaks."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 import plotly.graph_objects as go
 
+from dashboards.plots import bound_marks
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import Curve
 from dashboards.plots.facets import Shown, lines
@@ -12,8 +14,9 @@ from dashboards.plots.guides import legend_entry
 from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
-from experiments.results.bottlenecks.limits import is_peak
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.comparison.variation import LOADS
+from experiments.results.estimates.bounds import Bound
 from experiments.results.measures import THROUGHPUT
 
 _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
@@ -23,23 +26,27 @@ def throughput_lines(
     title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
 ) -> go.Figure:
     """Plot the throughput as `lines` does, with hollow markers where it is no known peak."""
-    if _needs_marks(layout):
-        notes = [*notes, "Hollow markers are not known to be peaks."]
-        options["draw"] = _marked_line
+    if bounds := _bounds_to_mark(layout):
+        explained = bound_marks.explanations(bounds, has_bars=False)
+        notes = [*notes, *(sentence for _, sentence in explained)]
+        options["draw"] = partial(_marked_line, bounds)
     return lines(title, layout, _MEASURES, notes=notes, **options)
 
 
-def _needs_marks(layout: Layout) -> bool:
-    """Return whether only some points are peaks. Along a load, the curves show that themselves."""
+def _bounds_to_mark(layout: Layout) -> set[Bound]:
+    """Return which bounds get a mark. Lower ones need none along a load, or if all points are."""
     curves = [curve for panel in layout.panels for curve in panel.curves]
-    kinds = {is_peak(point) for curve in curves for point in curve.records}
-    return layout.x not in LOADS and len(kinds) > 1
+    bounds = {Limit.of(point).bound for curve in curves for point in curve.records}
+    if layout.x in LOADS or len(bounds) == 1:
+        bounds.discard("at least")
+    return bounds - {"exact"}
 
 
-def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
+def _marked_line(to_mark: set[Bound], curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     trace = measured_line(curve, x, y)
     shape = trace["marker"]["symbol"]
-    symbols = [shape if is_peak(point) else f"{shape}-open" for point in curve.records]
+    bounds = (Limit.of(point).bound for point in curve.records)
+    symbols = [bound_marks.symbol(shape, each) if each in to_mark else shape for each in bounds]
     outline = {"width": 2, "color": theme.colour(curve.protocol)}
     marked = trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}
     if symbols[0] == shape:

@@ -3,6 +3,7 @@
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.plots.bar_groups import bar_number
 from dashboards.plots.builders import Axis
 from dashboards.plots.curves import has_closed_loads, varies
 from dashboards.plots.facets import Shown, bars, lines, title_against
@@ -14,6 +15,7 @@ from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.peaks import as_asked, without_lower_loads
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import points_in
 
 
 @theme.plot(
@@ -92,7 +94,8 @@ def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.F
     shown_rps = points[THROUGHPUT].where(view.is_shown(points))
     highest = shown_rps.groupby(points["workload"].to_numpy()).transform("max")
     relative = {f"{_RELATIVE}{end}": points[f"{THROUGHPUT}{end}"] / highest for end in ENDS}
-    points = points.assign(**relative, number=points[THROUGHPUT].map(theme.format_si))
+    numbers = [bar_number(point, THROUGHPUT) for point in points_in(points)]
+    points = points.assign(**relative, number=numbers)
     share = Axis(_RELATIVE, "Throughput (% of the highest)", ".0%")
     return bars(throughput_by_workload.title, place_settings(points, view, x=x), [Shown(share)])
 

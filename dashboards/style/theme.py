@@ -210,12 +210,21 @@ def colour(protocol: str) -> str:
     return _SPARE_COLOURS[index % len(_SPARE_COLOURS)]
 
 
+def shade(protocol: str, mix: float) -> str:
+    """Return the colour of a protocol, mixed with white (`mix` up to 1) or black (down to -1)."""
+    target = 255 if mix > 0 else 0
+    return "#" + "".join(f"{round(c + abs(mix) * (target - c)):02x}" for c in _rgb(protocol))
+
+
+def _rgb(protocol: str) -> bytes:
+    return bytes.fromhex(colour(protocol).removeprefix("#"))
+
+
 def with_opacity(protocol: str, strength: float) -> str:
     """Return the colour of a protocol with the opacity `strength`, from 0 to 1."""
-    opaque = colour(protocol)
     if strength == 1:
-        return opaque
-    red, green, blue = (int(opaque[start : start + 2], 16) for start in (1, 3, 5))  # "#rrggbb"
+        return colour(protocol)
+    red, green, blue = _rgb(protocol)
     return f"rgba({red}, {green}, {blue}, {strength:g})"
 
 

@@ -61,7 +61,7 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
         design,
         simulated_rps=run["throughput_rps"],
         simulated_limit=limit.name,
-        is_lower_bound=not limit.is_peak,
+        is_lower_bound=limit.bound == "at least",
         computed_rps=computed.throughput_rps,
         computed_limit=computed.limit.name,
         tuning=tuning_of(config),

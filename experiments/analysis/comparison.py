@@ -337,11 +337,11 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
         return "not measured"
     difference = judge(times, threshold + 1e-9)  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
-    # If a value is only a lower bound, the true one may be higher, which may change the verdict.
+    # A bound flatters its side: the true latency may be higher, or the true throughput lower.
     if difference == "equal":
-        return "unclear" if after.is_lower_bound else "within"
+        return "within" if after.bound == "exact" else "unclear"
     better_side = before if is_worse else after
-    if difference == "unclear" or better_side.is_lower_bound:
+    if difference == "unclear" or better_side.bound != "exact":
         return "unclear"
     return "worse" if is_worse else "better"
 

@@ -33,6 +33,7 @@ from experiments.results.bottlenecks.limits import Cause
 from experiments.results.estimates.peaks import AT
 from experiments.results.metrics import offered_load
 from experiments.results.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
+from experiments.results.rows import runs_in
 from experiments.suite import AUTO
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
@@ -154,7 +155,12 @@ def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> "pd.Series[bool]":
     return has_setting & (runs["limited_by"] == Cause.LAGGING_FOLLOWER)
 
 
-_ABOUT_THE_MEASUREMENT = {
+def _lag_behind_links(runs: pd.DataFrame) -> "pd.Series[bool]":
+    evidence = runs.filter(["limited_by", "system_version", "follower_lag_share"])
+    return pd.Series(map(limits.lags_behind_link, runs_in(evidence)), runs.index, bool)
+
+
+ABOUT_LAG = {
     "lagging-follower": Rule(
         condition="A follower of a real system fell ever further behind, so the column "
         "`limited_by` is `lagging follower`.",
@@ -183,6 +189,20 @@ _ABOUT_THE_MEASUREMENT = {
         remedy_sets={"warmup_s": None},
         concerns=("throughput",),
     ),
+    "uneven-progress": Rule(
+        condition="A link was saturated on equal hosts, and the slowest replica executed less than "
+        f"{limits.PEAK_SHARE:.0%} as much as the fastest.",
+        finds=_lag_behind_links,
+        words="A replica executed {follower_lag_share:.0%} less than the fastest one while a link "
+        "was saturated, so this throughput is an upper bound",
+        settings=(AdvisedSetting("lagging_replicas", "wait", "Wait for it with {option}."),),
+        concerns=("throughput",),
+    ),
+}
+"""The rules that explain why a throughput is an upper bound."""
+
+_ABOUT_THE_MEASUREMENT = {
+    **ABOUT_LAG,
     "starved-clients": Rule(
         condition=f"For most of the window, over {STARVED_SHARE_MAX:.0%} of the waiting clients "
         f"had a request that took over {STARVED_FACTOR} times the 99th percentile.",

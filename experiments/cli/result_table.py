@@ -153,5 +153,5 @@ def _with_note(text: str, note: str) -> Text:
 
 
 def _bar(row: TextRow) -> Text:
-    block = "\N{LIGHT SHADE}" if row.is_bound else "\N{FULL BLOCK}"
+    block = {"exact": "\N{FULL BLOCK}", "at most": "/"}.get(row.bound, "\N{LIGHT SHADE}")
     return Text(block * round(_BAR_CELLS * row.bar_share))

@@ -1,11 +1,12 @@
 """Explains the marks that a table shows: one line for each, and the change that removes it."""
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from experiments.analysis.result_checks import group_by_rule
 from experiments.analysis.rule import Change
+from experiments.analysis.rules import ABOUT_LAG
 from experiments.overview import setting_words
 from experiments.overview.study import Study
 from experiments.overview.tags import rule_name
@@ -64,7 +65,11 @@ def footnotes(
     marks = {mark for ratio in ratios for mark in ratio.marks}
     if bounds := [cell for cell in cells if AT_LEAST in cell.marks]:
         yield _of_bounds(bounds, table.question)
-    if AT_MOST in marks:
+    elif AT_LEAST in marks:
+        yield Footnote(AT_LEAST, "The ratio is to an upper bound.")
+    if unsustainable := [cell for cell in cells if AT_MOST in cell.marks]:
+        yield _of_unsustainable(study, unsustainable, ratios)
+    elif AT_MOST in marks:
         yield Footnote(AT_MOST, "The ratio is to a lower bound.")
     if TIE in marks:
         yield Footnote(TIE, f"A tie: the difference is below {SAME_SHARE:.0%}.")
@@ -92,6 +97,14 @@ def _of_bounds(bounds: Sequence[Cell], question: Question) -> Footnote:
     return Footnote(AT_LEAST, text, remedy)
 
 
+def _of_unsustainable(study: Study, cells: Sequence[Cell], ratios: Sequence[Ratio]) -> Footnote:
+    text = "Upper bound: a replica fell behind, so the throughput cannot last."
+    if any(ratio.bound == "at most" and ratio.base.estimate.is_lower_bound for ratio in ratios):
+        text += " Or the ratio is to a lower bound."
+    rules = (name for name in ABOUT_LAG if any(name in cell.warnings for cell in cells))
+    return Footnote(AT_MOST, text, _first_remedy(study, rules))
+
+
 def _to_reach_peaks(causes: set[Cause], question: Question) -> Remedy:
     if Cause.OFFERED_RATE in causes:
         return Remedy("Offer more load", {"arrival_rate_rps": None})
@@ -103,10 +116,10 @@ def _to_reach_peaks(causes: set[Cause], question: Question) -> Remedy:
 def _of_open_ratios(ratios: Sequence[Ratio]) -> Footnote:
     noisy = [ratio for ratio in ratios if ratio.bound != "unknown"]
     if not noisy:
-        return Footnote(OPEN, "Both numbers are lower bounds, so their ratio is open.")
+        return Footnote(OPEN, "Inconclusive: both numbers are only bounds.")
     text = "The difference may be noise"
     if len(noisy) < len(ratios):
-        text += ", or both numbers are lower bounds"
+        text += ", or both numbers are only bounds"
     repeats = max(REPEATS_MIN, 2 * max(int(ratio.cell.point["repeats"]) for ratio in noisy))
     return Footnote(OPEN, f"{text}.", Remedy("Add repeats", {"repeats": repeats}))
 
@@ -114,11 +127,17 @@ def _of_open_ratios(ratios: Sequence[Ratio]) -> Footnote:
 def _of_warnings(study: Study, rules: Sequence[str]) -> Footnote:
     """Name the warnings, and offer the first change that the most frequent one advises."""
     text = f"{'Warnings' if len(rules) > 1 else 'Warning'}: {', '.join(map(rule_name, rules))}."
+    # The footnote on upper bounds already has the remedy for a lag.
+    remedy = _first_remedy(study, (rule for rule in rules if rule not in ABOUT_LAG))
+    return Footnote(WARNED, text, remedy)
+
+
+def _first_remedy(study: Study, rules: Iterable[str]) -> Remedy | None:
     for rule in rules:
         found = study.warnings[study.warnings["rule"] == rule]
         usual = study.shown(found)
         (summary,) = group_by_rule(usual if len(usual) else found)
         for change in summary.changes:
             label = f"Change the {listed(map(setting_words.noun, change), 'or')}"
-            return Footnote(WARNED, text, Remedy(label, change))
-    return Footnote(WARNED, text)
+            return Remedy(label, change)
+    return None

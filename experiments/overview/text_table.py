@@ -18,6 +18,7 @@ from experiments.results.bottlenecks.limit_words import short_name
 from experiments.results.bottlenecks.limits import Kind, busiest_resource, is_peak
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
+from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.guarantees import Loss, guarantees
 from experiments.results.estimates.peaks import BEST
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
@@ -57,7 +58,7 @@ class TextRow(NamedTuple):
     protocol: str
     bar_share: float
     """The length of its bar, from 0 to 1."""
-    is_bound: bool
+    bound: Bound
     begins_group: bool
     """Whether it is the first row with its settings."""
     loads: Sequence["TextRow"]
@@ -94,7 +95,7 @@ def text_table(
         share = main.value / longest if main.value > 0 else 0.0
         loads = [text_row(each, row, is_load=True) for each in row.loads]
         begins_group = above is None or repeated < len(table.keys)
-        return TextRow(cells, row.protocol, share, main.is_lower_bound, begins_group, loads)
+        return TextRow(cells, row.protocol, share, main.bound, begins_group, loads)
 
     measures = [column.measure for column in columns if column.measure]
     notes = list(footnotes(study, table, rows, measures))

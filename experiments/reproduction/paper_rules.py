@@ -36,7 +36,7 @@ from experiments.reproduction.readings import (
     why_bounded,
 )
 from experiments.results.bottlenecks.limit_words import limit_in_words
-from experiments.results.bottlenecks.limits import Cause, Limit, Place, cause_of
+from experiments.results.bottlenecks.limits import Cause, Limit, Place, busiest_resource
 from experiments.results.estimates.bounds import Bounded
 from experiments.results.estimates.estimate import judge
 from experiments.results.estimates.intervals import interval, ratio
@@ -224,7 +224,7 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
     jpaxos_peak = fastest(jpaxos[jpaxos[key] == largest])
     # The paper names no number. With three hosts, the links allow a ratio of 2 at most.
     verdict = grade_minimum(ratios[largest], reproduced_from=1.5, trend_from=1.1)
-    if cause_of(jpaxos_peak) is not Cause.UPLINK:
+    if _saturated(jpaxos_peak).cause is not Cause.UPLINK:
         verdict = "undecided"  # The claim is about a leader whose network is saturated.
     evidence = Evidence(
         x_title="Request size (bytes)" if varies_size else _HOSTS,
@@ -411,6 +411,12 @@ def _follower_percent(point: Point) -> Bounded:
     follower = interval(point, "cpu_cores_other_hosts")
     share = follower.over(interval(point, "cpu_cores_leader_host"))
     return Bounded.of(share).converted(lambda value: 100 * value)
+
+
+def _saturated(point: Point) -> Limit:
+    """Return the limit of a point or, if a follower lagged, the resource that was saturated."""
+    limit = Limit.of(point)
+    return busiest_resource(point) if limit.cause is Cause.LAGGING_FOLLOWER else limit
 
 
 def _limit(point: Point) -> str:

@@ -1,8 +1,8 @@
 """Reads peaks and their ratios from the points of suites.
 
-A throughput that the clients, a window or the batches have limited is only a lower bound of the
-peak, and stays a bound in every ratio. The points, the ratios and their intervals come from the
-functions that fill the comparison table.
+A throughput that is not a peak is a lower or an upper bound (`Limit.bound`), and stays a bound in
+every ratio. The points, the ratios and their intervals come from the functions that fill the
+comparison table.
 """
 
 from collections.abc import Mapping
@@ -11,7 +11,7 @@ from typing import Any
 import pandas as pd
 
 from experiments.results.bottlenecks.limit_words import limit_in_words
-from experiments.results.bottlenecks.limits import is_peak
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.bounds import Bounded
 from experiments.results.estimates.gains import Peak, best_of, gain_over
 from experiments.results.estimates.points import POINT, aggregate_repeats
@@ -63,7 +63,7 @@ def fastest(rows: pd.DataFrame) -> Point:
 
 
 def peak_of(rows: pd.DataFrame) -> Bounded:
-    """Return the highest throughput of some points, as a lower bound unless it is a peak."""
+    """Return the highest throughput of some points, as a bound unless it is a peak."""
     peak = Peak.of(fastest(rows))
     return Bounded.of(peak.throughput_rps, peak.bounded_rps.bound)
 
@@ -105,15 +105,21 @@ def cpu_times_us(point: Point) -> tuple[float, ...]:
 
 
 def why_bounded(key: str, *tables: pd.DataFrame) -> str:
-    """Return a sentence that names the first peak that is only a lower bound, or "" if none is.
+    """Return a sentence that names the first peak that is only a bound, or "" if none is.
 
     Each table has one peak for each value of the setting `key`.
     """
     for table in tables:
         for value, rows in table.groupby(key):
             best = fastest(rows)
-            if not is_peak(best):
-                name = presentations.find(best["protocol"]).label
+            name = presentations.find(best["protocol"]).label
+            bound = Limit.of(best).bound
+            if bound == "at most":
+                return (
+                    f"With {key} = {value}, {name} left a replica behind, so its throughput is an "
+                    "upper bound on its sustainable peak."
+                )
+            if bound == "at least":
                 limit = limit_in_words(best) or "something other than its hosts"
                 return (
                     f"With {key} = {value}, {name} was limited by {limit}, so its throughput is "

@@ -89,6 +89,6 @@ def _columns(points: pd.DataFrame) -> dict[str, list[str | int | float | None]]:
     if duets.SERIES in points:
         columns[duets.SERIES] = points[duets.SERIES].tolist()
         measures += (duets.RELATIVE,)
-    for key in (f"{measure}{end}" for measure in measures for end in ENDS):
+    for key in ("follower_lag_share", *(measure + end for measure in measures for end in ENDS)):
         columns[key] = [float(f"{value:.5g}") for value in points[key]]
     return columns

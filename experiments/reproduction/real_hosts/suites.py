@@ -2,7 +2,7 @@
 
 A search for each peak would take most of an hour. Each host that serves clients instead gets so
 many that it can fill its batches, which does not depend on its speed. Each run records what limited
-it, so a throughput that is no peak counts only as a lower bound.
+it, so a throughput that is no peak counts only as a bound.
 """
 
 from collections.abc import Mapping
@@ -181,8 +181,10 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "dissemination_window": _LARGE_BATCHES_IN_FLIGHT,
             "batch_bytes_max": batch_bytes,
             "dissemination_batch_bytes_max": batch_bytes,
-            "warmup_s": 1.5 if quick else 8,
-            "duration_s": 4 if quick else 12,
+            "warmup_s": 3 if quick else 8,
+            # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers
+            # three windows per second, so 16 s resolve its throughput to 2%.
+            "duration_s": 16 if quick else 32,
         },
         "axes": {"replicas": _host_counts(most_hosts, quick=quick)},
         "cases": _at_peaks(most_hosts, _REQUESTS_PER_LARGE_BATCH * _LARGE_BATCHES_IN_FLIGHT),

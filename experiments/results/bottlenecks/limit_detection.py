@@ -2,7 +2,8 @@
 
 The first of these causes that applies is the limit:
 
-1. Saturated hosts left a follower ever further behind, so the throughput cannot last.
+1. Saturated hosts left a follower ever further behind, so the throughput cannot last. But on equal
+   hosts a saturated link stays the limit: TCP shares it unevenly, and the lag is a separate fact.
 2. Open-loop clients got the rate that they offered.
 3. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
    or, if they were not full, the delay for which they wait.
@@ -30,10 +31,13 @@ from actors.protocols.spaxos.batch_ids import ID_BYTES
 from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_evidence import EVIDENCE, older_evidence
 from experiments.results.bottlenecks.limits import (
+    FOLLOWER_LAG_SHARE_MAX,
+    LINKS,
     SATURATED_SHARE,
     WINDOWS,
     Cause,
     Doubt,
+    Place,
     busiest_resource,
     cause_of,
 )
@@ -57,9 +61,6 @@ CONGESTED_SHARE_MIN = 0.6
 
 IDLE_SHARE = 0.1
 """Below this utilization, batches that grow take hardly any longer, so more clients help."""
-
-FOLLOWER_LAG_SHARE_MAX = 0.05
-"""By how much the progress of followers may differ in a window: some of it is under way."""
 
 BATCH_LOSS_SHARE_MAX = 0.15
 """Share of a saturated resource that small batches may waste."""
@@ -93,7 +94,7 @@ def limited_by(run: Run) -> Cause:
     config = config_of(run)
     is_saturated = run["busiest_share"] >= _saturated_share(run, config)
     if is_saturated and _has_left_a_follower(run):
-        return Cause.LAGGING_FOLLOWER
+        return _cause_with_lag(run)
     if _got_offered_rate(run, config):
         return Cause.OFFERED_RATE
     if is_saturated:
@@ -188,6 +189,18 @@ def _has_left_a_follower(run: Run) -> bool:
     # The lag of a real system is by traffic, and one of its hosts may have one more client.
     one_client_share = 1 / run["clients"] if is_real(run) else 0.0
     return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share
+
+
+def _cause_with_lag(run: Run) -> Cause:
+    """Return the limit of saturated hosts that left a follower behind.
+
+    An external system may shed a follower on purpose, even if all hosts are equal.
+    """
+    busiest = busiest_resource(run)
+    has_slow_host = run["slow_hosts"] or busiest.place is Place.SLOW_HOST
+    if busiest.cause in LINKS and not has_slow_host and not is_real(run):
+        return busiest.cause
+    return Cause.LAGGING_FOLLOWER
 
 
 def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:

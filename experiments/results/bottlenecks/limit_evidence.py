@@ -24,7 +24,14 @@ from actors.protocols.config import WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
 from experiments.errors import InputError
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, capacities, is_real
-from experiments.results.bottlenecks.limits import LINKS, RESOURCES, Cause, Limit, Place
+from experiments.results.bottlenecks.limits import (
+    FOLLOWER_LAG_SHARE_MAX,
+    LINKS,
+    RESOURCES,
+    Cause,
+    Limit,
+    Place,
+)
 from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.estimates.precision import Floats
@@ -102,9 +109,14 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     by_host = by_actor.groupby(host_of_actor).sum().reindex(hosts.index)
     utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
+    candidates = utilizations if config.is_limited else _without_cpu_behind_full_link(utilizations)
+    # A busy slow CPU explains a lag even if a link is full.
+    of_slow_hosts = (
+        utilizations if run["follower_lag_share"] > FOLLOWER_LAG_SHARE_MAX else candidates
+    )
     return {
-        **_busiest_resource_columns(utilizations, hosts["leads"]),
-        **_slow_host_columns(utilizations, hosts.index, slow_resources(run, counters)),
+        **_busiest_resource_columns(candidates, hosts["leads"]),
+        **_slow_host_columns(of_slow_hosts, hosts.index, slow_resources(run, counters)),
         **_batch_columns(config, run, by_actor, in_window(counters, *span)),
         "machine_share": float(np.fmax(own_share, _shared_cores_share(config, run, nodes))),
         "client_link_share": client_link_share,
@@ -146,11 +158,14 @@ def _measure_unmodelled(
     )
     for link, shares in congestion.items():
         utilizations[link] = np.fmax(utilizations[link], shares)
-
-    # A CPU stays busy behind a full link, with more and smaller reads and batches.
-    if any(np.any(np.greater_equal(utilizations[link], FULL_LINK_SHARE)) for link in LINKS):
-        del utilizations[Cause.CPU]
     return utilizations, client_link_share
+
+
+def _without_cpu_behind_full_link(utilizations: Utilizations) -> Utilizations:
+    """Drop real CPUs if a link is full: they stay busy, with more and smaller reads and batches."""
+    if any(np.any(np.greater_equal(utilizations[link], FULL_LINK_SHARE)) for link in LINKS):
+        return {cause: shares for cause, shares in utilizations.items() if cause is not Cause.CPU}
+    return utilizations
 
 
 def _shares_of_stated_limits(

@@ -5,7 +5,8 @@ this module reads and writes these texts. `limit_detection` finds the limit of a
 `limit_words` describes it.
 
 `Limit.of` is the one rule for what a peak is: a resource of the hosts limited the throughput, and
-other settings would not get clearly more out of that resource.
+other settings would not get clearly more out of that resource. `Limit.bound` is the one rule for
+which side of the peak any other throughput is on.
 
 To add a cause, add a member to `Cause`. mypy then names each `match` that has to handle it.
 """
@@ -13,15 +14,21 @@ To add a cause, add a member to `Cause`. mypy then names each `match` that has t
 import math
 import re
 from enum import Enum, StrEnum, auto
-from typing import NamedTuple, assert_never
+from typing import TYPE_CHECKING, NamedTuple, assert_never
 
 from experiments.results.rows import RunOrPoint
+
+if TYPE_CHECKING:  # The estimates import this module.
+    from experiments.results.estimates.bounds import Bound
 
 SATURATED_SHARE = 0.9
 """Utilization from which a modelled resource, or a CPU quota, is saturated."""
 
 PEAK_SHARE = 0.9
 """Share of the computed capacity that a peak reaches. What is missing then counts as a tie."""
+
+FOLLOWER_LAG_SHARE_MAX = 0.05
+"""By how much the progress of followers may differ in a window: some of it is under way."""
 
 BURST_FACTOR = 1.02
 """A run that exceeds the computed capacity by this factor has counted a burst of replies."""
@@ -144,13 +151,17 @@ class Limit(NamedTuple):
     """
     host: int | None = None
     """The number of the host, if the place is a slow one."""
+    has_lag: bool = False
+    """Whether a replica fell behind while a link was the bottleneck. The `name` omits this."""
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Limit":
         """Return the limit of a run or a point."""
         cause = cause_of(row)
         if cause.kind is Kind.RESOURCE:
-            return busiest_resource(row)._replace(cause=cause, is_untuned=_is_below_capacity(row))
+            return busiest_resource(row)._replace(
+                cause=cause, is_untuned=_is_below_capacity(row), has_lag=lags_behind_link(row)
+            )
         if cause is Cause.LAGGING_FOLLOWER and busiest_resource(row).place is Place.SLOW_HOST:
             return busiest_resource(row)._replace(cause=cause)
         if cause is Cause.CLIENTS and row.get("busiest_share", 0.0) >= SATURATED_SHARE:
@@ -189,9 +200,33 @@ class Limit(NamedTuple):
         return self._replace(is_untuned=False)
 
     @property
+    def bound(self) -> "Bound":
+        """How the sustainable peak relates to a throughput with this limit.
+
+        Leaving a replica behind saves work, so it inflates throughput. Every other limit, except a
+        well-used resource, holds throughput below the peak.
+        """
+        if self.cause is Cause.LAGGING_FOLLOWER or self.has_lag:
+            return "at most"
+        if self.cause.kind is Kind.RESOURCE and not self.is_untuned:
+            return "exact"
+        return "at least"
+
+    @property
     def is_peak(self) -> bool:
         """Whether a throughput with this limit is the highest that the hosts allow."""
-        return self.cause.kind is Kind.RESOURCE and not self.is_untuned
+        return self.bound == "exact"
+
+
+def lags_behind_link(row: RunOrPoint) -> bool:
+    """Return whether a link-bound run or point left a replica too far behind to count as a peak.
+
+    Every replica sustained `1 - follower_lag_share` of the throughput. The lag of an external
+    system is only estimated from its traffic, and `limited_by` alone reports it.
+    """
+    if cause_of(row) not in LINKS or row.get("system_version"):
+        return False
+    return bool(1 - row.get("follower_lag_share", 0.0) < PEAK_SHARE)
 
 
 def _is_below_capacity(row: RunOrPoint) -> bool:
@@ -215,6 +250,11 @@ def busiest_resource(row: RunOrPoint) -> Limit:
 def is_peak(row: RunOrPoint) -> bool:
     """Return whether the throughput of a run or a point is the highest that its hosts allow."""
     return Limit.of(row).is_peak
+
+
+def is_unsustainable(row: RunOrPoint) -> bool:
+    """Return whether a throughput is only an upper bound. A live sample has no limit yet."""
+    return "busiest_resource" in row and Limit.of(row).bound == "at most"
 
 
 def measures_latency(row: RunOrPoint) -> bool:

@@ -5,13 +5,14 @@ them fits is answered by its figure and its table.
 
 A form reads a *section* of the table: the rows that differ only in the protocol and the subject.
 If one further setting varies, the line is about its first value, provided that the sections of all
-other values tell the same.
+other values tell the same. No form quotes a point whose throughput is unsustainable.
 """
 
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, NamedTuple
 
+from experiments.results.bottlenecks.limits import is_unsustainable
 from experiments.results.comparison.cells import Direction, Ratio
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import ComparisonTable, Row, Values, is_latency
@@ -129,8 +130,16 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     return _cost, _gain, _tie
 
 
+def _quotable_ratio(row: Row, other: Row | None, measure: str) -> Ratio | None:
+    """Return the ratio of two rows, unless either left a replica behind."""
+    ratio = row.ratio(other, measure)
+    if ratio and (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point)):
+        return None
+    return ratio
+
+
 def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
-    ratios = ((row, row.ratio(row.baseline, measure)) for row in curve)
+    ratios = ((row, _quotable_ratio(row, row.baseline, measure)) for row in curve)
     return [Compared(row, ratio) for row, ratio in ratios if ratio]
 
 
@@ -205,8 +214,10 @@ def _enough(section: _Section) -> Enough | None:
         return None
     first = ties.index(True)
     is_plateau = 0 < first < len(curve) - 1 and all(ties[first:])
-    may_rise = any(each.estimate.is_lower_bound for each in cells[first:])
-    return Enough(curve[first]) if is_plateau and not may_rise else None
+    may_move = any(
+        each.estimate.is_lower_bound or is_unsustainable(each.point) for each in cells[first:]
+    )
+    return Enough(curve[first]) if is_plateau and not may_move else None
 
 
 def _cost(section: _Section) -> Cost | None:
@@ -216,7 +227,7 @@ def _cost(section: _Section) -> Cost | None:
     for measure in dict.fromkeys([section.measure, MEDIAN]):
         by_value: defaultdict[Values, list[Compared]] = defaultdict(list)
         for row in (row for curve in section.curves for row in curve):
-            ratio = row.ratio(row.origin, measure)
+            ratio = _quotable_ratio(row, row.origin, measure)
             if ratio and ratio.has_number and ratio.bound != "unknown":
                 by_value[tuple(row.settings.values())].append(Compared(row, ratio))
         complete = [each for each in by_value.values() if len(each) == len(section.curves)]

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import NamedTuple, Self
 
-from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, measures_latency
+from experiments.results.bottlenecks.limits import Limit, measures_latency
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST, Estimate, contrast
 from experiments.results.estimates.intervals import Interval, ratio
@@ -47,7 +47,7 @@ class Cell(NamedTuple):
     @property
     def marks(self) -> str:
         """Its signs for a bound and for a warning, if it has any."""
-        return _marks(self.estimate.bounded.bound, "", self.warnings)
+        return _marks(self.estimate.bound, "", self.warnings)
 
 
 def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) -> bool:
@@ -57,9 +57,9 @@ def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) 
     load is meant to stay below the peak, and so is the best trial within a bound on the latency.
     """
     has_no_limits = point["backend"] == "simulation" and not point["busiest_resource"]
-    if point["faults"] or has_no_limits or point["peak_role"] == BEST or is_peak(point):
+    if point["faults"] or has_no_limits or point["peak_role"] == BEST:
         return False
-    if cause_of(point) is Cause.LAGGING_FOLLOWER:  # It is above what the hosts can sustain.
+    if Limit.of(point).bound != "at least":
         return False
     return is_one_of_several_loads or not measures_latency(point)
 
@@ -101,9 +101,9 @@ class Ratio(NamedTuple):
         compared = contrast(cell.point, base.point, cell.measure)
         is_better = compared.better is cell.point
         better, worse = (cell, base) if is_better else (base, cell)
-        # The lower of the two numbers may catch up with the other if it is only a lower bound.
-        lower = worse if cell.measure == THROUGHPUT else better
-        if compared.verdict == "ahead" and not lower.estimate.is_lower_bound:
+        higher, lower = (better, worse) if cell.measure == THROUGHPUT else (worse, better)
+        gap_may_close = lower.estimate.is_lower_bound or higher.estimate.is_upper_bound
+        if compared.verdict == "ahead" and not gap_may_close:
             direction = Direction.BETTER if is_better else Direction.WORSE
         elif compared.verdict == "equal" and bound == "exact":
             direction = Direction.TIE

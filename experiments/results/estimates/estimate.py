@@ -16,6 +16,7 @@ import math
 from collections.abc import Iterable
 from typing import Literal, NamedTuple, Self, TypeVar, assert_never
 
+from experiments.results.bottlenecks.limits import is_unsustainable
 from experiments.results.estimates.bounds import Bound, Bounded
 from experiments.results.estimates.intervals import Interval, interval, ratio
 from experiments.results.measures import MEASURES, THROUGHPUT
@@ -78,6 +79,8 @@ class Estimate(NamedTuple):
     """Whether the true value may be higher, because requests still waited when the run ended."""
     is_overloaded: bool = False
     """Whether it is a latency that grows for as long as a run lasts. Then all numbers are nan."""
+    is_upper_bound: bool = False
+    """Whether it is a throughput that the hosts cannot sustain."""
 
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> Self:
@@ -85,6 +88,8 @@ class Estimate(NamedTuple):
         if has_no_steady_value(point, measure):
             return cls(math.nan, math.nan, math.nan, is_overloaded=True)
         median, low, high = interval(point, measure)
+        if measure == THROUGHPUT:
+            return cls(median, low, high, is_upper_bound=is_unsustainable(point))
         return cls(median, low, high, is_lower_bound(point, measure) and not math.isnan(median))
 
     def per(self, scale: float) -> Self:
@@ -92,14 +97,26 @@ class Estimate(NamedTuple):
         return self._replace(value=self.value / scale, low=self.low / scale, high=self.high / scale)
 
     @property
+    def bound(self) -> Bound:
+        """How the true value relates to the median."""
+        if self.is_upper_bound:
+            return "at most"
+        return "at least" if self.is_lower_bound else "exact"
+
+    @property
+    def mark(self) -> str:
+        """The sign of its bound; empty if it is exact."""
+        return marked("", self.bound)
+
+    @property
     def bounded(self) -> Bounded:
-        """The median, and whether it is only a lower bound."""
-        return Bounded(self.value, "at least" if self.is_lower_bound else "exact")
+        """The median with its bound."""
+        return Bounded(self.value, self.bound)
 
     @property
     def number(self) -> str:
-        """The median alone, with the mark of a lower bound."""
-        return marked(format_significant(self.value), self.bounded.bound)
+        """The median alone, with the mark of a bound."""
+        return self.mark + format_significant(self.value)
 
     @property
     def ends(self) -> str:
@@ -124,7 +141,7 @@ class Estimate(NamedTuple):
         scale, prefix = _prefix_for(self.value) if has_prefix else (1.0, "")
         scaled = self.per(scale)
         parts = [
-            AT_LEAST if self.is_lower_bound else "",
+            self.mark,
             format_significant(scaled.value),
             prefix,
             "" if self.is_overloaded else unit,

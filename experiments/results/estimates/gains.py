@@ -1,7 +1,7 @@
 """Compares the peak throughputs of two designs, such as a protocol and its baseline.
 
-`limits.is_peak` says whether a throughput is a peak. Otherwise it is a lower bound of the peak, and
-a ratio with it is a bound as well, or says nothing about the peaks. `compare_peaks` decides this.
+`Limit.bound` says whether a throughput is a peak, or a lower or upper bound on it. A ratio with a
+bound is a bound as well, or says nothing about the peaks. `compare_peaks` decides this.
 Other modules only put its result into words.
 
 The input is a run or a point.
@@ -38,8 +38,8 @@ class Peak(NamedTuple):
 
     @property
     def bounded_rps(self) -> Bounded:
-        """The median throughput. It is a lower bound unless it is a peak."""
-        return Bounded(self.throughput_rps.value, "exact" if self.limit.is_peak else "at least")
+        """The median throughput. It is a bound unless it is a peak."""
+        return Bounded(self.throughput_rps.value, self.limit.bound)
 
     def over(self, divisor: "Peak") -> Interval:
         """Return this throughput divided by another, with its confidence interval."""

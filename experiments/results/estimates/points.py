@@ -191,7 +191,8 @@ def _with_caveats(
         rates = rows["throughput_rps"].groupby(point_id)
         middle_rank = (rates.transform("size") + 1) // 2
         is_median = rates.rank(method="first", na_option="bottom") == middle_rank
-        points[list(LIMIT)] = rows.loc[is_median, list(LIMIT)].set_axis(point_id[is_median])
+        of_limit = [key for key in (*LIMIT, "follower_lag_share") if key in rows]
+        points[of_limit] = rows.loc[is_median, of_limit].set_axis(point_id[is_median])
     if "overloaded" in rows:
         points["overloaded"] = np.ceil(rows["overloaded"].groupby(point_id).median())
         points.loc[points["overloaded"] > 0, points.columns.str.startswith("latency_ms")] = math.nan

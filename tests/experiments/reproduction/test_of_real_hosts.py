@@ -131,3 +131,18 @@ def test_noise_leaves_the_model_and_the_saturation_undecided() -> None:
     points = {name: with_interval(rows, 0.3) for name, rows in all_points().items()}
     assert score("real-model", points)["verdict"] == "undecided"
     assert score("real-jpaxos-saturates", points)["verdict"] == "undecided"
+
+
+@pytest.mark.parametrize(
+    ("protocol", "bound", "verdict"),
+    [("jpaxos", "at least", "reproduced"), ("spaxos", "at most", "undecided")],
+)
+@pytest.mark.parametrize("limited_by", ["uplink", "lagging follower"])
+def test_a_protocol_that_leaves_a_follower_behind_is_overrated(
+    protocol: str, bound: str, verdict: str, limited_by: str
+) -> None:
+    rows = all_points()[suites.LINKS]
+    rows = rows.assign(busiest_resource="uplink of the leader", follower_lag_share=0.0)
+    rows.loc[rows["protocol"] == protocol, ["limited_by", "follower_lag_share"]] = limited_by, 0.3
+    row = score("real-leader-network", {suites.LINKS: rows})
+    assert (row["evidence"].series[0].bounds[-1], row["verdict"]) == (bound, verdict)

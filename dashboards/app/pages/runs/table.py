@@ -26,11 +26,12 @@ from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.style import theme
 from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.bottlenecks.limits import is_unsustainable
 from experiments.results.comparison.variation import KEYS, swept_settings
 from experiments.results.estimates.estimate import ratio_in_words
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import is_valid
-from experiments.results.measures import MEASURES, in_tables
+from experiments.results.measures import MEASURES, THROUGHPUT, in_tables
 from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
 from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.tables import failure_reason
@@ -101,6 +102,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
             "id": point_id,
             "repeats": int(point["repeats"]),
             "limited_by": limit_name(point),
+            "is_unsustainable": is_unsustainable(point),
             "note": notes.get(point_id, ""),
         }
         for point_id, point in zip(points.index, points_in(points), strict=True)
@@ -229,7 +231,13 @@ def _setting_column(key: str) -> dict[str, Any]:
 # --- Export -------------------------------------------------------------------------------------
 
 
-_CSV_SUFFIXES = {"": "", "_low": ", low", "_high": ", high", "_is_lower_bound": ", is lower bound"}
+_CSV_SUFFIXES = {
+    "": "",
+    "_low": ", low",
+    "_high": ", high",
+    "_is_lower_bound": ", is lower bound",
+    "_is_upper_bound": ", is upper bound",
+}
 """For each ending of a field's name, the ending of its column's title in CSV."""
 
 
@@ -245,6 +253,12 @@ def as_text(
     measures = [key for key in titles if key in _SHOWN_MEASURES]
     numbers = frame.reindex(columns=_number_fields(measures)).astype(float)  # None becomes nan.
     estimates = {measure: intervals(numbers, measure) for measure in measures}
+    are_upper_bounds = [row.get("is_unsustainable", False) for row in rows]
+    if THROUGHPUT in estimates and any(are_upper_bounds):
+        frame[f"{THROUGHPUT}_is_upper_bound"] = are_upper_bounds
+        pairs = zip(estimates[THROUGHPUT], are_upper_bounds, strict=True)
+        marked = [each._replace(is_upper_bound=is_bound) for each, is_bound in pairs]
+        estimates[THROUGHPUT] = pd.Series(marked, dtype=object)
     if kind == "tex":
         # Notes are sentences, too wide for a paper.
         shown_keys = [key for key in titles if key in frame and key != "note"]

@@ -38,7 +38,9 @@ def _point(throughput_rps: float, cause: Cause, **more: object) -> dict[str, obj
         (Cause.CPU, Cause.UPLINK, "exact", "2.5 times"),
         (Cause.WINDOW, Cause.UPLINK, "at least", "at least 2.4 times"),
         (Cause.CPU, Cause.CLIENTS, "at most", "at most 2.5 times"),
-        (Cause.MACHINE, Cause.LAGGING_FOLLOWER, "unknown", "2.5 times (not at the peaks)"),
+        (Cause.MACHINE, Cause.CLIENTS, "unknown", "2.5 times (not at the peaks)"),
+        (Cause.MACHINE, Cause.LAGGING_FOLLOWER, "at least", "at least 2.4 times"),
+        (Cause.LAGGING_FOLLOWER, Cause.UPLINK, "at most", "at most 2.5 times"),
     ],
 )
 def test_a_gain_is_exact_only_between_two_peaks(

@@ -123,6 +123,17 @@ def test_a_run_on_real_hosts_names_what_limited_it(samples: dict[str, Any], limi
     assert limit_name(run_with(**samples)) == limit
 
 
+@pytest.mark.parametrize(
+    ("of_host_0", "limit"),
+    [({}, "uplink of every host"), (QUOTA | {"quota_cpu_s": 0.02}, "lagging follower, host 0")],
+)
+def test_behind_full_links_only_a_slow_host_is_blamed_for_its_lag(
+    of_host_0: Samples, limit: str
+) -> None:
+    hosts = {"link_mbit_s": 100, "role": "replica", "batches_executed": 100} | traffic(97, 60)
+    assert limit_name(run_with(hosts, of_host_0 | {"batches_executed": 70})) == limit
+
+
 def test_a_run_records_what_its_hosts_have_and_use() -> None:
     throttled = {
         "cpu_s": 0.016,
