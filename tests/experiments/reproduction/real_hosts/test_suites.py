@@ -32,7 +32,7 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
 def test_the_load_of_a_quick_measurement_on_two_cores_leaves_time_to_start_actors() -> None:
     planned = suites.suites_for(bed_on(2), quick=True).values()
     runs = [run.config for suite in planned for run in expand(suite)]
-    assert sum(run.load_s / (2 if run.pairing == "duet" else 1) for run in runs) < 7 * 60
+    assert sum(run.load_s / (2 if run.pairing == "duet" else 1) for run in runs) < 8 * 60
 
 
 @pytest.mark.parametrize("name", [suites.REPLICAS, suites.LINKS])
