@@ -4,25 +4,16 @@ A row has a claim, the claimed value, ours and the verdict. Everything else is f
 paper's claims are judged on modelled and on real hosts, so a row also quotes the other `Side`.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-import pandas as pd
-import plotly.graph_objects as go
-from msgspec.structs import replace
-
-from dashboards.plots.claim_evidence import draw_evidence
-from dashboards.style import theme
-from experiments.analysis.result_checks import RULES, TOO_SHORT, group_by_rule
 from experiments.reproduction import of_real_hosts
-from experiments.reproduction.claims import CLAIMS, Claim, in_groups
-from experiments.reproduction.groups import Group, remark_on
+from experiments.reproduction.claims import in_groups
+from experiments.reproduction.groups import PAPER, Group, remark_on
 from experiments.reproduction.place import place_of_hardware, place_of_reproduction
 from experiments.reproduction.real_hosts.stored import hardware_of, shipped_measurement
-from experiments.results.estimates.points import is_valid
-from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
 
 ABOUT = "About these claims"
@@ -114,7 +105,7 @@ def other_side(side: Side, candidates: Sequence[Side] = ()) -> Side | None:
 
 
 def tables(side: Side, other: Side | None, warnings: Mapping[str, Sequence[str]]) -> list[Table]:
-    """Return a table for each group, the main one first. `warnings` are `warnings_by_claim`."""
+    """Return a table for each group, the main one first. `warnings` are by claim id."""
     return [
         Table(group, [_row(score, group, other, warnings.get(score["id"], ())) for score in scores])
         for group, scores in in_groups(side.scores).items()
@@ -134,45 +125,6 @@ def _row(score: Score, group: Group, other: Side | None, warnings: Sequence[str]
 def _quote(score: Score, side: Side) -> str:
     """Return the value and the verdict of the other side, with what must be read with them."""
     source = f"For comparison, {side.place} ({side.origin})"
-    return f"{source}: {score['ours']}, {score['verdict']}. {remark_on(score)}".strip()
-
-
-def draw_main_claim(side: Side, other: Side | None) -> tuple[str, go.Figure] | None:
-    """Return the title and the figure of the first claim, with a line for each side that has it."""
-    score = next((scores[0] for scores in in_groups(side.scores).values()), None)
-    if score is None or not (evidence := score.get("evidence")):
-        return None
-    title = f"Claim: {score['claim']}"
-    counterpart = other.counterpart(score) if other else None
-    if not (other and counterpart and (other_evidence := counterpart.get("evidence"))):
-        return title, draw_evidence(evidence)
-    other_name = f"{other.place} ({other.origin})"
-    series = (
-        replace(evidence.series[0], name=side.place),
-        replace(other_evidence.series[0], name=other_name, is_secondary=True),
+    return (
+        f"{source}: {score['ours']}, {PAPER.word_for(score['verdict'])}. {remark_on(score)}".strip()
     )
-    figure = draw_evidence(replace(evidence, series=series))
-    # In the same colour, its error bars would seem to be those of the first line.
-    figure.data[1].marker.color = theme.MUTED
-    if evidence.kind == "lines":
-        figure.data[1].line.color = theme.MUTED
-    return title, figure
-
-
-def warnings_by_claim(runs: pd.DataFrame, warnings: pd.DataFrame) -> dict[str, list[str]]:
-    """Return the warnings about the numbers that decide each claim, as sentences.
-
-    Both tables have the column `suite`.
-    """
-    valid = runs[is_valid(runs)]
-    return {claim.claim_id: list(_warnings_about(claim, valid, warnings)) for claim in CLAIMS}
-
-
-def _warnings_about(claim: Claim, runs: pd.DataFrame, warnings: pd.DataFrame) -> Iterator[str]:
-    deciding_runs = claim.chosen(runs[runs["suite"].isin(claim.suites)])
-    warnings = warnings.merge(deciding_runs[["suite", "run_id"]])
-    rules = {name for name, rule in RULES.items() if any(map(rule.is_about, claim.columns))}
-    if not any(column in PERCENTILES for column in claim.columns):
-        rules.discard(TOO_SHORT)  # It concerns only percentiles.
-    for summary in group_by_rule(warnings[warnings["rule"].isin(rules)]):
-        yield f"{summary.words}."

@@ -26,7 +26,9 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
 from dashboards.plots.failures import Failure, attempt
 from dashboards.report import claim_table, html, provenance
+from dashboards.report.claim_figures import draw_main_claim, draw_speedups
 from dashboards.report.claim_table import Side, Table
+from dashboards.report.claim_warnings import ClaimWarnings
 from dashboards.report.run_table import environment
 from dashboards.style import theme
 from dashboards.style.phrases import span
@@ -36,16 +38,16 @@ from experiments.analysis.result_checks import (
     check_results,
     group_by_rule,
 )
+from experiments.overview.tags import rule_name
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.place import MODELLED_PLACES
-from experiments.reproduction.real_hosts import disturbance, peak_table
+from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.reproduction.real_hosts.words import hardware_in_words
 from experiments.results.estimates import points
 from experiments.results.storage.reproduction_files import (
     MESSAGES,
-    VERDICT_COLOURS,
     Score,
     known_options,
     runs_of_suite,
@@ -87,7 +89,7 @@ class Opening(NamedTuple):
 
     title: str
     tags: list[tuple[str, str]]
-    """Where it ran, and the counts of the main table. Each has its colour."""
+    """Where it ran, the counts of the main table, and general warnings. Each has its colour."""
     figures: list[MainFigure]
     tables: list[Table]
     """The first is the main one. The others are folded."""
@@ -152,26 +154,25 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
     """
     side = Side.read(folder)
     other = claim_table.other_side(side, others)
-    warnings_by_claim = {}
+    of_claims = ClaimWarnings()
     summaries = []
     if suites := _suites(figures):
         runs = _runs(folder, suites)
         warnings = _warnings(runs)
-        warnings_by_claim = claim_table.warnings_by_claim(runs, warnings)
+        of_claims = ClaimWarnings.of(side.scores, runs, warnings)
         summaries = group_by_rule(warnings, runs)
-    tables = claim_table.tables(side, other, warnings_by_claim)
+    tables = claim_table.tables(side, other, of_claims.by_claim)
     tags = [(side.place, "gray")]
     if is_quick(folder):
         tags.append(("quick: fewer and shorter runs", "gray"))
     if tables:
         tags += tables[0].counts
+    tags += [(rule_name(rule), "yellow") for rule in of_claims.general]
     hardware = hardware_of(folder)
-    if hardware and any(summary.name == disturbance.RULE for summary in summaries):
-        tags.append(("disturbed by other programs", VERDICT_COLOURS["trend"]))
     return Opening(
         title=evaluation_of(folder).title,
         tags=tags,
-        figures=_main_figures(folder, figures, claim_table.draw_main_claim(side, other)),
+        figures=_main_figures(folder, figures, side, other),
         tables=tables,
         outdated=_outdated_note(side.scores),
         hardware=hardware_in_words(hardware) if hardware else [],
@@ -269,10 +270,14 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
 
 
 def _main_figures(
-    folder: Path, figures: Sequence[Figure], of_claim: tuple[str, go.Figure] | None
+    folder: Path, figures: Sequence[Figure], side: Side, other: Side | None
 ) -> list[MainFigure]:
-    """Return the first figure with valid runs, and that of the main claim if it fits beside."""
+    """Return the first figure with valid runs, after both speedups or before the main claim."""
     main_figures = []
+    speedups = draw_speedups(side.scores)
+    if speedups is not None:
+        title = "Peak throughput of S-Paxos vs. JPaxos"
+        main_figures.append(MainFigure(title, speedups.update_layout(_BESIDE_EACH_OTHER)))
     for figure in (figure for figure in figures if figure.suites):
         drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
         if drawn is None:
@@ -284,7 +289,7 @@ def _main_figures(
                 return main_figures
             drawn.update_layout(_BESIDE_EACH_OTHER)
         break
-    if of_claim:
+    if speedups is None and (of_claim := draw_main_claim(side, other)):
         title, drawn = of_claim
         main_figures.append(MainFigure(title, drawn.update_layout(_BESIDE_EACH_OTHER)))
     return main_figures

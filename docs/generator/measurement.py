@@ -7,14 +7,11 @@ import sys
 from pathlib import Path
 
 import msgspec
-import plotly.graph_objects as go
 
-from dashboards.plots.claim_evidence import draw_evidence
+from dashboards.report.claim_figures import draw_speedups
 from docs.generator import image_files
-from experiments.reproduction.paper_rules import CLAIMED_RATIO, ratios_by_hosts
-from experiments.reproduction.real_hosts.stored import SHIPPED_FILE, StoredMeasurement, summarise
-from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
+from experiments.reproduction.of_real_hosts import scorecard
+from experiments.reproduction.real_hosts.stored import SHIPPED_FILE, summarise
 
 
 def store(folder: Path) -> None:
@@ -22,23 +19,10 @@ def store(folder: Path) -> None:
     measurement = summarise(folder)
     content = msgspec.json.encode(measurement)
     SHIPPED_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.
-    image_files.save({"measured.png": draw(measurement)})
-
-
-def draw(measurement: StoredMeasurement) -> go.Figure:
-    """Return the gain of S-Paxos by the number of hosts, with a bar for each limit."""
-    of_links, of_cpus = (ratios_by_hosts(measurement.points, name) for name in (LINKS, REPLICAS))
-    evidence = Evidence(
-        x_title="Hosts, emulated on one machine (count)",
-        y_title="S-Paxos over JPaxos (times)",
-        series=(
-            Series.of("limited by CPUs", "spaxos", of_cpus, is_secondary=True),
-            Series.of("limited by links", "spaxos", of_links),
-        ),
-        mark=Mark(f"claimed: up to {CLAIMED_RATIO} times", "y", CLAIMED_RATIO),
-        kind="bars",
-    )
-    return draw_evidence(evidence)
+    figure = draw_speedups(scorecard(measurement.hardware, measurement.points))
+    assert figure is not None, f"{folder} lacks one of the two speedups"
+    figure.update_xaxes(title_text="Hosts, emulated on one machine")
+    image_files.save({"measured.png": figure})
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ from experiments.advice.answer import Advice
 from experiments.cli import advise
 from experiments.cli.run import conclude, write_report
 from experiments.reproduction.claims import in_groups
-from experiments.reproduction.groups import Group, remark_on
+from experiments.reproduction.groups import Group, is_testable, remark_on
 from experiments.reproduction.place import place_of_reproduction
 from experiments.reproduction.reproduce import Reproduction
 from experiments.results.estimates.estimate import format_significant
@@ -119,11 +119,14 @@ def _print_claims(group: Group, scores: Sequence[Score], console: Terminal) -> N
     table = titled_table(group.title, *columns, Column("verdict", no_wrap=True))
     marks: dict[str, str] = {}
     for score in scores:
-        ours = score["ours"]
+        ours, word = score["ours"], group.word_for(score["verdict"])
         if remark := remark_on(score):
-            ours += " " + marks.setdefault(remark, f"\N{DAGGER}{len(marks) + 1}")
-        style = VERDICT_COLOURS[score["verdict"]].replace("gray", "dim")
-        verdict = Text(group.word_for(score["verdict"]), style)
+            mark = marks.setdefault(remark, f"[{len(marks) + 1}]")
+            if is_testable(score):
+                ours += f" {mark}"
+            else:
+                word += f" {mark}"
+        verdict = Text(word, VERDICT_COLOURS[score["verdict"]].replace("gray", "dim"))
         table.add_row(Text(score["claim"]), Text(score["paper"]), Text(ours), verdict)
     console.print(table)
     for remark, mark in marks.items():

@@ -15,7 +15,7 @@ from experiments.reproduction import (
     of_related,
 )
 from experiments.reproduction.claim import Claim, Finding
-from experiments.reproduction.groups import GROUPS, PAPER, Group
+from experiments.reproduction.groups import GROUPS, PAPER, Group, is_testable
 from experiments.reproduction.paper_rules import CLAIMED_TO_GROW_UP_TO
 from experiments.reproduction.readings import Points, points_of
 from experiments.results.storage.reproduction_files import Score, Verdict
@@ -57,7 +57,7 @@ def find_claim(claim_id: str) -> Claim | None:
 def in_groups(scores: Iterable[Score]) -> dict[Group, list[Score]]:
     """Return the scores of each group that has any, in the order of `CLAIMS`.
 
-    Unknown claims come last among those of the paper.
+    Unknown claims follow the known claims of the paper. In each group, untestable claims come last.
     """
     by_id = {score["id"]: score for score in scores}
     grouped: dict[Group, list[Score]] = {group: [] for group in GROUPS}
@@ -65,4 +65,8 @@ def in_groups(scores: Iterable[Score]) -> dict[Group, list[Score]]:
         if claim.claim_id in by_id:
             grouped[claim.group].append(by_id.pop(claim.claim_id))
     grouped[PAPER].extend(by_id.values())
-    return {group: of_group for group, of_group in grouped.items() if of_group}
+    return {
+        group: sorted(of_group, key=is_testable, reverse=True)
+        for group, of_group in grouped.items()
+        if of_group
+    }

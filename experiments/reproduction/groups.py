@@ -28,21 +28,34 @@ class Group(NamedTuple):
 
     def word_for(self, verdict: Verdict) -> str:
         """Return a verdict in the words of this group: an objection is confirmed, for example."""
+        if verdict == "trend":
+            return f"partly {self.success}"
         return verdict.replace("reproduced", self.success)
 
     def counts(self, scores: Sequence[Score]) -> dict[Verdict, str]:
-        """Return how many claims have each verdict, in words. The first names the total, too."""
-        verdicts = Counter(score["verdict"] for score in scores)
-        reproduced = verdicts.pop("reproduced", 0)
-        texts: dict[Verdict, str] = {"reproduced": f"{reproduced} of {len(scores)} {self.success}"}
+        """Return how many claims have each verdict, in words.
+
+        The score comes first. It covers the testable claims, so the number of the others is next.
+        """
+        verdicts = Counter(score["verdict"] for score in scores if is_testable(score))
+        testable = verdicts.total()
+        texts: dict[Verdict, str] = {}
+        if testable:
+            texts["reproduced"] = f"{verdicts.pop('reproduced', 0)} of {testable} {self.success}"
+        if untestable := len(scores) - testable:
+            texts["not testable"] = f"{untestable}{' more' if testable else ''} not testable here"
         for verdict in sorted(verdicts, key=get_args(Verdict).index):
-            word = "as a trend" if verdict == "trend" else self.word_for(verdict)
-            texts[verdict] = f"{verdicts[verdict]} {word}"
+            texts[verdict] = f"{verdicts[verdict]} {self.word_for(verdict)}"
         return texts
 
     def tally(self, scores: Sequence[Score]) -> str:
-        """Return the `counts` in one line, such as "4 of 9 reproduced, 3 as a trend, 2 fitted"."""
+        """Return the `counts` in one line, such as "4 of 6 reproduced, 2 undecided"."""
         return ", ".join(self.counts(scores).values())
+
+
+def is_testable(score: Score) -> bool:
+    """Return whether the hardware of a reproduction could test a claim."""
+    return score["verdict"] != "not testable"
 
 
 def remark_on(score: Score) -> str:

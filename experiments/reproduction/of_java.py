@@ -32,7 +32,7 @@ STUDY = "The authors' JPaxos and S-Paxos with Java 17"
 _LATENCY_STUDY = "The authors' JPaxos and S-Paxos of 2012"
 
 _REPLICAS = "java17_replicas"
-_HOSTS = "Hosts (count)"
+_HOSTS = "Hosts"
 
 _NARROW = 0.01
 """A verdict on the latency is narrow if a change of one percentage point would overturn it."""
@@ -82,7 +82,7 @@ def _judge_ratio(points: Points) -> Finding:
     most_real_hosts = max(real_ratios)
     evidence = Evidence(
         x_title=_HOSTS,
-        y_title="Peak relative to JPaxos (times)",
+        y_title="Speedup over JPaxos",
         series=(
             Series.of("model", "spaxos", ratios_by_hosts(points, _REPLICAS)),
             Series.of("from measured CPU time", "spaxos", real_ratios, is_secondary=True),

@@ -52,7 +52,7 @@ def _judge_ray_ratio(points: Points) -> Finding:
     )
     evidence = Evidence(
         x_title="Backend",
-        y_title="Peak relative to JPaxos (times)",
+        y_title="Speedup over JPaxos",
         series=(Series.of("S-Paxos", "spaxos", {"simulator": simulated, "Ray": on_ray}),),
         mark=Mark("expected: within 10%", "y", 0.9 * simulated.value, 1.1 * simulated.value),
         kind="bars",
@@ -99,7 +99,7 @@ def _judge_against_capacity(rows: pd.DataFrame) -> Finding:
     least = percents.min()
     most = percents.max()
     evidence = Evidence(
-        x_title="Hosts (count)",
+        x_title="Hosts",
         y_title="Throughput, of the capacity (%)",
         series=_series_by_protocol(rows.assign(percent=percents), "replicas"),
         mark=Mark("expected", "y", 90, 100),
@@ -119,7 +119,7 @@ def _judge_littles_law(points: Points) -> Finding:
     percents = 100 * (requests_in_flight / rows["clients"] - 1)
     worst = percents.abs().max()
     evidence = Evidence(
-        x_title="Clients (count)",
+        x_title="Clients",
         y_title="Deviation from the law (%)",
         series=_series_by_protocol(rows.assign(percent=percents), "clients"),
         mark=Mark("expected", "y", -2, 2),

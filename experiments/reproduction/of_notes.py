@@ -141,7 +141,7 @@ def _judge_different_workloads(points: Points) -> Finding:
         rates = rows[rows["protocol"] == protocol].groupby("clients")["throughput_rps"].max()
         series.append(Series.of(label, protocol, rates.to_dict()))
     evidence = Evidence(
-        x_title="Clients (count)",
+        x_title="Clients",
         y_title="Offered load (requests/s)",
         series=tuple(series),
         mark=Mark("equal clients", "x", 1000),
@@ -171,7 +171,7 @@ def _judge_network_load(_: Points) -> Finding:
     multipaxos_messages = messages["multipaxos"][3]
     spaxos_messages = messages["spaxos"][3]
     evidence = Evidence(
-        x_title="Hosts (count)",
+        x_title="Hosts",
         y_title="Messages per request (count)",
         series=(
             Series.of("Multi-Paxos", "multipaxos", messages["multipaxos"]),
@@ -204,7 +204,7 @@ def _judge_formulas(_: Points) -> Finding:
         is_second_formula = any(earlier.protocol == protocol for earlier in series)
         series.append(Series.of(formula, protocol, by_hosts, is_secondary=is_second_formula))
     evidence = Evidence(
-        x_title="Hosts (count)",
+        x_title="Hosts",
         y_title="Counted, of the formula (%)",
         series=tuple(series),
         mark=Mark("formula", "y", 100),

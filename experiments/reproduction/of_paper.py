@@ -2,7 +2,7 @@
 
 Every host executes every request, so the gain of S-Paxos depends on the share of execution in the
 CPU time of a request. The profile `srds12` assumes that share, so two claims also report other
-shares. Two more are built into the profile, and are no evidence.
+shares. Three more are built into the profile, and are no evidence.
 """
 
 from collections.abc import Mapping
@@ -66,13 +66,17 @@ def _judge_spaxos_peak(points: Points) -> Finding:
     )
 
 
+def _judge_jpaxos_bottleneck(points: Points) -> Finding:
+    finding = rules.judge_jpaxos_bottleneck(points, _REPLICAS)
+    return finding._replace(
+        verdict="assumed" if finding.verdict == "reproduced" else finding.verdict,
+        reason="The model makes the leader's CPU the bottleneck, so this is no evidence.",
+    )
+
+
 def _judge_jpaxos_peak(points: Points) -> Finding:
     finding = rules.judge_jpaxos_peak(points, _REPLICAS)
-    verdict = finding.verdict
-    if verdict == "reproduced":
-        verdict = "fitted"
-    elif verdict == "trend":  # The CPU limits by construction, so only the number counts.
-        verdict = "not reproduced"
+    verdict = "fitted" if finding.verdict == "reproduced" else finding.verdict
     reason = "The model was fitted to this number, so it is no evidence."
     return finding._replace(verdict=verdict, reason=reason)
 
@@ -221,8 +225,17 @@ CLAIMS = (
         filter={"protocol": "jpaxos"},
     ),
     Claim(
-        claim_id="jpaxos-peak",
+        claim_id="jpaxos-bottleneck",
         claim="JPaxos is limited by its leader's CPU",
+        paper="leader's CPU",
+        suites=(_REPLICAS,),
+        judge=_judge_jpaxos_bottleneck,
+        group=PAPER,
+        filter={"protocol": "jpaxos"},
+    ),
+    Claim(
+        claim_id="jpaxos-peak",
+        claim="JPaxos peaks at 70,000 requests/s",
         paper="70,000 requests/s",
         suites=(_REPLICAS,),
         judge=_judge_jpaxos_peak,

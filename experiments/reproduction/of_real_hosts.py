@@ -3,8 +3,10 @@
 Real hosts may lack what a claim needs. `scorecard` then keeps our value, but gives no verdict.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import partial
+
+from msgspec.structs import replace
 
 from experiments.analysis.wording import sentences
 from experiments.reproduction import of_paper
@@ -17,7 +19,7 @@ from experiments.reproduction.claim import (
     grade,
     possible_values,
 )
-from experiments.reproduction.groups import MODEL, REAL_HOSTS
+from experiments.reproduction.groups import MODEL, REAL_HOSTS, is_testable
 from experiments.reproduction.readings import COMPARED, NotMeasuredError, Points, fastest, measured
 from experiments.reproduction.real_hosts import prediction
 from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS, Hardware
@@ -55,6 +57,23 @@ def scorecard(hardware: Hardware, points: Points) -> list[Score]:
     return scores
 
 
+def both_speedups(scores: Sequence[Score]) -> Evidence | None:
+    """Return the CPU-bound and the link-bound speedup by host count, if a scorecard has both."""
+    by_id = {score["id"]: score for score in scores}
+    of_cpus, of_links = by_id.get(f"{PREFIX}spaxos-ratio"), by_id.get(f"{PREFIX}leader-network")
+    if not (of_cpus and of_links and is_testable(of_links)):
+        return None
+    cpus, links = of_cpus.get("evidence"), of_links.get("evidence")
+    if not (cpus and links):
+        return None
+    series = (
+        replace(cpus.series[0], name="CPU-bound (small requests)", is_secondary=True),
+        replace(links.series[0], name="link-bound (large requests)"),
+    )
+    mark = replace(cpus.mark, label=f"paper: up to {rules.CLAIMED_RATIO} times")
+    return replace(cpus, series=series, mark=mark, kind="bars")
+
+
 def why_not_testable(hardware: Hardware) -> dict[str, str]:
     """Return the claims that some hardware cannot test, by their ids without `PREFIX`."""
     reasons = {}
@@ -72,7 +91,7 @@ def why_not_testable(hardware: Hardware) -> dict[str, str]:
         reason = (
             f"Absolute numbers depend on the CPU, and a host has {hardware.host_cores:g} cores."
         )
-        reasons |= dict.fromkeys(("spaxos-peak", "jpaxos-saturates"), reason)
+        reasons |= dict.fromkeys(("spaxos-peak", "jpaxos-saturates", "jpaxos-peak"), reason)
         reasons["latency"] = (
             "The hosts share their cores, so they cannot all handle the messages of a request at "
             "the same time, as separate hosts would."
@@ -120,7 +139,7 @@ def _judge_model(points: Points) -> Finding:
     worst_errors = [max(map(abs, errors)) for errors in side_by_side]
     hosts = PREDICTED_HOSTS
     evidence = Evidence(
-        x_title="Hosts (count)",
+        x_title="Hosts",
         y_title="Model above the measured peak (%)",
         series=tuple(
             Series.of(label, protocol, {hosts: percents[protocol]})
@@ -170,6 +189,9 @@ CLAIMS = (
     ),
     _on_real_hosts(
         "jpaxos-replicas", partial(_judge_by_hosts, rules.judge_jpaxos_replicas), REPLICAS
+    ),
+    _on_real_hosts(
+        "jpaxos-bottleneck", partial(rules.judge_jpaxos_bottleneck, suite=REPLICAS), REPLICAS
     ),
     _on_real_hosts("jpaxos-peak", partial(_judge_rate, rules.judge_jpaxos_peak), REPLICAS),
     _on_real_hosts("jpaxos-followers", partial(rules.judge_followers, suite=CLIENTS), CLIENTS),

@@ -47,7 +47,7 @@ def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Find
     size = max(ratios, key=lambda request_bytes: ratios[request_bytes].value)
     evidence = Evidence(
         x_title="Request size (bytes)",
-        y_title="Peak relative to JPaxos (times)",
+        y_title="Speedup over JPaxos",
         series=(Series.of(presentations.find(protocol).label, protocol, ratios),),
         mark=Mark(f"claimed: {claimed:g} times", "y", claimed),
         is_x_log=True,
@@ -76,7 +76,7 @@ def _judge_mandator_messages(_: Points) -> Finding:
     linear = _MANY_HOSTS / _FEW_HOSTS
     step = f"{_FEW_HOSTS} to {_MANY_HOSTS}"
     evidence = Evidence(
-        x_title="Hosts (count)",
+        x_title="Hosts",
         y_title="Growth of messages (times)",
         series=(
             Series.of("Mandator", "mandator", {step: mandator}),

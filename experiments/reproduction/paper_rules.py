@@ -27,6 +27,7 @@ from experiments.reproduction.claim import (
 from experiments.reproduction.readings import (
     NotMeasuredError,
     Points,
+    cpu_times_us,
     fastest,
     growth_by,
     measured,
@@ -35,11 +36,11 @@ from experiments.reproduction.readings import (
     ratios_by,
     why_bounded,
 )
-from experiments.results.bottlenecks.limit_words import limit_in_words
+from experiments.results.bottlenecks.limit_words import limit_in_words, short_name
 from experiments.results.bottlenecks.limits import Cause, Limit, Place, busiest_resource
 from experiments.results.estimates.bounds import Bounded
 from experiments.results.estimates.estimate import judge
-from experiments.results.estimates.intervals import interval, ratio
+from experiments.results.estimates.intervals import interval, quotient, ratio
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.rows import Point, cell, points_in
 from experiments.results.storage.claim_evidence import Evidence, Mark, Series
@@ -63,10 +64,10 @@ _NEVER = 100_000
 """Stands for more clients than were measured, and than any verdict allows."""
 
 # The titles of axes.
-_HOSTS = "Hosts (count)"
-_CLIENTS = "Clients (count)"
+_HOSTS = "Hosts"
+_CLIENTS = "Clients"
 _PEAK = "Peak (requests/s)"
-_RATIO = "Peak relative to JPaxos (times)"
+_RATIO = "Speedup over JPaxos"
 
 _NO_DECLINE = "In the source, more clients then lower the throughput. These runs do not show that."
 
@@ -354,16 +355,39 @@ def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
     )
 
 
+def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
+    """Judge whether the leader's CPU limits JPaxos on the fewest hosts, at whatever rate."""
+    jpaxos = measured(points, suite, "jpaxos")
+    hosts = jpaxos["replicas"].min()
+    rows = jpaxos[jpaxos["replicas"] == hosts]
+    point = fastest(rows)
+    limit = Limit.of(point)
+    verdict = grade(reproduced=limit == Limit(Cause.CPU, Place.LEADER), trend=False)
+    ratios = {
+        count: quotient(*cpu_times_us(fastest(part))) for count, part in jpaxos.groupby("replicas")
+    }
+    evidence = Evidence(
+        x_title=_HOSTS,
+        y_title="CPU time, leader / follower",
+        series=(Series.of("JPaxos", "jpaxos", ratios),),
+        mark=Mark("claimed: the leader is busier", "y", 1),
+    )
+    return Finding(
+        ours=short_name(limit),
+        verdict=if_exact(peak_of(rows), verdict),
+        reason=f"With {hosts} hosts, it is limited by {_limit(point)}.",
+        evidence=evidence,
+        caveat=why_bounded("replicas", rows),
+    )
+
+
 def judge_jpaxos_peak(points: Points, suite: str) -> Finding:
-    """Judge whether its leader's CPU limits JPaxos. At any rate but 70,000, that is a trend."""
+    """Judge whether JPaxos peaks at 70,000 requests/s on the fewest hosts."""
     jpaxos = measured(points, suite, "jpaxos")
     peaks = peaks_by("replicas", jpaxos)
     peak = peaks[min(peaks)]
-    point = fastest(jpaxos[jpaxos["replicas"] == min(peaks)])
-    is_by_leaders_cpu = Limit.of(point) == Limit(Cause.CPU, Place.LEADER)
     verdict = agreed(
-        grade(reproduced=is_by_leaders_cpu and abs(rps - 70e3) <= 7e3, trend=is_by_leaders_cpu)
-        for rps in possible_values(peak)
+        grade(reproduced=abs(rps - 70e3) <= 7e3, trend=False) for rps in possible_values(peak)
     )
     evidence = Evidence(
         x_title=_HOSTS,
@@ -375,7 +399,7 @@ def judge_jpaxos_peak(points: Points, suite: str) -> Finding:
     return Finding(
         ours=format_rate(peak),
         verdict=if_exact(peak, verdict),
-        reason=f"With {min(peaks)} hosts, it is limited by {_limit(point)}.",
+        reason=f"This is the peak with {min(peaks)} hosts.",
         evidence=evidence,
         caveat=why_bounded("replicas", jpaxos),
     )

@@ -24,5 +24,5 @@ def place_of_hardware(hardware: Hardware) -> str:
     if hardware.machines > 1:
         place = f"on {hardware.machines} machines"
     if hardware.has_quota:
-        return f"{place}, {hardware.host_cores:g} cores a host"
+        return f"{place}, {hardware.host_cores:g} cores per host"
     return place

@@ -70,6 +70,7 @@ class RunOrPoint(SettingColumns, _Measures):
     limited_by: str
     busiest_resource: str
     busiest_share: float
+    follower_lag_share: float
     overloaded: float
     capacity_rps: float
     bottleneck: str
@@ -105,7 +106,6 @@ class Run(RunOrPoint):
     rejected: float
     skipped_faults: float
     repair_cost_s: float
-    follower_lag_share: float
     starved_share: float
     window_full_share: float
     dissemination_full_share: float

@@ -34,6 +34,7 @@ from dashboards.plots.failures import Failure
 from dashboards.report import claim_table, reproduction_report
 from dashboards.report.claim_table import Row, Side, Table
 from dashboards.report.reproduction_report import Opening, missing_results_command
+from experiments.overview.tags import rule_name
 from experiments.reproduction.claims import find_claim
 from experiments.reproduction.figures import Figure
 from experiments.results.storage.reproduction_files import SCORECARD, read_scores
@@ -152,6 +153,9 @@ def _folded_sections(name: str, opening: Opening) -> Iterator[Any]:
     if opening.hardware:
         facts = html.Ul([html.Li(fact) for fact in opening.hardware])
         yield html.Details([html.Summary(html.H3("The hosts")), facts])
+    if opening.warnings:
+        items = [html.Li(f"{rule_name(each.name)}: {each.text}") for each in opening.warnings]
+        yield html.Details([html.Summary(html.H3("Warnings")), html.Ul(items)])
 
 
 def _table(name: str, table: Table) -> Any:

@@ -8,7 +8,7 @@ from experiments.analysis.result_checks import check_results, group_by_rule
 from experiments.reproduction.real_hosts.stored import runs_by_suite
 from experiments.results.estimates.points import is_valid
 
-RULE = "busy-machine"
+_RULE = "busy-machine"
 
 
 def disturbance_of(folder: Path) -> str:
@@ -18,4 +18,4 @@ def disturbance_of(folder: Path) -> str:
         return ""
     runs = pd.concat(tables, ignore_index=True)
     summaries = group_by_rule(check_results(runs[is_valid(runs)]))
-    return next((summary.text for summary in summaries if summary.name == RULE), "")
+    return next((summary.text for summary in summaries if summary.name == _RULE), "")

@@ -17,11 +17,11 @@ from experiments.results.bottlenecks.limit_words import short_name
 from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.estimate import format_significant
 
-PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "gain", "limited by")
+PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "speedup", "bottleneck")
 HEADINGS = (*PEAK_HEADINGS, "CPU of the leader (µs/request)", "CPU of the others (µs/request)")
-NUMERIC_HEADINGS = tuple(text for text in HEADINGS if text not in ("protocol", "limited by"))
+NUMERIC_HEADINGS = tuple(text for text in HEADINGS if text not in ("protocol", "bottleneck"))
 
-LEGEND = "Each number is the median of the repeats. Peaks and gains have their interval beside it."
+LEGEND = "Each number is the median of the repeats. Its interval is in parentheses."
 
 
 def peak_rows(points: Points) -> list[list[str]]:

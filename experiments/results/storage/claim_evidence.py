@@ -23,7 +23,7 @@ class Series(Struct, frozen=True):
     bounds: tuple[Bound, ...]
     """Whether each value of `y` is exact."""
     is_secondary: bool = False
-    """Whether it accompanies another series of its protocol. Then it is dashed or pale."""
+    """Whether it accompanies another series of its protocol. Then it is dashed or darker."""
     intervals: tuple[tuple[float, float], ...] = ()
     """The ends of the interval of each value of `y`; empty if no value has any."""
 
@@ -64,7 +64,7 @@ class Mark(Struct, frozen=True):
 
 
 class Evidence(Struct, frozen=True, kw_only=True):
-    """The data of a claim's figure. Titles of axes end with their unit."""
+    """The data of a claim's figure. Titles of axes end with their unit, if they have one."""
 
     x_title: str
     y_title: str

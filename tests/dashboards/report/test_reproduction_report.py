@@ -15,6 +15,8 @@ from experiments.checking import message_counts
 from experiments.reproduction import of_paper
 from experiments.reproduction.figures import FIGURES
 from experiments.reproduction.groups import PAPER
+from experiments.reproduction.paper_rules import ratios_by_hosts
+from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.results.storage.reproduction_files import Verdict, write_scores
 from experiments.results.storage.store import ResultsError
 from experiments.suite import Suite
@@ -93,14 +95,40 @@ def test_the_main_figure_and_one_table_come_first_and_the_rest_is_folded(page: s
     assert "<details open" not in page
 
 
-def test_the_score_counts_every_row(folder: Path) -> None:
+def test_testable_claims_come_first_and_only_they_are_scored(folder: Path) -> None:
     verdicts = get_args(Verdict)
     scores = [{**SCORES[0], "id": verdict, "verdict": verdict} for verdict in verdicts]
     (folder / "scorecard.json").write_text(json.dumps(scores))
     (table,) = reproduction_report.opening(folder, []).tables
     numbers = [re.findall(r"\d+", text) for text, _ in table.counts]
-    assert sum(int(each[0]) for each in numbers) == int(numbers[0][1]) == len(verdicts)
-    assert len(table.rows) == len(verdicts)
+    assert sum(int(each[0]) for each in numbers) == len(table.rows) == len(verdicts)
+    assert int(numbers[0][1]) == len(verdicts) - 1
+    assert "not testable" in table.counts[1][0]
+    assert table.rows[-1].score["verdict"] == "not testable"
+
+
+def test_a_measurement_leads_with_both_speedups(folder: Path) -> None:
+    write_scores(folder, shipped_side().scores)
+    figure = reproduction_report.opening(folder, []).figures[0].drawn
+    points = shipped_measurement().points
+    assert [list(trace.y) for trace in figure.data if trace.type == "bar"] == [
+        [ratio.value for ratio in ratios_by_hosts(points, suite).values()]
+        for suite in ("real_replicas", "real_links")
+    ]
+
+
+@pytest.mark.parametrize(
+    ("disturbed", "marked"), [("real_replicas", set()), ("real_links", {"real-leader-network"})]
+)
+def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, marked: set) -> None:
+    write_scores(folder, shipped_side().scores)
+    for suite in ("real_replicas", "real_links"):
+        runs = runs_of(clients=(100,), repeats=1)
+        write_suite(folder, suite, runs.assign(background_cpu_share=0.77 * (suite == disturbed)))
+    opening = reproduction_report.opening(folder, [FIGURES["real_peaks"], FIGURES["real_links"]])
+    rows = opening.tables[0].rows
+    assert {row.score["id"] for row in rows if "77%" in " ".join(row.reasons)} == marked
+    assert [text for text, _ in opening.tags].count("busy machine") == (0 if marked else 1)
 
 
 @pytest.mark.long
@@ -137,7 +165,7 @@ def test_a_link_opens_the_sections_around_its_target_and_draws_their_figures(
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
     table = page[page.index('id="scorecard"') :]
     assert re.findall(r'class="verdict (\w+)">([\w ]+)<', table) == [
-        *(("green", "reproduced"), ("yellow", "trend"), ("red", "not reproduced")),
+        *(("green", "reproduced"), ("yellow", "partly reproduced"), ("red", "not reproduced")),
         ("green", "reproduced"),
     ]
 

@@ -70,8 +70,8 @@ def test_our_checks_and_the_objections_do_not_count_for_the_paper(scores: list[S
     assert {"littles-law", "model-ray"} <= ids[MODEL]
     assert {"formulas", "equal-latency"} <= ids[NOTES]
     assert grouped[PAPER][0]["id"] == "spaxos-ratio"
-    assert len(ids[PAPER]) == 9
-    assert " of 9 " in PAPER.tally(grouped[PAPER])
+    assert len(ids[PAPER]) == 10
+    assert " of 10 " in PAPER.tally(grouped[PAPER])
 
 
 def test_a_ratio_of_the_family_is_a_bound_unless_both_sides_are_peaks() -> None:

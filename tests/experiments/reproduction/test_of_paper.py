@@ -66,7 +66,9 @@ def test_a_run_that_its_clients_limit_gives_only_a_bound(
     assert "clients (4,000)" in found["caveat"]
 
 
-@pytest.mark.parametrize("claim_id", ["jpaxos-peak", "jpaxos-replicas", "jpaxos-saturates"])
+@pytest.mark.parametrize(
+    "claim_id", ["jpaxos-bottleneck", "jpaxos-peak", "jpaxos-replicas", "jpaxos-saturates"]
+)
 def test_no_claim_on_the_peak_of_jpaxos_is_decided_by_a_bound(claim_id: str) -> None:
     points = with_too_few_clients(by_replicas() | saturating(1000), "jpaxos")
     assert score(claim_id, points)["verdict"] == "undecided"

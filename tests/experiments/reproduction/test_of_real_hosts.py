@@ -63,7 +63,7 @@ def test_no_verdict_on_real_hosts_rests_on_an_assumption() -> None:
 
 def test_hardware_gives_no_verdict_on_what_it_cannot_test() -> None:
     assert _not_testable(cluster()) == set()
-    assert _not_testable(bed_on(2)) == {"spaxos-peak", "jpaxos-saturates", "latency"}
+    assert _not_testable(bed_on(2)) == {"spaxos-peak", "jpaxos-peak", "jpaxos-saturates", "latency"}
     assert _not_testable(cluster(1, 12)) == {"leader-network"}
     by_hosts = {"spaxos-ratio", "spaxos-grows", "jpaxos-replicas", "model"}
     assert _not_testable(cluster(1, 6)) == {*by_hosts, "leader-network"}
@@ -146,3 +146,14 @@ def test_a_protocol_that_leaves_a_follower_behind_is_overrated(
     rows.loc[rows["protocol"] == protocol, ["limited_by", "follower_lag_share"]] = limited_by, 0.3
     row = score("real-leader-network", {suites.LINKS: rows})
     assert (row["evidence"].series[0].bounds[-1], row["verdict"]) == (bound, verdict)
+
+
+def test_the_bottleneck_of_jpaxos_and_its_peak_are_judged_separately() -> None:
+    def verdicts(hardware: Hardware, rps: float, **limit: str) -> list[str]:
+        rows = table("replicas", (3,), jpaxos=[rps]).assign(**limit)
+        scores = _scores(hardware, {suites.REPLICAS: rows})
+        return [scores[name]["verdict"] for name in ("jpaxos-bottleneck", "jpaxos-peak")]
+
+    assert verdicts(bed_on(2), 8000) == ["reproduced", "not testable"]
+    assert verdicts(cluster(), 8000) == ["reproduced", "not reproduced"]
+    assert verdicts(cluster(), 70_000, limited_by="uplink") == ["not reproduced", "reproduced"]
