@@ -10,9 +10,9 @@ from typing import get_args
 
 import msgspec
 import numpy as np
-import plotly.graph_objects as go
 import pytest
 
+import paxoscope
 from actors.checker.mutants import MUTANTS
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import AcceptTo, CrashModel, ReadsFrom, WorkloadConfig
@@ -86,20 +86,20 @@ def test_the_readme_names_the_first_two_commands(goal: str) -> None:
 
 
 @pytest.mark.slow
-def test_the_example_of_the_readme_shows_a_figure(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    shown: list[go.Figure] = []
+def test_the_suite_of_the_readme_gives_the_speedups_that_arithmetic_gives(tmp_path: Path) -> None:
+    """The JPaxos leader sends each request n - 1 times, and an S-Paxos host receives it once."""
+    (suite,) = blocks(README, "toml")
+    path = tmp_path / "hosts.toml"
+    path.write_text(suite)
+    table = paxoscope.run(path, out=tmp_path / "results").table()
+    assert list(table["vs_protocol"].dropna()) == pytest.approx([2, 4], rel=0.1)
 
-    def show(figure: go.Figure) -> None:
-        shown.append(figure)
 
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(go.Figure, "show", show)
-    (source,) = blocks(README, "python")
-    short = source.replace('"intro"', '"intro", warmup_s=0.1, duration_s=0.5')
-    exec(short, {})  # noqa: S102 - our own text.
-    assert {"JPaxos", "S-Paxos"} <= {trace.name for figure in shown for trace in figure.data}
+def test_the_code_map_links_to_the_actor_classes() -> None:
+    (line,) = (line for line in README.splitlines() if "`ReplicaActor`" in line)
+    (target,) = re.findall(r"\]\((.+?)\)", line)
+    classes = re.findall(r"^class (\w+)", (ROOT / target).read_text(), re.MULTILINE)
+    assert set(re.findall(r"`(\w+Actor)`", line)) <= set(classes)
 
 
 def test_every_package_is_listed() -> None:
