@@ -24,6 +24,7 @@ from numpy.typing import NDArray
 from actors.cluster import ray_processes
 from actors.cluster.actor_lifecycle import ACTOR_CLASSES, ActorClasses, ActorLifecycle
 from actors.cluster.actor_pool import ActorPool
+from actors.cluster.clock_offsets import ClockOffsets
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector
 from actors.cluster.node_actors import ClientResults
@@ -51,6 +52,7 @@ from actors.protocols.verdict.safety_check import (
 )
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
+from actors.runtime.tracing.trace import Trace
 from actors.services.registry import SERVICES
 
 SETTLE_TIMEOUT_S = 10.0
@@ -89,6 +91,8 @@ class Cluster:
         """The actors of the run, through which this class calls their methods by name."""
         self._measured: dict[tuple[NodeId, int], tuple[MetricsTable, CpuInterval]] = {}
         """The latest measurements, by actor and process. A restarted actor has a new process."""
+        self._traces: dict[tuple[NodeId, int], Trace] = {}
+        self._clocks = ClockOffsets(self._group, config.dilation)
         self._results: dict[NodeId, ClientResults] = {}
         self._events: list[EventRow] = []
         self._postponed_start_s = math.nan
@@ -104,6 +108,7 @@ class Cluster:
             clean_up.push_async_exit(self._keep_actors)
             await clean_up.enter_async_context(self._group.run_supervised())
             await self._lifecycle.start_all()
+            await self._clocks.probe()
             self._slow_hosts = SlowHosts(self._config, self._lifecycle, self._set_node_speeds)
             clean_up.callback(self._slow_hosts.restore_nodes)
             self._clean_up = clean_up.pop_all()
@@ -182,6 +187,7 @@ class Cluster:
     async def measurements(self) -> RunMetrics:
         """Return what was measured, and whether the replicas that are up have executed the same."""
         await self._collect(list(self._group.members))
+        await self._clocks.probe()
         safety, verdict = await self._verdicts()
         clients = self._results.items()
         service_times = {}
@@ -202,6 +208,7 @@ class Cluster:
             window_start_s=self._postponed_start_s,
             unsent={client: results.unsent for client, results in clients if results.unsent},
             verdict=verdict,
+            traces=list(map(self._clocks.align, self._traces.values())),
         )
 
     def _cpu_of_harness(self) -> CpuInterval:
@@ -349,7 +356,11 @@ class Cluster:
         """Collect the measurements of actors, so that a later pause or kill cannot lose them."""
         running = self._group.running(addresses)
         processes = {address: self._group.members[address].process for address in running}
-        answers = await self._group.call_all(running, "measurements")
+        answers, traces = await asyncio.gather(
+            self._group.call_all(running, "measurements"), self._group.call_all(running, "trace")
+        )
+        for trace in filter(None, traces.values()):
+            self._traces[trace.node, processes[trace.node]] = trace
         for address, measured in answers.items():
             self._measured[address, processes[address]] = measured
         clients = [address for address in running if address.role == "client_actor"]

@@ -42,6 +42,8 @@ from actors.runtime.host_meter import HostMeter
 from actors.runtime.journal import RecordFile
 from actors.runtime.machine import clock_id
 from actors.runtime.node_runner import NodeRunner
+from actors.runtime.tracing.sampling_tracer import SamplingTracer
+from actors.runtime.tracing.trace import Trace
 from actors.services.registry import SERVICES
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
@@ -102,9 +104,13 @@ class NodeActor(RunActor):
         )
         arguments = self._me, self._node, self._connect, self._journal, self._clock
         if self._config.is_limited and self._me.role != "client_actor":
-            self._runner = LimitedNodeRunner(*arguments, limits=self._create_limits())
+            limits = self._create_limits()
+            self._runner = LimitedNodeRunner(*arguments, limits=limits)
+            self._tracer = SamplingTracer(self._me, self._clock.now, limits.pending_execution_s)
         else:
             self._runner = NodeRunner(*arguments)
+            self._tracer = SamplingTracer(self._me, self._clock.now, None)
+        self._tracer.attach_to(self._node)
         self._clean_up.push_async_callback(self._runner.close)
         self._delay_links({})
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
@@ -156,6 +162,10 @@ class NodeActor(RunActor):
         """Connect to the peers that answer in time, since any of them may be down."""
         with suppress(TimeoutError):
             await self.connect(endpoints, timeout_s)
+
+    async def trace(self) -> Trace:
+        """Return the sampled milestones so far, on this actor's clock."""
+        return self._tracer.trace()
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
         """Delay messages between hosts, or `DROP` them. All other links are restored."""

@@ -33,6 +33,7 @@ from actors.protocols.types import NodeId, ReplicaId, Role, describe_error
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 from actors.runtime.metrics import MetricsTable
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
+from actors.runtime.tracing.trace import Trace
 from actors.transport.transport import TransportAddress
 
 _log = logging.getLogger(__name__)
@@ -145,6 +146,22 @@ class RunActor:
         """Return the metrics since `start_measuring`, and the CPU used before it and now."""
         return self._runner.metrics.table(), (self._cpu_used_before, self._cpu_used())
 
+    async def trace(self) -> Trace | None:
+        """Return the sampled milestones so far. External systems have none."""
+        return None
+
+    async def clock_id(self) -> str:
+        """Return an id that all actors with the same clock share."""
+        return operating_system.clock_id()
+
+    async def read_clock(self) -> float:
+        """Return the time, in seconds of the run."""
+        return self._now()
+
+    def _now(self) -> float:
+        """Return the time in seconds of the run, each of which takes `dilation` real seconds."""
+        return time.monotonic() / self._config.dilation
+
     def _cpu_used(self) -> CpuUsed:
         return cpu_used()
 
@@ -207,10 +224,6 @@ class LoadActor(RunActor):
     async def latest_metrics(self) -> tuple[dict[str, float], Counts | None]:
         """Return the latest sample, and all latencies since the run began."""
         return self._runner.metrics.latest(), self._node.latencies.finished_counts
-
-    def _now(self) -> float:
-        """Return the time in seconds of the run, each of which takes `dilation` real seconds."""
-        return time.monotonic() / self._config.dilation
 
 
 @cache  # Only once in a process, because frozen objects are never freed.

@@ -315,6 +315,13 @@ class ActorLimits:
         self._write_s += write_s
         return sync_s + write_s
 
+    def pending_execution_s(self) -> float:
+        """Return how long the requests just executed take. The next message pays for them."""
+        if self._executor is None:
+            return 0.0
+        requests = self._executor.executed_here - self._executed_before
+        return self._cpu_s_per_execution * max(requests / self._cores, 1) if requests else 0.0
+
     def _charge_cpu(self, cpu_s: float) -> float:
         """Count and return CPU time, with that of the requests executed since the last call."""
         if self._executor is not None:

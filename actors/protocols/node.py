@@ -10,6 +10,7 @@ from typing import Protocol, runtime_checkable
 import msgspec
 
 from actors.protocols.messages import Message
+from actors.protocols.milestones import NO_TRACER
 from actors.protocols.types import NodeId
 
 
@@ -73,6 +74,8 @@ class EffectBuffer:
         self._wakes_at: dict[str, float] = {}
         self.broadcasts = 0
         """Messages sent to several receivers so far."""
+        self.tracer = NO_TRACER
+        """Receives the milestones of requests."""
 
     def send(self, to: NodeId, message: Message) -> None:
         """Send `message` to one receiver."""

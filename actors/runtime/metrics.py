@@ -22,6 +22,7 @@ from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.types import NodeId
 from actors.protocols.verdict.history_verdict import HistoryVerdict
+from actors.runtime.tracing.trace import Trace
 
 BIN_S = 0.1
 """The length of a bin: the resolution of all tables over time, and of measurement windows."""
@@ -77,6 +78,8 @@ class RunMetrics(NamedTuple):
     """The error that the clients of a real system had most often."""
     logs: Mapping[int, bytes] = {}
     """The output of each host of a real system that was unsafe."""
+    traces: Sequence[Trace] = ()
+    """The sampled milestones of each incarnation of each node, on one clock."""
 
 
 def end_of_bin_s(time_s: float) -> float:

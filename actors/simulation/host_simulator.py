@@ -42,6 +42,8 @@ from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import NodeId, ReplicaId, is_host_local
 from actors.runtime.metrics import BIN_S, MetricsTable, end_of_bin_s
+from actors.runtime.tracing.sampling_tracer import SamplingTracer
+from actors.runtime.tracing.trace import Trace
 from actors.simulation.network import Network, Pair
 from actors.simulation.ports import Bundle, Port
 from actors.simulation.process import Delivery, DrainObserver, Process
@@ -97,12 +99,17 @@ class HostSimulator(Simulator):
         self._resources: dict[ReplicaId, HostResources] = {}
         self._ports: dict[NodeId, Port] = {}
         self._tables: list[tuple[NodeId, MetricsTable]] = []
+        self._tracers: list[SamplingTracer] = []
 
     def add(self, address: NodeId, node: Node, observer: DrainObserver | None = None) -> None:
         """Start a node at an address where none is up, and measure it."""
         self._store_metrics(address)
         port = Port(self.process(address), self._create_limits(address, node))
         self._ports[address] = port
+        execution_s = port.limits.pending_execution_s if port.limits else None
+        tracer = SamplingTracer(address, lambda: self.now, execution_s)
+        tracer.attach_to(node)
+        self._tracers.append(tracer)
         if self.speeds and port.limits is not None:
             port.limits.set_speeds(address.number, self.speeds)
         if port.process.incarnation:
@@ -208,6 +215,10 @@ class HostSimulator(Simulator):
         for address in list(self._ports):
             self._store_metrics(address)
         return self._tables
+
+    def traces(self) -> list[Trace]:
+        """Return the sampled milestones of each incarnation of each node."""
+        return [tracer.trace() for tracer in self._tracers]
 
     def _store_metrics(self, address: NodeId) -> None:
         port = self._ports.pop(address, None)

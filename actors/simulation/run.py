@@ -180,6 +180,7 @@ def _measurements(system: System, world: HostSimulator, ended_s: float) -> RunMe
             if address in world.nodes
         },
         verdict=verdict,
+        traces=world.traces(),
     )
 
 

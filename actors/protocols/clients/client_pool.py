@@ -10,7 +10,7 @@ The arrival process decides when clients send (`arrivals`).
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
-from typing import cast
+from typing import Any, cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,7 +24,8 @@ from actors.protocols.clients.retry_timeouts import CHECKS_PER_TIMEOUT
 from actors.protocols.clients.router import LastRequests, Router, RoutingType, index_of
 from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
-from actors.protocols.messages import Message
+from actors.protocols.messages import InGroup, Message
+from actors.protocols.milestones import ANSWERED, SENT, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
 from actors.protocols.types import NodeId, ReplicaId, Role
@@ -155,7 +156,7 @@ class ClientPool(Load):
         requests = self._requests = LastRequests(
             client_actor, self._share, config.clients, workload
         )
-        self._router = routing(config, requests, client_facing_role, clients_go_to, self._out.send)
+        self._router = routing(config, requests, client_facing_role, clients_go_to, self._send)
         self._sequences, self._outstanding = requests.sequences, requests.is_outstanding
         self._sent_at, self._is_read = requests.sent_at, requests.is_read
         # The same memory: single elements are faster to access.
@@ -216,6 +217,10 @@ class ClientPool(Load):
         """Return the latencies of reads and of writes; none if their replies cannot be checked."""
         return operation_latencies(self._workload, self.answers(), self.started_at)
 
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self._out.tracer = tracer
+
     # --- Events ---
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
@@ -223,6 +228,7 @@ class ClientPool(Load):
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
+            self._out.tracer.mark_at(ANSWERED, replies, sender.number, now)
             self._answers_by_host[sender.number] += RequestBatch.header(replies)[0]
             if self._answer_log is not None:
                 self._answered_by[RequestBatch.clients_of(replies)] = sender.number
@@ -311,7 +317,16 @@ class ClientPool(Load):
                 commands = self._workload.commands(clients, self._sequences[index])
                 self._is_read[index] = cast(ReadableWorkload, self._workload).reads(commands)
             self._router.send_new(clients, self._now)
+            if self._is_open_loop:
+                sequences, due_at = self._sequences[clients], self._arrived_at[clients]
+                self._out.tracer.mark_due(clients, sequences, due_at)
         self._out.wake_by(ARRIVAL, self._arrival_process.next_arrival_at)
+
+    def _send(self, host: NodeId, message: Any) -> None:
+        """Send the router's `Requests` or `Reads`, which may be wrapped for a group."""
+        frame = message.message if type(message) is InGroup else message
+        self._out.tracer.mark_at(SENT, frame.requests, host.number, self._now)
+        self._out.send(host, message)
 
     def _record_latencies(self, responses_s: Floats) -> None:
         time_s = self._now - self.started_at

@@ -13,6 +13,7 @@ from numpy.typing import NDArray
 
 from actors.protocols.config import CLIENT_ACTORS_MAX, Config
 from actors.protocols.messages import Redirect, Replies, Requests
+from actors.protocols.milestones import ADMITTED, REPLIED, RETRY_ADMITTED
 from actors.protocols.node import EffectBuffer
 from actors.protocols.request_batch import (
     EMPTY,
@@ -36,7 +37,7 @@ class ClientSessions:
         self._answered = 0
         self._pending_max = config.pending_requests_max
         self._out = out
-        self._arrived: list[tuple[int, bytes]] = []
+        self._arrived: list[tuple[int, Requests]] = []
         self._copies_arrived = False
         self._clients = config.clients
         self._sequences: U32s = np.zeros(config.clients, U32)  # Of the pending request; 0 = none.
@@ -55,7 +56,7 @@ class ClientSessions:
         if sender.role != "client_actor" or sender.number >= CLIENT_ACTORS_MAX:
             raise RemoteProtocolError(f"{sender} sends requests, but is not a client actor")
         RequestBatch.validate(message.requests, self._clients)
-        self._arrived.append((sender.number, message.requests))
+        self._arrived.append((sender.number, message))
         self._copies_arrived |= message.are_copies
 
     @property
@@ -67,7 +68,14 @@ class ClientSessions:
         """Return the requests that have arrived and are not pending, or None."""
         if not self._arrived:
             return None
-        requests = RequestBatch.decode_many([buffer for _, buffer in self._arrived])
+        frames = []
+        for _, message in self._arrived:
+            frames.append(message.requests)
+            if not message.are_copies:
+                self._out.tracer.mark(ADMITTED, message.requests)
+        if self._copies_arrived:
+            self._trace_retries()
+        requests = RequestBatch.decode_many(frames)
         if requests.count == 1:
             requests = self._admit_one(requests)
         else:
@@ -82,6 +90,15 @@ class ClientSessions:
         self._admitted += requests.count
         self._throttle()
         return requests if requests.count else None
+
+    def _trace_retries(self) -> None:
+        """Mark the retransmissions whose first attempt is neither pending nor has just arrived."""
+        copies = [message.requests for _, message in self._arrived if message.are_copies]
+        retries = RequestBatch.decode_many(copies).without_payloads()
+        is_new = retries.sequences > self._sequences[retries.clients]
+        if firsts := [message.requests for _, message in self._arrived if not message.are_copies]:
+            is_new &= ~np.isin(retries.clients, RequestBatch.decode_many(firsts).clients)
+        self._out.tracer.mark(RETRY_ADMITTED, retries.where(is_new).encode())
 
     def _admit_one(self, request: RequestBatch) -> RequestBatch:
         """Admit a single request unless it is pending or outdated. This is faster than arrays."""
@@ -99,7 +116,7 @@ class ClientSessions:
         first_actor = self._arrived[0][0]
         if all(client_actor == first_actor for client_actor, _ in self._arrived):
             return first_actor
-        counts = [RequestBatch.header(buffer)[0] for _, buffer in self._arrived]
+        counts = [RequestBatch.header(message.requests)[0] for _, message in self._arrived]
         return np.repeat(
             np.array([client_actor for client_actor, _ in self._arrived], np.int16), counts
         )
@@ -170,6 +187,7 @@ class ClientSessions:
     def _send(self, client_actor: int, replies: RequestBatch) -> None:
         receiver = NodeId("client_actor", client_actor)
         for frame in replies.encode_chunks(self._rows_per_frame):
+            self._out.tracer.mark(REPLIED, frame)
             self._out.send(receiver, Replies(frame))
 
     def counts(self) -> dict[str, float]:

@@ -17,6 +17,7 @@ from actors.protocols.groups.group import Group
 from actors.protocols.groups.journal import SharedJournal
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import Alive, Heartbeats, InGroup, Message
+from actors.protocols.milestones import Traceable, Tracer
 from actors.protocols.node import (
     ConnectionObserver,
     Effect,
@@ -165,6 +166,12 @@ class GroupedReplica:
         return () if bool(self._throttled) == was_on else (Throttle(on),)
 
     # --- Reports ---
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        for replica in self.replicas.values():
+            if isinstance(replica, Traceable):
+                replica.attach_tracer(tracer)
 
     def status(self) -> Status:
         """Return the leader and view of group 0, if the host is in it, and the progress of all."""

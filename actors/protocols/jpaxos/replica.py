@@ -19,6 +19,7 @@ from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.replica import LogReplica
 from actors.protocols.messages import Accept, Message, Propose, Requests
+from actors.protocols.milestones import BATCHED, DECIDED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import NO_OP
 from actors.protocols.paxos.replicated_log import ReplicatedLog
@@ -155,7 +156,9 @@ class JPaxosReplica(LogReplica):
 
     def _propose(self) -> None:
         for batch in self._sessions.due_batches(lambda: self.ordering.can_propose, self._now):
-            self.ordering.propose(batch.encode(), self._now)
+            value = batch.encode()
+            self._out.tracer.mark(BATCHED, value)
+            self.ordering.propose(value, self._now)
 
     def _execute(self) -> None:
         for instance, value in self.ordering.take_decided():
@@ -176,6 +179,15 @@ class JPaxosReplica(LogReplica):
         # candidate replies once it leads: the request is still in its queue, and is ordered again.
         if self._sessions.pending and (not self._has_lease or self.ordering.is_leader):
             self._sessions.send_replies(replies)
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self._out.tracer = tracer
+        self.ordering.log.trace_decision = self._trace_decision
+
+    def _trace_decision(self, instance: Instance) -> None:
+        if self._sessions.pending:
+            self._out.tracer.mark(DECIDED, self.ordering.log.value_at(instance))
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""

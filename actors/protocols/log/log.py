@@ -1,6 +1,6 @@
 """The log of one replica: the state of each instance, and the decided values in order."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from actors.protocols.messages import Accepted
 from actors.protocols.quorums import Quorums
@@ -78,6 +78,8 @@ class Log:
         self.first_undecided: Instance = 0
         self.end: Instance = 0
         """The first instance of which this replica knows nothing, like all after it."""
+        self.trace_decision: Callable[[Instance], None] | None = None
+        """Called at each decision, even behind a gap. It must only mark milestones."""
         self._entries: dict[Instance, Entry] = {}
         self._next_to_deliver: Instance = 0
         self._counted_end: Instance = 0
@@ -123,8 +125,14 @@ class Log:
         entry = self.entry(instance)
         assert not entry.decided or entry.value == value, f"two decisions in instance {instance}"
         entry.value = value
+        if self.trace_decision is not None and not entry.decided:
+            self.trace_decision(instance)
         entry.decided = True
         self._advance()
+
+    def value_at(self, instance: Instance) -> bytes:
+        """Return the value of a retained instance, as the protocol has proposed it."""
+        return self._entries[instance].value
 
     def _advance(self) -> None:
         while (entry := self._entries.get(self.first_undecided)) and entry.decided:

@@ -28,6 +28,7 @@ from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
 from actors.protocols.messages import Lease, ReadIndex, ReadIndexQuery, Reads, Redirect, Replies
+from actors.protocols.milestones import BATCHED, DECIDED, READ_RECEIVED, REPLIED, Milestone
 from actors.protocols.quorums import bits
 from actors.protocols.request_batch import U32, LastOccurrence, RequestBatch
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
@@ -145,6 +146,7 @@ class LocalReads(Part):
             raise RemoteProtocolError(f"{sender} sends reads, with reads_from {self._reads_from}")
         RequestBatch.validate(message.requests, self._config.clients)
         self._arrived.append((sender, message.requests))
+        self._out.tracer.mark(READ_RECEIVED, message.requests)
 
     def finish_step(self, executed: Instance, now: float) -> None:
         """Answer reads as far as possible. Call it once per drain."""
@@ -169,6 +171,7 @@ class LocalReads(Part):
     def _ask_others(self) -> None:
         """Ask all replicas where their logs end, to find the index of the newly arrived reads."""
         self._asking, self._arrived = self._arrived, []
+        self._trace_asking(BATCHED)
         self._query += 1
         self._answered = 1 << self._me
         self._index = self._log.end
@@ -192,13 +195,22 @@ class LocalReads(Part):
         while self._consensus.is_leader and (self._asking or self._arrived):
             if not self._asking:
                 self._asking, self._arrived, self._asked_at = self._arrived, [], now
+                self._trace_asking(BATCHED)
             self._lease.request_first(self._consensus.view, now)
             if not self._lease.is_held(self._asked_at):
                 return
             # Only leaders reply to writes, so this one knows of all that were acknowledged.
             read_index = max(self._consensus.first_of_view, self._log.first_undecided)
-            self._waiting.append((read_index, self._asking))
-            self._asking = []
+            self._wait_for(read_index)
+
+    def _wait_for(self, read_index: Instance) -> None:
+        self._trace_asking(DECIDED)
+        self._waiting.append((read_index, self._asking))
+        self._asking = []
+
+    def _trace_asking(self, milestone: Milestone) -> None:
+        for _, frame in self._asking:
+            self._out.tracer.mark(milestone, frame)
 
     def on_query(self, sender: ReplicaId, message: ReadIndexQuery, now: float) -> None:
         """Send another replica the end of this one's log, for its read index."""
@@ -215,8 +227,7 @@ class LocalReads(Part):
     def _conclude(self) -> None:
         """End the query if a quorum has answered. Its reads then wait for the highest answer."""
         if self._quorums.can_promise(self._answered):
-            self._waiting.append((self._index, self._asking))
-            self._asking = []
+            self._wait_for(self._index)
 
     def on_heartbeat(self, now: float) -> None:
         """Repeat the query for the read index, because messages may have been lost.
@@ -261,4 +272,5 @@ class LocalReads(Part):
                 requests = requests.where(is_last_of_client)  # A retry gets no second reply.
                 replies = self._executor.read(requests)
                 for encoded in replies.encode_chunks(self._rows_per_frame):
+                    self._out.tracer.mark(REPLIED, encoded)
                     self._out.send(client_actor, Replies(encoded))

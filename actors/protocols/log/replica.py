@@ -12,6 +12,7 @@ from actors.protocols.execution.service import Service
 from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.messages import Message, Reads, Requests
+from actors.protocols.milestones import BATCHED, DECIDED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.registry import LEADER, protocol_of, quorums_of
 from actors.protocols.status import Status, status_of
@@ -118,6 +119,8 @@ class BasicReplica(BackwardCompatible):
 
         `NO_OP` in place of a batch fills a number that nobody uses.
         """
+        if self._sessions.pending:
+            self.out.tracer.mark(DECIDED, batch)
         self._waiting[number] = batch
         while (due := self._waiting.pop(self.__next_number, None)) is not None:
             self.__last_executed.append(due)
@@ -147,8 +150,14 @@ class BasicReplica(BackwardCompatible):
             self._sessions.redirect(self.__leader)
         elif (requests := self._sessions.take_new_requests()) is not None:
             self._replicated += 1
-            self.replicate(self._replicated - 1, requests.encode())
+            batch = requests.encode()
+            self.out.tracer.mark(BATCHED, batch)
+            self.replicate(self._replicated - 1, batch)
         return self.out.drain()
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self.out.tracer = tracer
 
     def status(self) -> Status:
         """Return who leads, if anyone does, and how many batches and no-ops were executed."""

@@ -19,6 +19,7 @@ from actors.protocols.log.durable_state import DurableState
 from actors.protocols.mencius.messages import MESSAGES, Learn, Suggest, SuggestOk
 from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.messages import Message, Requests
+from actors.protocols.milestones import BATCHED, DECIDED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.presentation import Paper
 from actors.protocols.registry import NUMBER, Formula, Protocol, Round
@@ -104,7 +105,9 @@ class MenciusReplica:
         for value in owner.take_lost():
             self._batcher.add(self._sessions.select_pending(RequestBatch.decode(value)), self._now)
         for batch in self._sessions.due_batches(lambda: self.shared.can_suggest, self._now):
-            owner.suggest(batch.encode(), self._now)
+            value = batch.encode()
+            self._out.tracer.mark(BATCHED, value)
+            owner.suggest(value, self._now)
 
     def _execute(self) -> None:
         for instance, value in self.shared.take_decided():
@@ -113,6 +116,16 @@ class MenciusReplica:
             self.shared.mark_executed(instance)
 
     # --- State ---
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self._out.tracer = tracer
+        self.shared.log.trace_decision = self._trace_decision
+
+    def _trace_decision(self, instance: Instance) -> None:
+        log = self.shared.log
+        if instance % len(log.turns) == self.shared.peers.me:
+            self._out.tracer.mark(DECIDED, log.value_at(instance))
 
     def status(self) -> Status:
         """Return the progress of the log. No replica leads."""

@@ -91,6 +91,10 @@ class RaftEntries(Log):
         for index in range(self.first_undecided, last_index + 1):
             super().decide(index, self._entries[index].value)
 
+    def value_at(self, instance: Instance) -> bytes:
+        """Return the value of a retained entry, without its term."""
+        return value_of(self._entries[instance].value)
+
     def drain_decided(self) -> Iterator[tuple[Instance, bytes]]:
         """Yield each committed index and the value of its entry once, in order."""
         for index, entry in super().drain_decided():

@@ -35,6 +35,7 @@ from actors.protocols.jpaxos.replica import JPaxosReplica, cost
 from actors.protocols.jpaxos.routes import RoutedPropose
 from actors.protocols.log.failure_detector import HEARTBEAT
 from actors.protocols.messages import Accept, Message, Propose, Votes
+from actors.protocols.milestones import DECIDED
 from actors.protocols.node import EffectBuffer
 from actors.protocols.paxos.paxos import Paxos
 from actors.protocols.paxos.replicated_log import ReplicatedLog
@@ -229,6 +230,10 @@ class CompartmentalizedReplica(JPaxosReplica):
             replies = self.executor.last_replies()
             self._sessions.answer(replies.take(self._answered_by[replies.clients] == peer.number))
             self._answered_by[self._answered_by == peer.number] = -1
+
+    def _trace_decision(self, instance: Instance) -> None:
+        if self._sessions.pending or instance in self._routes.repliers:
+            self._out.tracer.mark(DECIDED, self.ordering.log.value_at(instance))
 
     def _reply_after_restore(self, replies: RequestBatch) -> None:
         """Reply to all clients if this proxy had to answer requests that the snapshot may cover."""

@@ -15,6 +15,7 @@ from actors.protocols.execution.admission import Admission
 from actors.protocols.execution.batcher import Batcher
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.messages import Message, Requests
+from actors.protocols.milestones import BATCHED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.request_batch import RequestBatch
@@ -109,6 +110,7 @@ class SPaxosCoordinator(BatchSender):
         return len(self._unstable) < self._window
 
     def _await_stability(self, payload: BatchPayload) -> None:
+        self._out.tracer.mark(BATCHED, payload.requests)
         due_at = self._now + self._retransmit_s
         self._unstable[payload.sequence] = payload, due_at
         self._out.wake_by(RETRANSMIT, due_at)
@@ -136,6 +138,10 @@ class SPaxosCoordinator(BatchSender):
             if self._now >= due_at:
                 self._out.send(self._replicas[self._me], payload)
             self._out.wake_by(RETRANSMIT, self._now + self._retransmit_s)
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self._out.tracer = tracer
 
     def gauges(self) -> dict[str, float]:
         """Return the numbers of pending and queued requests and unstable batches."""

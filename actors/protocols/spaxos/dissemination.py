@@ -14,6 +14,7 @@ from actors.protocols.config import Config
 from actors.protocols.log.durable_state import DurableState, PayloadRecord
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
+from actors.protocols.milestones import STABLE
 from actors.protocols.node import EffectBuffer
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet
@@ -124,7 +125,11 @@ class Dissemination(DisseminationLayer):
     def _notify_coordinator(self) -> None:
         """Send the host's coordinator which replicas store its batches."""
         origin = self._own_origin
-        self._is_status_due, self._reported_stable = False, self.stability.stable[origin]
+        stable = self.stability.stable[origin]
+        for sequence in range(self._reported_stable + 1, stable + 1):
+            if requests := self.payloads.find((origin, sequence)):
+                self._out.tracer.mark(STABLE, requests)
+        self._is_status_due, self._reported_stable = False, stable
         self._send_status(BatchStatus(origin, self.stability.holders(origin)))
 
     def _send_status(self, status: BatchStatus) -> None:

@@ -14,6 +14,7 @@ from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.messages import AppendEntries, CatchUpResponse, Message, Propose, Reads
+from actors.protocols.milestones import Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.protocols.request_batch import RequestBatch
@@ -151,6 +152,10 @@ class SPaxosReplica(OrderingLayer):
     def has_payload(self, batch: BatchId) -> bool:
         """Return whether this replica stores or has executed a batch."""
         return self._payloads.has(*batch)
+
+    def attach_tracer(self, tracer: Tracer) -> None:
+        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        self._out.tracer = tracer
 
     def gauges(self) -> dict[str, float]:
         """Return the state of the log and the queues."""

@@ -28,6 +28,7 @@ from actors.protocols.log.leader_log import LeaderLog
 from actors.protocols.log.peers import Peers
 from actors.protocols.log.recovery import IncarnationVector
 from actors.protocols.log.replica import LogReplica
+from actors.protocols.milestones import DECIDED
 from actors.protocols.node import EffectBuffer
 from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.backlog import Backlog
@@ -207,8 +208,11 @@ class OrderingLayer(LogReplica):
         for instance, value in self.ordering.take_decided():
             for batch in self._newly_ordered(value):
                 self._queue.append((instance, batch))
-                if self._payloads.find(batch) is None:
+                requests = self._payloads.find(batch)
+                if requests is None:
                     self._fetcher.on_decided(batch, self._now)
+                elif host_of_origin(batch.origin, self._replicas) == self._me:
+                    self._out.tracer.mark(DECIDED, requests)
             self._queue.append((instance, None))
 
     def _newly_ordered(self, value: bytes) -> list[BatchId]:
