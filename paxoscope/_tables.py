@@ -35,17 +35,18 @@ def runs(folder: str | PathLike[str]) -> pd.DataFrame:
 
 def measurements(
     folder: str | PathLike[str],
-    table: Literal["timeline", "latency", "service", "counters", "events"],
+    table: Literal["timeline", "latency", "service", "counters", "events", "phases"],
     run_ids: Iterable[str] | None = None,
 ) -> pd.DataFrame:
-    """Return what was recorded during the runs of a result folder, over time.
+    """Return what was recorded during the runs of a result folder.
 
     Args:
         folder: A result folder.
         table: Which measurements to read. `"timeline"` counts requests, `"latency"` has histograms
             of their latencies, and `"counters"` has the counters of each actor, all by time bin.
             `"service"` has the latencies of open-loop clients without the time before a request
-            was sent. `"events"` has the faults and their consequences.
+            was sent. `"events"` has the faults and their consequences. `"phases"` has the latency
+            breakdown per serving host, for all requests and for the slowest 1%.
         run_ids: The runs to read, as the column `run_id` of `runs` names them. By default, all.
 
     Returns:

@@ -14,6 +14,7 @@ from experiments.errors import InputError
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage import store
 from experiments.results.storage.journal import JOURNAL_FILE
+from experiments.results.storage.table_list import digests_of
 from experiments.results.storage.tables import OK
 from experiments.runner.sweep import finished_runs
 from experiments.suite import Suite
@@ -58,7 +59,8 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
         copied_runs = 0
         size_bytes = len(table)
         for row in runs_in(missing):
-            files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in store.TABLES}
+            names = digests_of(row["checksums"])
+            files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
             # The files do not match the row if the run has started again meanwhile.
             has_all_files = all(files.values())
             if has_all_files and row["checksums"] in {"", store.checksums(files)}:

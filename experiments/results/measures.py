@@ -10,6 +10,8 @@ from typing import Any, Final, NamedTuple
 
 import pandas as pd
 
+from experiments.results.phases import PHASES
+
 
 class Measure(NamedTuple):
     """A number that each run measures."""
@@ -80,6 +82,21 @@ _ALL_MEASURES = (
     Measure("loading_share", "loading requests", "share", "still loaded the store; older results"),
     Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "without that of the clients",
             "CPU per request (µs)", "CPU µs/req"),
+    Measure("bytes_per_request", "network traffic", "bytes/request",
+            "sent by all hosts, to other hosts and to clients; with packet headers if they are "
+            "modelled, or if each host has its own network interface"),
+    Measure("bytes_per_request_leader_host", "leader's network traffic", "bytes/request",
+            "sent by the leader's host; nan without a single leader"),
+    Measure("messages_per_request", "message count", "messages/request",
+            "sent by all hosts, to other hosts and to clients; a batch is one message per "
+            "receiver; nan for external systems"),
+    Measure("messages_per_request_leader_host", "leader's message count", "messages/request",
+            "sent by the leader's host; nan without a single leader"),
+    *(
+        Measure(phase.column, f"{phase.label.lower().replace(' ', '-')} latency", "ms",
+                f"mean time {phase.meaning}; nan without a latency breakdown")
+        for phase in PHASES
+    ),
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
     Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
     Measure("leaderless_s", "time without a leader", "s",
@@ -123,6 +140,9 @@ THROUGHPUT: Final = "throughput_rps"
 MEAN_LATENCY: Final = "latency_ms_mean"
 WAIT: Final = "unavailability_s"
 
+LATENCY_PREFIXES = ("latency_ms", "phase_ms")
+"""How the measures begin that have no steady value under overload."""
+
 USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""
 
@@ -143,7 +163,7 @@ DIAGNOSTICS = (
     "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
-    "starved_share",
+    "starved_share", "clock_error_ms",
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
 )  # fmt: skip

@@ -38,6 +38,17 @@ class _Measures(TypedDict):
     missed_read_share: float
     loading_share: float
     cpu_us_per_request: float
+    bytes_per_request: float
+    bytes_per_request_leader_host: float
+    messages_per_request: float
+    messages_per_request_leader_host: float
+    phase_ms_client: float
+    phase_ms_to_host: float
+    phase_ms_batching: float
+    phase_ms_dissemination: float
+    phase_ms_ordering: float
+    phase_ms_execution: float
+    phase_ms_to_client: float
     in_flight: float
     lag_ms: float
     leaderless_s: float
@@ -119,6 +130,7 @@ class Run(RunOrPoint):
     cpu_cores_busiest_client_actor: float
     linearizability_checked: float
     machines: float
+    clock_error_ms: float
     background_cpu_share: float
     batch_loss_share: float
     backlog_share: float

@@ -40,6 +40,10 @@ AUTO = "auto"
 MAIN_MEASURES = (
     "throughput_rps", "latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "latency_ms_p999",
     "latency_ms_mean", "unavailability_s", "cpu_us_per_request",
+    "bytes_per_request", "bytes_per_request_leader_host",
+    "messages_per_request", "messages_per_request_leader_host",
+    "phase_ms_client", "phase_ms_to_host", "phase_ms_batching", "phase_ms_dissemination",
+    "phase_ms_ordering", "phase_ms_execution", "phase_ms_to_client",
 )  # fmt: skip
 """The measures by which the table of a sweep can compare its rows."""
 

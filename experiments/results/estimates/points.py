@@ -109,7 +109,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
     """
     keys = list(keys)
     point_id = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
-    numbers = rows[list(columns)].astype(float)
+    numbers = rows.reindex(columns=list(columns)).astype(float)  # Older runs lack some.
     by_point = numbers.groupby(point_id)
     repeats = by_point.size()
     median = by_point.median()
@@ -195,7 +195,8 @@ def _with_caveats(
         points[of_limit] = rows.loc[is_median, of_limit].set_axis(point_id[is_median])
     if "overloaded" in rows:
         points["overloaded"] = np.ceil(rows["overloaded"].groupby(point_id).median())
-        points.loc[points["overloaded"] > 0, points.columns.str.startswith("latency_ms")] = math.nan
+        is_latency = points.columns.str.startswith(measures.LATENCY_PREFIXES)
+        points.loc[points["overloaded"] > 0, is_latency] = math.nan
     return points
 
 

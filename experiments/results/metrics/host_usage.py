@@ -22,7 +22,7 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
 
     At most one host leads: the one that led for the longest time. None does if the protocol has no
     leader, or several. `cpu_cores` is nan if no CPU was counted, as in virtual time without
-    modelled CPU.
+    modelled CPU. A last column, `messages_per_s_out`, is nan for external systems.
     """
     modelled_column_of = {
         "cpu_s": "modelled_cpu_s",
@@ -36,7 +36,8 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
         *modelled_column_of,
         *modelled_column_of.values(),
     ]
-    columns += ["interface_bytes_out", "interface_bytes_in"]
+    sent_messages = [key for key in counters.columns if key.startswith("network_messages_out.")]
+    columns += ["interface_bytes_out", "interface_bytes_in", *sent_messages]
     host_samples = _without_deposed_leaders(counters[counters["host"] >= 0])
     sums = sums_in_window(host_samples, warmup_s, duration_s, by="host", columns=columns)
     longest_lead = 0.0 if _has_several_leaders(host_samples) else sums["leads"].max()
@@ -59,6 +60,7 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
             "cpu_cores": (cpu_s if cpu_s.any() else math.nan) / duration_s,
             "network_mbit_s_out": bytes_out * 8e-6 / duration_s,
             "network_mbit_s_in": bytes_in * 8e-6 / duration_s,
+            "messages_per_s_out": sums[sent_messages].sum(axis=1, min_count=1) / duration_s,
         }
     ).reset_index(drop=True)
 

@@ -17,6 +17,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from experiments.errors import InputError
 from experiments.results.bottlenecks.limits import BURST_FACTOR
+from experiments.results.measures import LATENCY_PREFIXES
 from experiments.results.model.capacity import capacity
 from experiments.results.rows import RunOrPoint
 from experiments.suite.run_config import RunConfig
@@ -99,4 +100,4 @@ def overloaded(config: RunConfig, metrics: Mapping[str, float]) -> float:
 
 def has_no_steady_value(row: RunOrPoint, measure: str) -> bool:
     """Return whether a measure of a run or of a point is a latency that grows with its queue."""
-    return measure.startswith("latency_ms") and bool(row.get("overloaded", 0) > 0)
+    return measure.startswith(LATENCY_PREFIXES) and bool(row.get("overloaded", 0) > 0)

@@ -36,6 +36,7 @@ from experiments.results.metrics.host_usage import USAGE, usage_by_host
 from experiments.results.metrics.latency_tables import percentiles
 from experiments.results.metrics.lateness import lateness_ms
 from experiments.results.metrics.measurement_window import in_window, replies_by_bin, sums_in_window
+from experiments.results.metrics.network_cost import network_costs
 from experiments.results.metrics.node_usage import node_columns
 from experiments.results.metrics.offered_load import overloaded
 from experiments.results.metrics.redundancy import redundancy
@@ -48,6 +49,7 @@ from experiments.results.metrics.window_latency import (
     waiting_at,
 )
 from experiments.results.model.capacity import open_batches
+from experiments.results.phases import ALL, PHASE_COLUMNS, mean_phases
 from experiments.suite.run_config import BIN_S, RunConfig
 
 READ_PERCENTILES = {column.replace("latency", "read"): q for column, q in PERCENTILES.items()}
@@ -94,6 +96,7 @@ def _client_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         **lower_bounds(config, tables),
         **_rename_percentiles("service", percentiles(window, tables["service"], end_s)),
         **_operation_metrics(config, tables.get("operations")),
+        **_phase_metrics(tables.get("phases")),
         "completed": completed,
         **in_flight,
         "overloaded": overloaded(config, throughput | in_flight),
@@ -160,6 +163,7 @@ def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -
         "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
         "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
         "cpu_us_per_request_other_hosts": float(mean_follower["cpu_cores"]) * us_per_core,
+        **network_costs(hosts, completed / config.duration_s),
         **{f"{column}_leader_host": float(leader[column]) for column in USAGE},
         **{f"{column}_other_hosts": float(mean_follower[column]) for column in USAGE},
     }
@@ -209,6 +213,13 @@ def _operation_metrics(config: RunConfig, operations: pd.DataFrame | None) -> di
         # The clients of earlier releases first filled the store, with operations called "load".
         "loading_share": quotient(float(counts[kind == "load"].sum()), float(counts.sum())),
     }
+
+
+def _phase_metrics(phases: pd.DataFrame | None) -> dict[str, float]:
+    """Return the mean of each phase over all requests."""
+    if phases is None:
+        return dict.fromkeys(PHASE_COLUMNS, math.nan)
+    return dict(zip(PHASE_COLUMNS, mean_phases(phases[phases["subset"] == ALL]), strict=True))
 
 
 def _rename_percentiles(kind: str, latencies_ms: Mapping[str, float]) -> dict[str, float]:

@@ -8,6 +8,7 @@
     service/<run_id>.parquet     the same from when requests were sent, of open-loop clients
     counters/<run_id>.parquet    counters by actor and bin
     events/<run_id>.parquet      faults that took effect, and their consequences
+    phases/<run_id>.parquet      latency breakdown by serving host; older runs have no such file
     unsafe/<run_id>/             of an unsafe run: its history, and the logs of real hosts
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
@@ -43,11 +44,14 @@ from experiments.results.estimates.peaks import found_by_searches
 from experiments.results.estimates.points import is_valid, varying
 from experiments.results.measures import DIAGNOSTICS, MEASURES
 from experiments.results.metrics.window_latency import PERCENTILES
+from experiments.results.phases import PHASE_COLUMNS
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage import journal, presentations, table_files
 from experiments.results.storage.atomic_files import make_folder, replace_file, replace_files
+from experiments.results.storage.derived_costs import with_network_costs
 from experiments.results.storage.journal import JOURNAL_FILE, Journal
 from experiments.results.storage.table_files import digest, parse, read_file, reading, to_pandas
+from experiments.results.storage.table_list import digests_of, table_path
 from experiments.suite import Suite
 from experiments.suite.revisions import (
     BALANCED_SINCE,
@@ -93,6 +97,14 @@ LATENCY_COLUMNS: Columns = {"client_actor": int, "bin": int, "bucket": int, "cou
 COUNTERS_COLUMNS: Columns = {"actor": str, "role": str, "host": int, "bin": int, "time_s": float}
 """The columns that every run has; the actors' own counters follow."""
 EVENTS_COLUMNS: Columns = {"time_s": float, "event": str, "target": str, "detail": str}
+PHASES_COLUMNS: Columns = {
+    "host": int,
+    "leads": bool,
+    "subset": str,
+    "requests": float,
+    "samples": int,
+    **dict.fromkeys(PHASE_COLUMNS, float),
+}
 
 TABLES: Mapping[str, Columns] = {
     "timeline": TIMELINE_COLUMNS,
@@ -100,6 +112,7 @@ TABLES: Mapping[str, Columns] = {
     "service": LATENCY_COLUMNS,
     "counters": COUNTERS_COLUMNS,
     "events": EVENTS_COLUMNS,
+    "phases": PHASES_COLUMNS,
 }
 
 FIRST_COLUMNS = (
@@ -224,7 +237,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     is_older = table["revision"] < BALANCED_SINCE
     table["group_leaders"] = table["group_leaders"].mask(is_older, former_values).astype(str)
     presentations.load(folder)  # The labels and colours of the user's protocols.
-    table = with_limits(_in_normal_form(table))
+    table = with_limits(_in_normal_form(with_network_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.
         suite_order.remember(table, read_suite(folder))
     return table
@@ -232,7 +245,8 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
 
 def _fill_added_columns(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs with the values of `ADDED_COLUMNS` wherever an earlier release stored none."""
-    table = table.assign(**{key: ADDED_COLUMNS[key] for key in ADDED_COLUMNS if key not in table})
+    missing = {key: value for key, value in ADDED_COLUMNS.items() if key not in table}
+    table = pd.concat([table, pd.DataFrame(missing, table.index)], axis=1)
     # An earlier release may also have added rows to a table that has these columns.
     return table.fillna({key: value for key, value in ADDED_COLUMNS.items() if pd.notna(value)})
 
@@ -316,17 +330,20 @@ def measurements(
     """Return a table of `TABLES`, of all runs or of those with `run_ids`; raises ResultsError."""
     folder = result_folder(folder)
     run_ids = list(runs(folder)["run_id"] if run_ids is None else run_ids)
-    if not run_ids:
-        return pd.DataFrame(columns=["run_id", *TABLES[name]])
-    checksums_by_run = _checksums_by_run(_read_runs(folder, _CHECKSUM_COLUMNS))
+    checksums_by_run = _checksums_by_run(_read_runs(folder, _CHECKSUM_COLUMNS)) if run_ids else {}
     tables = []
     for run_id in run_ids:
-        path = folder / name / f"{run_id}.parquet"
-        table = read_table(path, folder, _find_digest(name, checksums_by_run.get(run_id)))
+        digests = digests_of(checksums_by_run.get(run_id))
+        if run_id in checksums_by_run and name not in digests:  # The run is older than the table.
+            continue
+        path = table_path(folder, name, run_id)
+        table = read_table(path, folder, digests.get(name, ""))
         # Older results have no digests, which would reveal a file of another run.
         if "run_id" in table.column_names and set(table["run_id"].unique().to_pylist()) - {run_id}:
             raise ResultsError(f"{path}: cannot be read: holds the table of another run")
         tables.append(table)
+    if not tables:
+        return pd.DataFrame(columns=["run_id", *TABLES[name]])
     table = to_pandas(pa.concat_tables(tables, promote_options="permissive"))
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
     return table
@@ -343,6 +360,8 @@ counters = partial(measurements, "counters")
 """The counters of actors over time; nan if an actor does not have a counter."""
 events = partial(measurements, "events")
 """Faults and their consequences."""
+phases = partial(measurements, "phases")
+"""The latency breakdown by serving host. Runs without a breakdown have no rows."""
 
 
 def _check_columns(table: pd.DataFrame, columns: Iterable[str], where: Path) -> None:
@@ -373,7 +392,7 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
 
 def checksums(files: Mapping[str, bytes]) -> str:
     """Return a run's column `checksums`: "timeline=DIGEST latency=DIGEST" and so on."""
-    return " ".join(f"{name}={digest(files[name])}" for name in TABLES)
+    return " ".join(f"{name}={digest(files[name])}" for name in TABLES if name in files)
 
 
 def read_measurement_files(folder: str | Path) -> dict[Path, bytes]:
@@ -391,8 +410,8 @@ def _table_paths_and_digests(
     folder: Path, run_id: str, run_checksums: str | None
 ) -> Iterator[tuple[Path, str]]:
     """Yield the path of each table of a run, and its digest, given the `checksums` of the run."""
-    for name in TABLES:
-        yield folder / name / f"{run_id}.parquet", _find_digest(name, run_checksums)
+    for name, table_digest in digests_of(run_checksums).items():
+        yield table_path(folder, name, run_id), table_digest
 
 
 def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
@@ -402,13 +421,6 @@ def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
         runs[key].to_pylist() if key in runs.column_names else [] for key in _CHECKSUM_COLUMNS
     )
     return dict(zip_longest(*columns))
-
-
-def _find_digest(name: str, run_checksums: str | None) -> str:
-    """Return the digest of a table in the `checksums` of its run, or "" if it is not known."""
-    _, _, from_digest_on = (run_checksums or "").partition(f"{name}=")
-    table_digest, _, _ = from_digest_on.partition(" ")
-    return table_digest
 
 
 # --- Writing ------------------------------------------------------------------------------------
@@ -530,6 +542,8 @@ class ResultsWriter:
         """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
         files = {}
         for name, columns in TABLES.items():
+            if name not in tables:
+                continue
             table = tables[name].drop(columns="run_id", errors="ignore")
             assert list(table.columns[: len(columns)]) == list(columns), table.columns
             table = table.astype(columns).copy()  # As one block: pandas warns of many.
@@ -546,7 +560,7 @@ class ResultsWriter:
 
     def copy_run(self, run: Run, files: Mapping[str, bytes]) -> None:
         """Write the file of each of a run's `TABLES`, then its row, as `save_run` does."""
-        paths = {self.folder / name / f"{run['run_id']}.parquet": files[name] for name in TABLES}
+        paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
         replace_files(paths, self.folder)
         row: Row = {**run, "checksums": checksums(files)}
         # The journal may grow to an eighth of the table beyond `SMALL`. So a larger table is

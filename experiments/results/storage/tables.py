@@ -19,7 +19,10 @@ from actors.protocols.execution.service import OUTCOMES
 from actors.protocols.types import NodeId
 from actors.protocols.verdict.history_verdict import NO_KEYS
 from actors.runtime.metrics import BIN_S, RunMetrics
+from actors.runtime.tracing.join import clock_error_s
+from actors.runtime.tracing.trace import Trace
 from experiments.results.bottlenecks.host_resources import is_real
+from experiments.results.metrics.breakdown import phase_rows
 from experiments.results.metrics.health import trouble
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.steady_window import SteadyWindow
@@ -93,6 +96,8 @@ class RunResult(NamedTuple):
     """The error that the clients of a real system had most often."""
     evidence: Mapping[str, bytes] = {}
     """The files that an unsafe run keeps, by their names."""
+    clock_error_ms: float = math.nan
+    """The error bound of the split between the two network phases; nan without a breakdown."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""
@@ -100,6 +105,13 @@ class RunResult(NamedTuple):
         warmup_s, duration_s = measured_window(as_run(planned | self._asdict()))
         cooldown_s = 0.0 if config.run_length == "until_steady" else config.cooldown_s
         return replace(config, warmup_s=warmup_s, duration_s=duration_s, cooldown_s=cooldown_s)
+
+    def with_breakdown(self, config: RunConfig, traces: Sequence[Trace]) -> "RunResult":
+        """Return this result with the table `phases`, computed from the traces of its nodes."""
+        rows = phase_rows(self.measured_config(config), self.tables, traces)
+        phases = pd.DataFrame(rows, columns=list(TABLES["phases"]))
+        error_ms = 1e3 * clock_error_s(traces) if rows else math.nan
+        return self._replace(tables={**self.tables, "phases": phases}, clock_error_ms=error_ms)
 
     @classmethod
     def failed(cls, reason: str) -> "RunResult":
@@ -114,6 +126,7 @@ def to_tables(
     """Return the measurements as tables, which `experiments.results.storage.store` describes.
 
     `steady` has the measurement window of a run that ended as soon as it was steady.
+    `RunResult.with_breakdown` adds the table `phases`.
     """
     window = steady.found if steady else None
     tables = {

@@ -243,7 +243,7 @@ class RayBackend:
         self, config: RunConfig, measured: RunMetrics, steady: SteadyWindow | None
     ) -> RunResult:
         self._warn_of_shared_nodes(config.replicas, measured.nodes)
-        result = to_tables(measured, steady)
+        result = to_tables(measured, steady).with_breakdown(config, measured.traces)
         return invalidate_if_late(result.measured_config(config), result)
 
     async def _measure(

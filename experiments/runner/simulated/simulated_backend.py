@@ -103,7 +103,7 @@ def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = No
             on_progress=on_progress,
             judged_share=JUDGED_SHARE if isinstance(judge, UntilSteady) else 0.0,
         )
-        return to_tables(measured, judge)
+        return to_tables(measured, judge).with_breakdown(config, measured.traces)
     except (SimulationError, FaultError) as error:
         raise RunFailed(str(error)) from error
 

@@ -120,6 +120,7 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     assert set(runs["outcome"]) == {"ok"}
     assert set(runs["commit"]) == {environment.commit()}
     assert store.timeline(lab.home).groupby("run_id")["completed"].sum().gt(0).all()
+    assert set(store.phases(lab.home)["run_id"]) == set(runs["run_id"])
     (config,) = (
         run.config for run in expand(load_suite(str(lab.suite))) if run.config.case == "simulated"
     )

@@ -453,6 +453,7 @@ def test_usage_is_reported_per_host() -> None:
             "cpu_cores": [0.2, 1.0],
             "network_mbit_s_out": [80.0, 80.0],
             "network_mbit_s_in": [0.0, 160.0],
+            "messages_per_s_out": math.nan,
         }
     )
     pd.testing.assert_frame_equal(usage, expected)
@@ -630,7 +631,7 @@ def test_usage_of_several_runs_uses_the_window_of_each() -> None:
 def test_usage_of_no_runs_has_its_columns() -> None:
     runs = pd.DataFrame({"run_id": [], "warmup_s": [], "duration_s": []})
     usage = usage_by_run(runs, _counters().assign(run_id=""))
-    assert {"run_id", "host", "leads", *USAGE} == set(usage.columns)
+    assert {"run_id", "host", "leads", *USAGE, "messages_per_s_out"} == set(usage.columns)
     assert usage.empty
 
 

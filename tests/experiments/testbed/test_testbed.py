@@ -96,6 +96,41 @@ def test_spaxos_needs_less_of_the_network_of_its_leader(bed: Testbed, tmp_path: 
     assert sent_per_request["jpaxos"] > 2 * sent_per_request["spaxos"]
 
 
+@pytest.mark.long
+def test_a_slow_link_appears_in_its_phase_although_clocks_differ_by_days(
+    bed: Testbed, tmp_path: Path
+) -> None:
+    """Requests queue in the downlink of the only host, while its small replies leave at once."""
+    with _sweep(
+        bed,
+        tmp_path,
+        "protocol=unreplicated",
+        "replicas=1",
+        "clients=32",
+        "requests_per_frame_max=1",
+    ) as sweep:
+        run = sweep.rows().iloc[0]
+    queue_ms = 32 * 8192 * 8 / LIMITS.rate_mbit_s / 1e3
+    assert 0 < run["clock_error_ms"] < queue_ms / 5
+    assert run["phase_ms_to_host"] == pytest.approx(queue_ms, rel=0.2)
+    assert run["phase_ms_to_client"] < queue_ms / 5
+
+
+@pytest.mark.long
+def test_the_costs_of_a_request_match_the_settings_and_the_interfaces(
+    bed: Testbed, tmp_path: Path
+) -> None:
+    with _sweep(bed, tmp_path, "protocol=jpaxos", "clients=1", "batch_delay_ms=20") as sweep:
+        run = sweep.rows().iloc[0]
+    hosts = store.counters(sweep.out).query("host >= 0 and 1 < time_s <= 3")
+    sent, on_wire = hosts[["network_bytes_out", "interface_bytes_out"]].sum()
+    assert run["phase_ms_batching"] == pytest.approx(20, rel=0.2)
+    assert run.filter(like="phase_ms").sum() == pytest.approx(run["latency_ms_mean"], rel=0.03)
+    # Headers add 66 bytes per 1,448, and ACKs up to as much again. Ray itself also sends a little.
+    assert 1 < on_wire / sent < 1.15
+    assert 1 < run["bytes_per_request"] / (2 * 8192) < 1.15
+
+
 def test_a_slow_host_gets_a_slower_link_for_its_run(bed: Testbed, tmp_path: Path) -> None:
     slow = "slow_hosts=leader link 10%", "protocol=jpaxos", "clients=16"
     with _sweep(bed, tmp_path, *slow) as sweep:

@@ -21,7 +21,7 @@ THROUGHPUT_RPS = {
     ("open loop", "jpaxos"): 1_990.0,
     ("open loop", "spaxos"): 1_991.7,
 }
-ROWS = {"timeline": 54, "latency": 513, "service": 441, "counters": 279, "events": 4}
+ROWS = {"timeline": 54, "latency": 513, "service": 441, "counters": 279, "events": 4, "phases": 0}
 
 
 @pytest.fixture
@@ -39,6 +39,14 @@ def test_they_give_the_figures_that_they_gave(folder: Path) -> None:
     throughput = points.set_index(["case", "protocol"])["throughput_rps"].round(1)
     assert throughput.to_dict() == THROUGHPUT_RPS
     assert {name: len(getattr(store, name)(folder)) for name in store.TABLES} == ROWS
+
+
+def test_they_have_network_costs_but_no_breakdown(folder: Path) -> None:
+    runs = store.runs(folder)
+    leader_bytes = runs["network_mbit_s_out_leader_host"] * 1e6 / 8 / runs["throughput_rps"]
+    assert list(runs["bytes_per_request_leader_host"]) == pytest.approx(list(leader_bytes))
+    assert (runs["messages_per_request"] > runs["messages_per_request_leader_host"]).all()
+    assert runs["phase_ms_ordering"].isna().all()
 
 
 def test_they_have_a_report_with_all_figures(folder: Path) -> None:

@@ -22,6 +22,7 @@ from experiments.results.storage.store import (
     ResultsWriter,
     Row,
 )
+from experiments.results.storage.table_list import digests_of
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.run_config import ADDED_SETTINGS, RunConfig, identity
 from tests.support.fake_backend import measured
@@ -34,6 +35,7 @@ READERS = {
     "service": store.service,
     "counters": store.counters,
     "events": store.events,
+    "phases": store.phases,
 }
 EMPTY_TABLES = {name: pd.DataFrame(columns=list(columns)) for name, columns in TABLES.items()}
 """The tables of a run that failed."""
@@ -54,7 +56,8 @@ def row_of(run_id: str, **values: object) -> Row:
 def tables() -> dict[str, pd.DataFrame]:
     """Return tables none of which is empty."""
     tables = measured(CONFIG).tables
-    return tables | {"service": tables["latency"]}
+    phases = pd.DataFrame([{column: kind(1) for column, kind in TABLES["phases"].items()}])
+    return tables | {"service": tables["latency"], "phases": phases}
 
 
 def _record(folder: Path, *run_ids: str) -> None:
@@ -444,8 +447,11 @@ DAMAGED = "damaged; restore it, or run the suite into a new folder"
 DAMAGED_TABLE = "damaged or replaced; restore it, or run the suite again, which repeats this run"
 
 
-@pytest.mark.parametrize("knows_tables", [True, False], ids=["new", "released"])
-@pytest.mark.parametrize("name", ["runs", *TABLES])
+@pytest.mark.parametrize(
+    ("name", "knows_tables"),
+    [(name, True) for name in ("runs", *TABLES)]
+    + [(name, False) for name in ("runs", *digests_of(None))],
+)
 @pytest.mark.sampled(every=6)
 def test_a_flipped_bit_in_any_table_is_detected(
     tmp_path: Path, name: str, *, knows_tables: bool
@@ -479,7 +485,8 @@ def test_a_table_of_another_run_is_refused(tmp_path: Path, *, knows_tables: bool
     _record(tmp_path, "a", "b")
     if not knows_tables:
         _forget_checksums(tmp_path)
-    for name, read in READERS.items():
+    for name in READERS if knows_tables else digests_of(None):
+        read = READERS[name]
         shutil.copy(tmp_path / name / "b.parquet", tmp_path / name / "a.parquet")
         with pytest.raises(ResultsError, match=rf"{name}/a.parquet: cannot be read: "):
             read(tmp_path)
