@@ -6,7 +6,7 @@ from typing import TypeVar
 from rich.progress import BarColumn, MofNCompleteColumn, TimeRemainingColumn
 
 from experiments.runner.backends import worker_pool
-from experiments.runner.simulated.local_pool import Report, map_unordered
+from experiments.runner.simulated.local_pool import Report, Submitted, map_unordered
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
 T = TypeVar("T")
@@ -26,8 +26,7 @@ def results_of(work: Callable[[T], R], items: Iterable[T], address: str | None) 
         for _, result in map_unordered(workers, work, items, tries=TRIES):
             if isinstance(result, Exception):
                 raise result
-            # None announces that a call has started, and a `Report` how far it has come.
-            if not isinstance(result, Report | None):
+            if not isinstance(result, Submitted | Report):
                 yield result
 
 

@@ -43,6 +43,7 @@ from experiments.results.storage.store import (
     ResultsWriter,
 )
 from experiments.results.storage.tables import OK, RunResult
+from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.peak_search import PeakPlan, peak_plan
@@ -83,16 +84,6 @@ def carry_out_together(measure: Callable[[], list[RunResult]], runs: int) -> lis
         results = [failure(error)] * runs
     wall_s = time.monotonic() - started_s
     return [result._replace(started_at=started_at, wall_s=wall_s) for result in results]
-
-
-RunEvent = tuple[RunSpec, RunResult | str | float | None]
-"""A run, and what has happened to it:
-
-- None: it has started.
-- A float: it has simulated so many seconds.
-- A str: it will start again, for this reason.
-- A `RunResult`: it has ended.
-"""
 
 
 class Backend(AbstractContextManager["Backend"], Protocol):
@@ -202,19 +193,20 @@ def run_all(
     if plan:
         rounds = plan.parts(runs)
         observers = [plan, *observers]  # The plan learns of each result as an observer.
-    for run, event in chain.from_iterable(map(backend.run_all, rounds)):
-        if isinstance(event, RunResult):
+    for event in chain.from_iterable(map(backend.run_all, rounds)):
+        if isinstance(event, Ended):
             with signals_deferred():  # Ctrl-C must not lose a result that took minutes.
-                row = _store(suite, run, _fail_if_files_changed(run, event), provenance, results)
+                result = _fail_if_files_changed(event.run, event.result)
+                row = _store(suite, event.run, result, provenance, results)
         for observer in observers:
             match event:
-                case None:
+                case Started(run):
                     observer.started(run)
-                case float():
-                    observer.advanced(run, event)
-                case str():
-                    observer.repeated(run, event)
-                case RunResult():
+                case Advanced(run, simulated_s):
+                    observer.advanced(run, simulated_s)
+                case Retrying(run, reason):
+                    observer.repeated(run, reason)
+                case Ended(run):
                     observer.finished(run, row)
 
 

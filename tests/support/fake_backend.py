@@ -1,6 +1,6 @@
 """A backend without a cluster. It computes its measurements from the configuration."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import Self
 
@@ -13,7 +13,8 @@ from experiments.results.storage.store import (
     TIMELINE_COLUMNS,
 )
 from experiments.results.storage.tables import RunResult
-from experiments.runner.sweep import RunEvent, carry_out
+from experiments.runner.events import Ended, RunEvent, Started
+from experiments.runner.sweep import carry_out
 from experiments.suite import RunSpec
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -71,9 +72,9 @@ class FakeBackend:
     def __exit__(self, *_: object) -> None:
         self.is_open = False
 
-    def run_all(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
+    def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         assert self.is_open
         for run in runs:
-            yield run, None
+            yield Started(run)
             self.ran.append(run.config)
-            yield run, carry_out(partial(self._behave, run.config))
+            yield Ended(run, carry_out(partial(self._behave, run.config)))

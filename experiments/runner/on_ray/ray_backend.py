@@ -35,6 +35,7 @@ from experiments.errors import ConnectionFailed, RunFailed
 from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.storage.tables import OK, RunResult, to_tables
+from experiments.runner.events import Ended, Retrying, RunEvent, Started
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.duet_partners import apart, duets_of
 from experiments.runner.on_ray.machine_speed import (
@@ -43,7 +44,7 @@ from experiments.runner.on_ray.machine_speed import (
     invalidate_if_late,
 )
 from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.sweep import RunEvent, carry_out, carry_out_together
+from experiments.runner.sweep import carry_out, carry_out_together
 from experiments.signals import run_async
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
@@ -114,22 +115,19 @@ class RayBackend:
     def _run_duet(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs at the same time, and yield their events. If one fails, all do."""
         runs = list(map(self._prepare, runs))
-        yield from ((run, None) for run in runs)
+        yield from map(Started, runs)
         configs = {run.run_id: run.config for run in runs}
         results = carry_out_together(partial(self._run_together, configs), len(runs))
-        yield from zip(runs, results, strict=True)
+        yield from map(Ended, runs, results)
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
-        """Carry out a run, repeat it as `run_all` describes, and yield its events.
-
-        The event is None at each start, the reason before each repetition, and last the result.
-        """
+        """Carry out a run, repeat it as `run_all` describes, and yield its events."""
         repetitions = 0
         has_ray_died = False
         has_repeated_for_peak = False
         while True:
             run = self._prepare(run)
-            yield run, None
+            yield Started(run)
             measured = carry_out(partial(self.run, run.config, run.run_id))
 
             if measured.outcome != OK and ray_nodes.is_ray_gone():
@@ -137,7 +135,7 @@ class RayBackend:
                     raise ConnectionFailed("Ray died again when the run was repeated")
                 has_ray_died = True
                 self._restart_ray()
-                yield run, "Ray died and was started again; repeating the run"
+                yield Retrying(run, "Ray died and was started again; repeating the run")
                 continue
 
             # Only the speed of the machine makes a safe run invalid.
@@ -155,12 +153,12 @@ class RayBackend:
 
             repetitions += 1
             if stood_still:
-                yield run, f"{measured.outcome}; repeating it"
+                yield Retrying(run, f"{measured.outcome}; repeating it")
             else:
                 slower = f"{next_dilation:g} times slower than real time"
-                yield run, f"this machine was too slow; repeating it {slower}"
+                yield Retrying(run, f"this machine was too slow; repeating it {slower}")
             run = run._replace(config=msgspec.structs.replace(run.config, dilation=next_dilation))
-        yield run, measured
+        yield Ended(run, measured)
 
     def _prepare(self, run: RunSpec) -> RunSpec:
         """Make Ray and the nodes ready for a run, and return it with its planned windows."""

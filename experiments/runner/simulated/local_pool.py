@@ -33,6 +33,10 @@ REPORT_INTERVAL_S = 0.5
 _send_report: ContextVar[Callable[[float], None]] = ContextVar("send_report")
 
 
+class Submitted(NamedTuple):
+    """A call has been handed to a worker."""
+
+
 class Report(NamedTuple):
     """How far a call that is still running has come, in a unit of its own choice."""
 
@@ -71,10 +75,10 @@ def map_unordered(
     items: Iterable[T],
     at_once: int | None = None,
     tries: int = 1,
-) -> Iterator[tuple[T, R | Exception | Report | None]]:
+) -> Iterator[tuple[T, Submitted | Report | R | Exception]]:
     """Call `work` on each item, and yield pairs of an item and an event of its call.
 
-    The events of a call are, in this order: None when it starts, any number of `Report`s, and what
+    The events of a call are, in this order: `Submitted`, any number of `Report`s, and what
     it returned or raised. At most `at_once` calls run at the same time. A call whose process dies
     starts again, up to `tries` times in all.
     """
@@ -88,7 +92,7 @@ def map_unordered(
             running[workers.submit(work, item)] = item, 1
         # Results are yielded only here, so that all workers are busy while the caller handles them.
         yield from ended
-        yield from ((item, None) for item in started)
+        yield from ((item, Submitted()) for item in started)
         if not running:
             return
         ended = []

@@ -16,15 +16,17 @@ from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.metrics.until_steady import JUDGED_SHARE, UntilSteady
 from experiments.results.storage.tables import RunResult, to_tables
+from experiments.runner.events import Advanced, Ended, RunEvent, Started
 from experiments.runner.simulated.causes import cause
 from experiments.runner.simulated.local_pool import (
     LocalWorkerPool,
     Report,
+    Submitted,
     WorkerPool,
     map_unordered,
     report,
 )
-from experiments.runner.sweep import RunEvent, carry_out, failure, limit_of
+from experiments.runner.sweep import carry_out, failure, limit_of
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
@@ -47,12 +49,15 @@ class SimulatedBackend:
         """Carry out the runs and yield what happens to them."""
         planned = (run._replace(config=with_planned_windows(run.config)) for run in runs)
         for run, event in map_unordered(self._workers, _simulate, planned, self._at_once):
-            if isinstance(event, Exception):  # The process has died.
-                yield run, carry_out(partial(failure, event))
-            elif isinstance(event, Report):
-                yield run, event.done
-            else:  # None at the start, and the result at the end.
-                yield run, event
+            match event:
+                case Submitted():
+                    yield Started(run)
+                case Report(done):
+                    yield Advanced(run, done)
+                case RunResult():
+                    yield Ended(run, event)
+                case Exception():  # The process has died.
+                    yield Ended(run, carry_out(partial(failure, event)))
 
 
 def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:

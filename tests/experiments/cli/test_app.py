@@ -5,7 +5,8 @@ import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
+from itertools import islice
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -23,7 +24,7 @@ from experiments.results.estimates.points import aggregate_repeats
 from experiments.results.storage import environment, store
 from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import RunResult
-from experiments.runner.sweep import RunEvent
+from experiments.runner.events import RunEvent
 from experiments.suite import RunSpec, Suite, shipped_suites
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig
 from tests.support.fake_backend import FakeBackend, measured
@@ -237,8 +238,8 @@ def test_an_interrupted_sweep_prints_how_to_resume(
 def test_a_sweep_that_loses_its_cluster_prints_how_to_resume(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def lose_third(runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
-        yield from FakeBackend.run_all(bench.backends[0], runs[:2])
+    def lose_third(runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
+        yield from FakeBackend.run_all(bench.backends[0], islice(runs, 2))
         raise ConnectionFailed("Ray has stopped answering")
 
     monkeypatch.setattr(sys, "argv", ["paxoscope", "run", "x.toml", "--address", "head:6379"])

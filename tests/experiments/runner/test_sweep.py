@@ -3,7 +3,7 @@ import logging
 import math
 import shutil
 import signal
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import msgspec
@@ -22,8 +22,9 @@ from experiments.results.storage.store import (
     Row,
 )
 from experiments.results.storage.tables import RunResult
+from experiments.runner.events import Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
-from experiments.runner.sweep import RunEvent, pending_runs, row_of, run_all
+from experiments.runner.sweep import pending_runs, row_of, run_all
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
@@ -70,9 +71,10 @@ def _fail_spaxos(config: RunConfig) -> RunResult:
 class RestartingBackend(FakeBackend):
     """A backend that has to start its first run twice."""
 
-    def run_all(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
-        yield runs[0], None
-        yield runs[0], "a process died"
+    def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
+        runs = list(runs)
+        yield Started(runs[0])
+        yield Retrying(runs[0], "a process died")
         yield from super().run_all(runs)
 
 

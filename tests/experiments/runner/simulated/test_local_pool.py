@@ -16,7 +16,12 @@ import pytest
 
 from experiments.errors import RunFailed, WorkerLost
 from experiments.runner.simulated import local_pool
-from experiments.runner.simulated.local_pool import LocalWorkerPool, Report, map_unordered
+from experiments.runner.simulated.local_pool import (
+    LocalWorkerPool,
+    Report,
+    Submitted,
+    map_unordered,
+)
 
 TIMEOUT_S = 120.0
 """Not that of `tests.support.on_ray`, because each worker process would import Ray."""
@@ -56,7 +61,7 @@ def test_as_many_calls_run_at_once_as_there_are_free_slots(
     """The next call starts before the result of the last one is handled."""
     workers, under_way, ended = ImmediatePool(count), 0, 0
     for item, result in map_unordered(workers, double, range(10), at_once):
-        if result is None:
+        if isinstance(result, Submitted):
             assert item in workers.submitted
             under_way += 1
             assert under_way <= slots
@@ -95,7 +100,7 @@ def count_to(last: int) -> str:
 def test_a_call_reports_its_progress_and_keeps_its_process_meanwhile() -> None:
     with LocalWorkerPool(1) as workers:
         events = [event for _, event in map_unordered(workers, count_to, [2, 1])]
-    assert events == [None, Report(0), Report(1), "done", None, Report(0), "done"]
+    assert events == [Submitted(), Report(0), Report(1), "done", Submitted(), Report(0), "done"]
 
 
 def process_of(_: int) -> int:
