@@ -426,78 +426,42 @@ def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
 # --- Writing ------------------------------------------------------------------------------------
 
 
-class ResultsWriter:
-    """The only writer of a result folder, as a context manager that holds the folder's lock.
-
-    Entering makes the folder if needed. Raises ResultsError if it is locked by another writer, or
-    holds something else. Everything raises OSError if the folder cannot be written.
-    """
+class StoredRuns:
+    """The runs from which a suite resumes in a folder. It is empty until `load` is called."""
 
     def __init__(self, folder: str | Path, suite: Suite) -> None:
         self.folder = Path(folder)
         self._suite = suite
-        self._journal = Journal(self.folder)
         self._merged_table = pa.table({"run_id": pa.array([], pa.string())})  # runs.parquet.
         self._journal_rows: dict[str, Row] = {}  # The rows in the journal, by run_id.
         self._has_tables = False
-        self._opened = ExitStack()
 
-    def __enter__(self) -> Self:
-        with ExitStack() as opened:
-            make_folder(self.folder)
-            is_result_folder = (self.folder / SUITE_FILE).is_file()
-            if not is_result_folder and (user_file := _first_user_file(self.folder)):
-                reason = f"holds {user_file}, but no {SUITE_FILE}; choose another folder"
-                raise ResultsError(f"{self.folder}: {reason}")
-            try:
-                opened.enter_context(self._journal)
-            except BlockingIOError as error:
-                raise FolderInUse(f"{self.folder}: another sweep is writing here") from error
-            self._prepare_folder()
-            self._opened = opened.pop_all()
+    def load(self) -> Self:
+        """Read the folder without locking it. Raise ResultsError if it holds something else."""
+        if self.folder.exists():
+            self._refuse_user_files()
+            self._load_runs()
         return self
 
-    def _prepare_folder(self) -> None:
-        """Load the runs that the folder has already, and write the files about the suite."""
-        path = self.folder / RUNS_FILE
-        if path.is_file():
-            table = all_runs(self.folder)
-            if other_suites := set(table["suite"]) - {self._suite.name}:
-                reason = (
-                    f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
-                )
-                raise ResultsError(f"{self.folder}: {reason}; choose another folder")
-            # Confidence intervals depend on the precision that the suite asks for. So all rows get
-            # the precision of the suite that is run last.
-            has_new_precision = (table["precision"] != self._suite.precision).any()
-            self._merged_table = arrow(table.assign(precision=self._suite.precision))
-            if self._journal.is_empty and not has_new_precision:
-                self._journal.follow(path.read_bytes())  # Its rows will extend this table.
-            else:  # The precision has changed, or a killed sweep has left rows in the journal.
-                self._merge(())
-        self._write_suite()
-        presentations.save(self.folder, _protocol_names(self._suite))
+    def _refuse_user_files(self) -> None:
+        is_result_folder = (self.folder / SUITE_FILE).is_file()
+        if not is_result_folder and (user_file := _first_user_file(self.folder)):
+            reason = f"holds {user_file}, but no {SUITE_FILE}; choose another folder"
+            raise ResultsError(f"{self.folder}: {reason}")
+
+    def _load_runs(self) -> bool:
+        """Load the stored rows, and return whether the suite changes their precision."""
         self._has_tables = any((self.folder / name).is_dir() for name in TABLES)
-        for name in TABLES:
-            make_folder(self.folder / name)
-
-    def _write_suite(self) -> None:
-        """Write the suite, followed by its digest."""
-        text = self._suite.to_toml()
-        if self._suite.revision == REVISION:  # `to_toml` leaves out the default.
-            text = f"revision = {REVISION}\n{text}"
-        suite = text.encode()
-        last_line = _SUITE_DIGEST_PREFIX + f"{digest(suite)}\n".encode()
-        replace_file(self.folder / SUITE_FILE, suite + last_line)
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        with self._opened:
-            try:
-                if self._journal_rows:
-                    self._merge(())
-            except OSError:
-                if kind is None:  # Otherwise, the first error matters. The journal has all rows.
-                    raise
+        if not (self.folder / RUNS_FILE).is_file():
+            return False
+        table = all_runs(self.folder)
+        if other_suites := set(table["suite"]) - {self._suite.name}:
+            reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
+            raise ResultsError(f"{self.folder}: {reason}; choose another folder")
+        # Confidence intervals depend on the precision that the suite asks for. So all rows get
+        # the precision of the suite that is run last.
+        self._merged_table = arrow(table.assign(precision=self._suite.precision))
+        return bool((table["precision"] != self._suite.precision).any())
 
     def table(self) -> pd.DataFrame:
         """Return the table of runs, which may have no rows."""
@@ -537,6 +501,63 @@ class ResultsWriter:
                 except ResultsError:
                     damaged_paths[run_id] = path
         return damaged_paths
+
+
+class ResultsWriter(StoredRuns):
+    """The only writer of a result folder, as a context manager that holds the folder's lock.
+
+    Entering makes the folder if needed. Raises ResultsError if it is locked by another writer, or
+    holds something else. Everything raises OSError if the folder cannot be written.
+    """
+
+    def __init__(self, folder: str | Path, suite: Suite) -> None:
+        super().__init__(folder, suite)
+        self._journal = Journal(self.folder)
+        self._opened = ExitStack()
+
+    def __enter__(self) -> Self:
+        with ExitStack() as opened:
+            make_folder(self.folder)
+            self._refuse_user_files()
+            try:
+                opened.enter_context(self._journal)
+            except BlockingIOError as error:
+                raise FolderInUse(f"{self.folder}: another sweep is writing here") from error
+            self._prepare_folder()
+            self._opened = opened.pop_all()
+        return self
+
+    def _prepare_folder(self) -> None:
+        """Load the runs that the folder has already, and write the files about the suite."""
+        path = self.folder / RUNS_FILE
+        has_new_precision = self._load_runs()
+        if path.is_file():
+            if self._journal.is_empty and not has_new_precision:
+                self._journal.follow(path.read_bytes())  # Its rows will extend this table.
+            else:  # The precision has changed, or a killed sweep has left rows in the journal.
+                self._merge(())
+        self.save_suite(self._suite)
+        for name in TABLES:
+            make_folder(self.folder / name)
+
+    def save_suite(self, suite: Suite) -> None:
+        """Write the suite with its digest, and the labels of its protocols."""
+        text = suite.to_toml()
+        if suite.revision == REVISION:  # `to_toml` leaves out the default.
+            text = f"revision = {REVISION}\n{text}"
+        content = text.encode()
+        last_line = _SUITE_DIGEST_PREFIX + f"{digest(content)}\n".encode()
+        replace_file(self.folder / SUITE_FILE, content + last_line)
+        presentations.save(self.folder, _protocol_names(suite))
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        with self._opened:
+            try:
+                if self._journal_rows:
+                    self._merge(())
+            except OSError:
+                if kind is None:  # Otherwise, the first error matters. The journal has all rows.
+                    raise
 
     def save_run(self, row: Run, tables: Mapping[str, pd.DataFrame]) -> None:
         """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
