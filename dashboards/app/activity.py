@@ -5,8 +5,7 @@ folder. There are two sources of information:
 
 - `results.background` is the child process that this server has started for a `Task`, if any.
 - `results.watcher` reads the progress file that a command writes during its sweep. So it also finds
-  commands that were started in a terminal, including those that follow a job on a Ray cluster. It
-  misses `paxoscope tune`, which writes no progress file.
+  commands that were started in a terminal, including those that follow a job on a Ray cluster.
 """
 
 import time

@@ -8,6 +8,7 @@ on the page "New sweep" would accept that suite.
 """
 
 import json
+import math
 import os
 import shlex
 from functools import cache
@@ -59,6 +60,8 @@ def task_of_folder(name: object, root: Path) -> Task:
     if name in all_tasks() and not _has_other_suite(root / name):
         return all_tasks()[name]
     origin = origins.stored(root / name, name)
+    if math.isfinite(origin.suite.p99_ms_max):  # `run` would sweep the whole search space.
+        raise InputError(f"{name}: holds a search; repeat `paxoscope tune` in a terminal")
     checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, RESERVED))
     if checked != origin.suite:  # The command reads the file, and not what was checked.
         raise InputError(f"{name}: its suite was not stored by Paxoscope; run it in a terminal")

@@ -8,7 +8,7 @@ Each round adds cases to one suite, whose finished runs are not repeated. So the
 resumes after an interruption, and one with other needs reuses the peaks and the costs.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path
 
 import msgspec
@@ -23,11 +23,13 @@ from experiments.results.bottlenecks.limits import is_peak
 from experiments.results.estimates.gains import exceeds_capacity
 from experiments.results.rows import Run
 from experiments.results.storage.atomic_files import replace_file
+from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import failure_reason, is_valid
-from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.ray_address import LOCAL
+from experiments.runner.plan import Plan, StagedPlan
+from experiments.runner.suite_plan import plan_of, rows_of
 from experiments.runner.suite_run import Command
-from experiments.suite import RunSpec
+from experiments.suite import RunSpec, Suite, expand
 from experiments.terminal import Terminal
 
 
@@ -51,48 +53,61 @@ def advise(
         for design in computed.designs
     ]
     quiet = Terminal(quiet=True)
-    with Command("advise", folder, quiet, address=LOCAL, resume_with=command) as runner:
-        rounds = _Rounds(replace(computed, designs=designs), runner, on_change)
-        rounds.run(peaks)
-        rounds.run(plan.cost_cases(question, rounds.advice.designs))
-        while cases := plan.further_cases(question, rounds.advice.designs, rounds.cases):
-            rounds.run(cases)
-        rounds.conclude()
+    with (
+        Command("advise", folder, quiet, address=LOCAL, resume_with=command) as runner,
+        ResultsWriter(folder, _suite_of(question, peaks)) as results,
+    ):
+        rounds = _AdvicePlan(replace(computed, designs=designs), peaks, results, on_change)
+        runner.drive(rounds, results)
     return rounds.advice
 
 
-class _Rounds(SweepObserver):
-    """Runs rounds of cases, and enters their results into the designs of an answer."""
+def _suite_of(question: Question, cases: Iterable[Case]) -> Suite:
+    return question.suite({case.name: case.settings for case in cases})
+
+
+class _AdvicePlan(StagedPlan):
+    """Has a stage per round of cases, and enters the results into the designs of an answer."""
 
     def __init__(
-        self, advice: Advice, runner: Command, on_change: Callable[[Advice], None]
+        self,
+        advice: Advice,
+        peaks: Sequence[Case],
+        results: ResultsWriter,
+        on_change: Callable[[Advice], None],
     ) -> None:
+        super().__init__(_suite_of(advice.question, peaks), self._rounds(peaks))
         self.advice = advice
-        self.cases: dict[str, Case] = {}
+        self._cases: dict[str, Case] = {}
         """The cases of all rounds so far, by name."""
-        self._runner = runner
+        self._results = results
         self._on_change = on_change
 
-    def run(self, cases: Sequence[Case]) -> None:
-        """Simulate some cases, unless they are stored. Each replaces an earlier one of its name."""
-        if not cases:
-            return
-        self.cases |= {case.name: case for case in cases}
-        settings = {name: case.settings for name, case in self.cases.items()}
-        suite = self.advice.question.suite(settings)
-        finished = self._runner.run(suite, Path(self.advice.folder), [self])
+    def _rounds(self, peaks: Sequence[Case]) -> Iterator[Plan]:
+        question = self.advice.question
+        if peaks:
+            yield from self._round(peaks)
+        yield from self._round(plan.cost_cases(question, self.advice.designs))
+        while cases := plan.further_cases(question, self.advice.designs, self._cases):
+            yield from self._round(cases)
+        self.advice = with_what_ifs(self.advice)
+        self._publish()
+
+    def _round(self, cases: Sequence[Case]) -> Iterator[Plan]:
+        """Yield the stage for some cases, which replace earlier cases of the same names."""
+        self._cases |= {case.name: case for case in cases}
+        suite = _suite_of(self.advice.question, self._cases.values())
+        self._results.save_suite(suite)
+        stage = plan_of(suite, self._results)
+        yield stage
         names = {case.name for case in cases}
-        for row in finished.rows.values():  # Also those that were stored before.
+        for row in rows_of(expand(stage.suite), self._results).values():  # Also earlier runs.
             if row["case"] in names:
                 self._add(row)
         self._publish()
 
-    def conclude(self) -> None:
-        """Complete the answer after the last round."""
-        self.advice = with_what_ifs(self.advice)
-        self._publish()
-
-    def finished(self, run: RunSpec, row: Run) -> None:
+    def tell(self, run: RunSpec, row: Run) -> None:
+        super().tell(run, row)
         # A trial of a search is shown meanwhile if it looks like the peak.
         looks_final = is_peak(row) and not exceeds_capacity(row)
         if is_valid(row) and (run.config.arrival_rate_rps or looks_final):
@@ -100,7 +115,7 @@ class _Rounds(SweepObserver):
             self._publish()
 
     def _add(self, row: Run) -> None:
-        case = self.cases[row["case"]]
+        case = self._cases[row["case"]]
         if not is_valid(row):
             self.advice.notes.append(f"{case.name}: {failure_reason(row)}")
         question, designs = self.advice.question, self.advice.designs

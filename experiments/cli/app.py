@@ -175,7 +175,7 @@ def run(
 
     overrides = options.overrides(settings, precision=precision, peak=peak)
     if dry_run:
-        return command.dry_run(suite, overrides, out=out, parallel=parallel)
+        return command.dry_run(suite, overrides, out=out, address=address, parallel=parallel)
     return command.run(suite, overrides, out=out, address=address, parallel=parallel, report=report)
 
 

@@ -25,7 +25,9 @@ from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import is_valid
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.runner.plan import GridPlan
 from experiments.runner.progress.progress_display import ProgressDisplay, brief
+from experiments.runner.progress.state import CommandProgress
 from experiments.runner.sweep import run_all
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
@@ -51,10 +53,14 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
         raise InputError("backend = simulation: bench measures real actors; use paxoscope run")
     console.print_progress(f"{suite.name}: {counted(len(runs), 'run')}, {describe_place(address)}")
     backend = RayBackend(find_cluster(address))
+    progress = CommandProgress()
+    progress.follow(GridPlan(suite, runs))
     with TemporaryDirectory() as folder, ResultsWriter(Path(folder), suite) as results:
         try:
-            with backend, ProgressDisplay(console, suite, runs) as display:
-                run_all(suite, runs, backend=backend, results=results, observers=[display])
+            with backend, ProgressDisplay(console, suite.name, progress) as display:
+                run_all(
+                    suite, runs, backend=backend, results=results, observers=[progress, display]
+                )
         finally:  # The JSON file gets the finished runs even after an interruption.
             rows = [
                 as_run({**row, **_memory_columns(row, results.folder)})

@@ -58,14 +58,19 @@ def run(
 
 
 def dry_run(
-    path_or_name: str, overrides: Overrides, *, out: Path | None, parallel: int | None
+    path_or_name: str,
+    overrides: Overrides,
+    *,
+    out: Path | None,
+    address: str | None,
+    parallel: int | None,
 ) -> int:
     """Print what `run` would do; return the exit code."""
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
     folder = out or suite.default_folder
-    print_plan(console, with_defaults_of_folder(suite, folder), folder, parallel)
+    print_plan(console, with_defaults_of_folder(suite, folder), folder, address, parallel)
     return 0
 
 

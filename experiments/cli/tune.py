@@ -16,9 +16,11 @@ from experiments.cli.run import write_report
 from experiments.errors import EXIT_FAILED
 from experiments.results.estimates.estimate import Estimate
 from experiments.results.measures import MEASURES
-from experiments.runner.on_ray.ray_address import describe_place
+from experiments.results.storage.store import ResultsWriter
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import brief
-from experiments.runner.search.tuning import Search, Trial, tune
+from experiments.runner.search.tuning import Search, Trial, TuningPlan, searches_of
+from experiments.runner.suite_run import Command
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.run_config import format_value
@@ -45,11 +47,14 @@ def run(
     options.note_unused(replace(suite, peak=False), overrides)
     folder = out or suite.default_folder
     console = Terminal()
-    print_trial = partial(_print_trial, console)
-    console.print_progress(f"{suite.name}: tuning {describe_place(address)}")
-    searches = tune(
-        suite, folder, p99_ms=p99_ms, trials=trials, address=address, on_trial=print_trial
+    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms, peak=False), folder)
+    searches = searches_of(suite, trials)
+    runs_per_round = suite.runs_per_point * max(search.round_size for search in searches)
+    command = Command(
+        suite.name, folder, console, address=address, parallel=runs_per_round, lists_runs=False
     )
+    with command, ResultsWriter(folder, suite) as results:
+        command.drive(TuningPlan(searches, results, partial(_print_trial, console)), results)
     console.print(_best_settings_table(searches, p99_ms))
     write_report(folder)
     return 0 if all(search.best for search in searches) else EXIT_FAILED

@@ -87,11 +87,9 @@ def missing_runs(suite: Suite, finished_ids: Collection[str]) -> list[RunSpec]:
     ]
 
 
-def expected_time_s(
-    suite: Suite, finished_ids: frozenset[str] = frozenset(), at_once: int | None = None
-) -> float:
+def expected_time_s(suite: Suite, finished_ids: frozenset[str] = frozenset()) -> float:
     """Return how long a suite takes. The time of an open-ended one includes its finished runs."""
-    return _expected_s(suite.to_toml(), finished_ids, at_once)
+    return _expected_s(suite.to_toml(), finished_ids)
 
 
 def checked_time_s(suite: Suite, finished_ids: frozenset[str]) -> float:
@@ -106,9 +104,9 @@ def checked_time_s(suite: Suite, finished_ids: frozenset[str]) -> float:
 
 
 @lru_cache(maxsize=32)  # Planning searches takes seconds, and the start needs the time again.
-def _expected_s(toml: str, finished_ids: frozenset[str], at_once: int | None) -> float:
+def _expected_s(toml: str, finished_ids: frozenset[str]) -> float:
     suite = Suite.from_toml(toml)
     if is_open_ended(suite):
-        return expected_total_s([suite], at_once)
+        return expected_total_s([suite])
     runs = missing_runs(suite, finished_ids)
-    return expected_s(runs, at_once) if runs else 0.0
+    return expected_s(runs) if runs else 0.0

@@ -16,7 +16,7 @@ from experiments.results.storage import store
 from experiments.results.storage.journal import JOURNAL_FILE
 from experiments.results.storage.table_list import digests_of
 from experiments.results.storage.tables import OK
-from experiments.runner.sweep import finished_runs
+from experiments.runner.suite_plan import finished_runs
 from experiments.suite import Suite
 
 ReadFile = Callable[[str], bytes | None]

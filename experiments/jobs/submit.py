@@ -36,7 +36,8 @@ from experiments.results.storage.store import (
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.search.peak_search import at_peaks
-from experiments.runner.sweep import pending_runs, rows_of, stored_ids
+from experiments.runner.suite_plan import rows_of, stored_ids
+from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.overrides import Overrides

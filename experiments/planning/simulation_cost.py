@@ -72,6 +72,13 @@ AS_NEEDED_S_MIN = 1.5
 """The least virtual time that is assumed for a run that stops once its results are steady."""
 
 
+def run_s(config: RunConfig) -> float:
+    """Return the real time that a simulation takes or, on Ray, for which the clients run."""
+    if config.backend != "simulation":
+        return config.load_s * config.dilation
+    return cpu_s(config)
+
+
 def cpu_s(config: RunConfig) -> float:
     """Return the CPU time that it takes to simulate a run."""
     config = with_planned_windows(config)

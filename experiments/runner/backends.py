@@ -34,6 +34,7 @@ def backends_for(
     `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster, or
     more CPUs than the Ray that the program is connected to has or can add with an autoscaler.
     """
+    check_runs(runs, address)
     cluster = find_cluster(address)
     simulated = [run for run in runs if run.config.backend == "simulation"]
     live = [run for run in runs if run.config.backend != "simulation"]
@@ -41,18 +42,24 @@ def backends_for(
     if simulated:  # First, since nothing else may use the machine during a live run.
         backends.append((SimulatedBackend(worker_pool(address), at_once), simulated))
     if live:
-        _check_systems(live, cluster)
-        if cluster is None:
-            _check_nodes(live)
-            _check_ports()
-            warn_of_idle_nodes(address)
+        warn_of_idle_nodes(address)
         # Ray is slow to import, and not always needed.
         from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415
         from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
 
         check_own_ray(cluster, _cpus_needed(live))
-        backends.append((RayBackend(cluster, telemetry, address_line), _largest_first(live)))
+        backends.append((RayBackend(cluster, telemetry, address_line), live))
     return backends
+
+
+def check_runs(runs: Sequence[RunSpec], address: str | None) -> None:
+    """Raise InputError if a live run is impossible there. This does not connect to Ray."""
+    if live := [run for run in runs if run.config.backend != "simulation"]:
+        cluster = find_cluster(address)
+        _check_systems(live, cluster)
+        if cluster is None:
+            _check_nodes(live)
+            _check_ports()
 
 
 def _cpus_needed(runs: Sequence[RunSpec]) -> int:
@@ -62,29 +69,6 @@ def _cpus_needed(runs: Sequence[RunSpec]) -> int:
     """
     unmodelled = [run.config for run in runs if not run.config.is_limited]
     return max((config.replicas + config.client_actors for config in unmodelled), default=0)
-
-
-def _largest_first(runs: Sequence[RunSpec]) -> list[RunSpec]:
-    """Move the run with the most actors to the front, so that later runs can reuse its actors.
-
-    Only the runs of the earliest repeat are candidates.
-    """
-    earliest_repeat = min(run.repeat for run in runs)
-    largest = max((run for run in runs if run.repeat == earliest_repeat), key=_actors_needed)
-    later_runs = list(runs)
-    later_runs.remove(largest)
-    return [largest, *later_runs]
-
-
-def _actors_needed(run: RunSpec) -> tuple[int, bool]:
-    """Return the size of a run as a sort key: its number of actors, and whether hosts have limits.
-
-    A run whose hosts have limits also needs an agent actor on each Ray node.
-    """
-    config = run.config
-    # Each host has a replica. Some protocols add a coordinator, which disseminates requests.
-    per_host = 2 if registry.find_protocol(config.protocol).coordinator else 1
-    return per_host * config.replicas + config.client_actors, config.is_limited
 
 
 def worker_pool(address: str | None) -> WorkerPool:

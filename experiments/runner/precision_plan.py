@@ -14,19 +14,19 @@ The measures are the throughput and the 99th percentile of the latency.
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from itertools import combinations
 
 import numpy as np
 from msgspec.structs import replace
 
 from actors.plugins.spelling import counted
+from experiments.planning.simulation_cost import run_s
 from experiments.results.estimates import precision
 from experiments.results.estimates.peaks import AT
 from experiments.results.rows import Run
 from experiments.results.storage.tables import is_valid
-from experiments.runner.observer import SweepObserver
-from experiments.runner.progress.time_estimate import SweepProgress, run_s
+from experiments.runner.plan import Forecast, Plan
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig
@@ -167,64 +167,54 @@ class PointPlan:
         self._update_exactness()
 
 
-class PrecisionPlan(SweepObserver):
+class PrecisionPlan(Plan):
     """The runs that a suite with a precision still needs, given the `rows` of those that ended.
 
-    The runs whose ids are in `again` are repeated. The plan observes a sweep. After each result, it
-    tells the trackers in `progress` which runs to expect.
+    The runs whose ids are in `again` are repeated.
     """
 
     def __init__(self, suite: Suite, rows: Mapping[str, Run], again: Collection[str] = ()) -> None:
+        self.suite = suite
         points = [PointPlan(suite, point, rows, again) for point in suite.points()]
         self._point_by_run_id = {run_id: point for point in points for run_id in point.run_ids}
         self._comparable_points: dict[RunConfig, list[PointPlan]] = defaultdict(list)
-        for point in dict.fromkeys(self._point_by_run_id.values()):
+        self._points = list(dict.fromkeys(self._point_by_run_id.values()))
+        for point in self._points:
             self._comparable_points[_without_protocol(point.config)].append(point)
         for compared in self._comparable_points.values():
             _update_rivals(compared)
-        self.progress: tuple[SweepProgress, ...] = ()
+        self._active: dict[str, RunSpec] = {}
 
     def point_of(self, run: RunSpec) -> PointPlan:
         """Return the plan of the point that a run belongs to."""
         return self._point_by_run_id[run.run_id]
 
-    @property
-    def expected(self) -> list[RunSpec]:
-        """The runs that are expected to start."""
-        points = dict.fromkeys(self._point_by_run_id.values())
-        return [run for point in points for run in point.expected]
+    def ready(self) -> list[RunSpec]:
+        """Return the runs that are expected to be enough."""
+        return [run for point in self._points for run in point.expected]
 
-    def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
-        """Yield the runs that are needed, in parts.
+    def ask(self, backends: Collection[str]) -> RunSpec | None:
+        """Hand out a repeat of the most urgent point."""
+        points = [point for point in self._points if point.config.backend in backends]
+        if not (candidates := [point for point in points if point.expected]):
+            return None
+        run = max(candidates, key=PointPlan.urgency).start()
+        self._active[run.run_id] = run
+        return run
 
-        They belong to the points of `runs`, and to the points that these are compared with. A part
-        ends when no further run is expected, although the runs under way may still ask for more.
-        The caller finishes the runs of a part before it takes the next part.
-        """
-        comparison_keys = dict.fromkeys(
-            _without_protocol(self.point_of(run).config) for run in runs
-        )
-        points = [point for key in comparison_keys for point in self._comparable_points[key]]
-        while any(point.expected for point in points):
-            yield self._start_runs(points)
+    def tell(self, run: RunSpec, row: Run) -> None:
+        """Update how many repeats the run's point and its rivals need."""
+        point = self.point_of(self._active.pop(run.run_id))
+        point.end(row)
+        _update_rivals(self._comparable_points[_without_protocol(point.config)])
 
-    def _start_runs(self, points: Sequence[PointPlan]) -> Iterator[RunSpec]:
-        while candidates := [point for point in points if point.expected]:
-            yield max(candidates, key=PointPlan.urgency).start()
+    def forecast(self) -> list[Forecast]:
+        """Return the repeats that the current intervals call for."""
+        return [Forecast(run, may_grow=True) for run in (*self._active.values(), *self.ready())]
 
-    def finished(self, run: RunSpec, row: Run) -> None:
-        """Update the runs that are expected of this run's point, and of those compared with it."""
-        ended_point = self.point_of(run)
-        points = self._comparable_points[_without_protocol(ended_point.config)]
-        expected_before = [point.expected for point in points]
-        ended_point.end(row)
-        _update_rivals(points)
-        for point, before in zip(points, expected_before, strict=True):
-            # The shorter of both lists is the beginning of the longer one.
-            added = point.expected[len(before) :]
-            dropped = before[len(point.expected) :]
-            for progress in self.progress:
-                progress.expect(added, instead_of=dropped)
+    def remark(self, run: RunSpec, /) -> str:
+        """Return how exact the run's point is, and how many runs it still needs."""
+        return self.point_of(run).progress
 
 
 def _without_protocol(point: RunConfig) -> RunConfig:

@@ -1,13 +1,7 @@
-"""Carries out the runs of a suite on a backend, and stores each result as soon as it arrives.
+"""The loop that runs a plan on its backends, and stores each result as soon as it arrives.
 
-`pending_runs` finds the runs that a result folder lacks, so finished runs are not repeated.
-`run_all` hands them to a `Backend`. `row_of` turns each result into a row of the table of runs:
-its settings, its metrics, and what has limited its throughput.
-
-Some suites do not know all their runs in advance, and have a *plan* that chooses each next run
-from the results so far. With `suite.peak`, a `PeakPlan` runs trials until it finds the peak. With
-`suite.precision`, a `PrecisionPlan` repeats runs until their confidence intervals are narrow
-enough.
+`drive` is that loop. `row_of` turns each result into a row of the table of runs: its settings, its
+metrics, and its bottleneck.
 
 A run that fails becomes a row with the reason, and the other runs continue.
 """
@@ -18,7 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from datetime import UTC, datetime
-from itertools import chain
+from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
 
@@ -41,14 +35,15 @@ from experiments.results.storage.store import (
     FIRST_COLUMNS,
     RESULTS_FORMAT,
     ResultsWriter,
+    StoredRuns,
 )
 from experiments.results.storage.tables import OK, RunResult
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
-from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.search.peak_search import PeakPlan, peak_plan
+from experiments.runner.plan import GridPlan, Plan
+from experiments.runner.suite_plan import first_stage
 from experiments.signals import signals_deferred
-from experiments.suite import RunSpec, Suite, expand, run_id_of
+from experiments.suite import RunSpec, Suite
 from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
 
@@ -104,73 +99,15 @@ def is_finished(row: Run | None) -> bool:
     return row is not None and row["outcome"] == OK
 
 
-def finished_runs(run_ids: Iterable[str], results: ResultsWriter) -> set[str]:
-    """Return which of these runs have succeeded and have intact tables."""
-    outcomes = results.outcomes()
-    succeeded = {run_id for run_id in run_ids if outcomes.get(run_id) == OK}
-    if damaged := results.damaged(succeeded):
-        subject = f"{len(damaged)} runs are" if len(damaged) > 1 else "a run is"
-        path = min(damaged.values())
-        _log.warning("%s repeated, because of damaged or missing tables: %s", subject, path)
-    return succeeded - damaged.keys()
-
-
-def pending_runs(suite: Suite, results: ResultsWriter) -> list[RunSpec]:
-    """Return the unfinished runs of `suite` in the order in which to run them.
-
-    With a precision, these are the runs that are expected to be enough. With `peak`, they are the
-    next trial of each search, and the runs at the peaks of those that have ended.
-    """
-    if suite.peak:
-        searches = peak_plan(suite, results)
-        return [*searches.expected, *pending_runs(searches.suite_at_peaks(), results)]
-    runs = expand(suite)
-    ids = stored_ids(runs, results)
-    finished = finished_runs(ids.values(), results)
-    unfinished = [run for run in runs if ids[run.run_id] not in finished]
-    return plan_of(suite, results, unfinished).expected if suite.precision else unfinished
+def pending_runs(suite: Suite, results: StoredRuns) -> list[RunSpec]:
+    """Return the unfinished runs of a suite, as far as they are known."""
+    return [forecast.run for forecast in first_stage(suite, results).forecast()]
 
 
 def missing_runs(suite: Suite, folder: Path) -> list[RunSpec]:
     """Return the `pending_runs` of a folder that is not open. It is created if needed."""
     with ResultsWriter(folder, suite) as results:
         return pending_runs(suite, results)
-
-
-def plan_of(
-    suite: Suite, results: ResultsWriter, unfinished: Iterable[RunSpec] = ()
-) -> PrecisionPlan:
-    """Return the plan of a suite with a precision. Stored runs among `unfinished` run again."""
-    ids_to_repeat = {run.run_id for run in unfinished}
-    return PrecisionPlan(suite, rows_of(expand(suite), results), ids_to_repeat)
-
-
-def stored_ids(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, str]:
-    """Return the id under which each run is stored, by its run_id; "" if it is not stored.
-
-    The two differ for results of older versions. Their ids did not cover the contents of a user's
-    files, and covered regions as they were typed.
-    """
-    stored_id_of = {run_id: run_id for run_id in results.outcomes()}
-    if any(run.config.regions and run.run_id not in stored_id_of for run in runs):
-        # Compute the id that each stored run with regions would get from this version.
-        rows = results.rows().items()
-        with_regions = {run_id_of(row): stored_id for stored_id, row in rows if row["regions"]}
-        stored_id_of = with_regions | stored_id_of
-    ids = {}
-    for run in runs:
-        matching_ids = [
-            run_id for run_id in (run.run_id, *run.earlier_ids) if run_id in stored_id_of
-        ]
-        ids[run.run_id] = stored_id_of[matching_ids[0]] if matching_ids else ""
-    return ids
-
-
-def rows_of(runs: Sequence[RunSpec], results: ResultsWriter) -> dict[str, Run]:
-    """Return the row of each run that has one, by the run_id of `runs`."""
-    rows = results.rows()
-    ids = stored_ids(runs, results)
-    return {run_id: rows[stored] for run_id, stored in ids.items() if stored}
 
 
 def run_all(
@@ -180,24 +117,39 @@ def run_all(
     backend: Backend,
     results: ResultsWriter,
     observers: Sequence[SweepObserver] = (),
-    plan: PeakPlan | PrecisionPlan | None = None,
 ) -> None:
-    """Carry out `runs` of `suite`, and those that a `plan` adds with their results; store each.
+    """Drive a fixed list of runs on one open backend."""
+    drive(GridPlan(suite, runs), lambda ready: (backend, ready), results, observers)
+
+
+def drive(
+    plan: Plan,
+    choose_backend: Callable[[list[RunSpec]], tuple[Backend, list[RunSpec]]],
+    results: ResultsWriter,
+    observers: Sequence[SweepObserver] = (),
+) -> None:
+    """Run a plan to its end, and store each result.
+
+    Whenever no run is active, `choose_backend` gets the runs that are ready. It returns an open
+    backend and the runs that suit it. That backend then asks the plan until it gets no further run.
 
     Results that were stored before an exception stay. Raises OSError if a result cannot be
     written, and ConnectionFailed if the backend is lost.
     """
+
+    def events() -> Iterator[RunEvent]:
+        while ready := plan.ready():
+            backend, runs = choose_backend(ready)
+            ask = partial(plan.ask, {run.config.backend for run in runs})
+            yield from backend.run_all(iter(ask, None))
+
     provenance = environment.describe()
-    # A plan hands out its runs in rounds, because the results of one round decide the next.
-    rounds: Iterable[Iterable[RunSpec]] = [runs]
-    if plan:
-        rounds = plan.parts(runs)
-        observers = [plan, *observers]  # The plan learns of each result as an observer.
-    for event in chain.from_iterable(map(backend.run_all, rounds)):
+    for event in events():
         if isinstance(event, Ended):
             with signals_deferred():  # Ctrl-C must not lose a result that took minutes.
                 result = _fail_if_files_changed(event.run, event.result)
-                row = _store(suite, event.run, result, provenance, results)
+                row = _store(plan.suite, event.run, result, provenance, results)
+            plan.tell(event.run, row)
         for observer in observers:
             match event:
                 case Started(run):

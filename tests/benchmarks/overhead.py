@@ -42,6 +42,7 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.suite import RunSpec, Suite, expand
 from tests.dashboards.app.browsing import Site, chromium
 from tests.support.loopback import System
+from tests.support.progress_views import Broadcast, progress_of
 
 
 class Cost(NamedTuple):
@@ -58,8 +59,6 @@ def measure(run: RunSpec, monitor: ProgressWriter | None = None) -> Cost:
 
 async def _measure(run: RunSpec, monitor: ProgressWriter | None) -> Cost:
     config = run.config
-    if monitor is not None:
-        monitor.started(run)
     async with Cluster(config.workload_config()) as cluster:
         began_s = time.process_time()
         await cluster.run(config.load_s, live=monitor.telemetry if monitor else None)
@@ -85,11 +84,13 @@ def open_dashboard(root: Path) -> Iterator[None]:
 
 def measure_monitored(run: RunSpec, suite: Suite, has_dashboard: bool) -> Cost:
     """Return the cost of a monitored run."""
+    state = progress_of(suite, [run])
     with (
         tempfile.TemporaryDirectory() as name,
-        ProgressWriter(Path(name), suite, [run]) as monitor,
+        ProgressWriter(Path(name), suite.name, state) as monitor,
         open_dashboard(Path(name)) if has_dashboard else nullcontext(),
     ):
+        Broadcast(monitor, state).started(run)
         return measure(run, monitor)
 
 

@@ -38,12 +38,12 @@ from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.progress.monitor import ProgressWriter
-from experiments.runner.progress.time_estimate import SweepProgress
 from experiments.runner.sweep import row_of
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.benchmarks import virtual_time
 from tests.support import fake_backend
+from tests.support.progress_views import progress_of
 
 RUNS = (1000, 10_000, 100_000)
 RECORDED = "a run's numbers, tables and row"
@@ -176,7 +176,7 @@ def telemetry() -> None:
     suite = Suite(name="s")
     runs = expand(suite)
     with tempfile.TemporaryDirectory() as name:
-        monitor = ProgressWriter(Path(name), suite, runs)
+        monitor = ProgressWriter(Path(name), suite.name, progress_of(suite, runs))
         monitor.started(runs[0])
         with print_duration("a sample, recorded", 5 * len(actors), "us", 1e6):
             for time_s in range(5):
@@ -238,10 +238,10 @@ def results_of_many() -> None:
         with print_duration(f"{count:,} runs, named and shuffled"):
             runs = expand(suite)
         with print_duration("the time that is left, corrected, a run", count, "us", 1e6):
-            countdown = SweepProgress(runs)
+            countdown = progress_of(suite, runs)
             for run in runs:
                 countdown.started(run)
-                countdown.finished(run, as_run({"wall_s": 1.0}))
+                countdown.finished(run, as_run({"wall_s": 1.0, "outcome": "ok", "safety": "ok"}))
         tables = fake_backend.measured(RunConfig(duration_s=5.0))
         first = row_of(suite, runs[0], tables, environment.describe())
         with tempfile.TemporaryDirectory() as name:

@@ -12,9 +12,9 @@ from dashboards.findings import figures
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
-from experiments.runner.search.peak_search import at_peaks, copy_trials, peak_plan
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import RunResult, pending_runs, run_all
+from experiments.runner.suite_plan import plan_of
+from experiments.runner.sweep import RunResult, drive
 from experiments.suite import Suite, parse
 from experiments.suite.run_config import RunConfig
 from tests.laws.drawn import FAULTS, Draw, Settings, brief
@@ -74,12 +74,7 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
         return simulate(config)
 
     with ResultsWriter(folder, suite) as writer, FakeBackend(behave) as backend:
-        if suite.peak:
-            plan = peak_plan(suite, writer)
-            run_all(suite, plan.expected, backend=backend, results=writer, plan=plan)
-            suite = at_peaks(suite, writer)
-            copy_trials(suite, pending_runs(suite, writer), writer)
-        run_all(suite, pending_runs(suite, writer), backend=backend, results=writer)
+        drive(plan_of(suite, writer), lambda runs: (backend, runs), writer)
 
 
 def assert_all_are_drawn(folder: Path) -> None:

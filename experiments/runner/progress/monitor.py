@@ -1,7 +1,6 @@
 """Publishes the progress of a command: a file for the dashboard, and metrics for Prometheus.
 
-`ProgressWriter` inherits the count of the command's runs and the estimate of the remaining time,
-and adds samples of the run that is under way.
+`ProgressWriter` publishes a `CommandProgress`, and adds samples of the active run.
 
 A thread reads the live metrics and writes the file twice a second, even if nothing has changed. If
 the file is no longer updated, the sweep was killed. An error ends this thread, but not the sweep.
@@ -15,11 +14,11 @@ have a label `le`, the upper bound of a bucket ("less or equal").
 
 import time
 from collections import deque
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 from pathlib import Path
 from threading import Event, Lock, Thread
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 import numpy as np
 
@@ -31,11 +30,10 @@ from actors.protocols.clients.latency_histogram import (
     bucket_value_s,
     percentile_s,
 )
-from experiments.results.rows import Run
 from experiments.results.storage import progress_file
-from experiments.results.storage.tables import is_valid
-from experiments.runner.progress.time_estimate import Sweep, SweepProgress
-from experiments.suite import RunSpec, Suite, describe_run
+from experiments.runner.observer import SweepObserver
+from experiments.runner.progress.state import CommandProgress
+from experiments.suite import RunSpec, describe_run
 
 if TYPE_CHECKING:  # Ray is slow to import, and not needed until a run on it is exported.
     from ray.util.metrics import Gauge
@@ -89,31 +87,17 @@ BOUNDS = (*(f"{end_s:.4g}" for end_s in bucket_end_s(_LAST_BELOW_BOUND[:-1])), "
 """Values of `le`, in seconds: eight a decade, from 1.3 microseconds to 75 seconds."""
 
 
-class ProgressWriter(SweepProgress):
-    """Writes the progress of `runs` of a suite into the folder of a command, while entered.
+class ProgressWriter(SweepObserver):
+    """Writes the progress of the command `name` into its folder, while entered.
 
-    The attribute `telemetry` receives the live metrics of the runs. `name` is the name of the
-    command, if that differs from the name of the suite. Further keyword arguments go to
-    `SweepProgress`.
+    The attribute `telemetry` receives the live metrics of the runs.
     """
 
-    def __init__(
-        self,
-        folder: Path,
-        suite: Suite,
-        runs: Sequence[RunSpec],
-        *,
-        name: str = "",
-        **estimate: Any,
-    ) -> None:
-        super().__init__(runs, suite=suite, **estimate)
+    def __init__(self, folder: Path, name: str, state: CommandProgress) -> None:
         self.telemetry = LiveMetrics()
         self._file = progress_file.ProgressFile(folder)
-        self._folder = folder
         self._name = name
-        self._suite = suite
-        self._sweep_folder = "."
-        self._failed = 0
+        self._state = state
         self._repeat_reasons: dict[str, str] = {}  # By run_id.
         self._last_with_lines: progress_file.CurrentRun | None = None
         self._samples: deque[progress_file.ProgressSample] = deque()
@@ -131,38 +115,24 @@ class ProgressWriter(SweepProgress):
         self._writer.join()
         self._file.remove()
 
-    def begin_sweep(self, sweep: Sweep, later: Iterable[Sweep] = ()) -> None:
-        """Continue the same file with the next sweep, whose folder is in that of the command."""
-        with self._lock:
-            super().begin_sweep(sweep, later)
-            self._suite = sweep.suite
-            self._sweep_folder = sweep.folder.relative_to(self._folder).as_posix()
-
     def started(self, run: RunSpec) -> None:
-        """Show `run`, and discard all earlier samples."""
+        """Discard all earlier samples. Call it before the state shows `run`."""
         with self._lock:
             self.telemetry.reset()
             samples_max = min(MAX_SAMPLES, HOST_SAMPLES_MAX // run.config.replicas)
             self._samples = deque(maxlen=samples_max)
             self._latencies = np.zeros(BUCKETS, np.int64)
-            super().started(run)
 
     def repeated(self, run: RunSpec, reason: str) -> None:
         """Show why `run` starts again."""
         self._repeat_reasons[run.run_id] = reason
-
-    def finished(self, run: RunSpec, row: Run) -> None:
-        """Count `run` among those that ended."""
-        if not is_valid(row):
-            self._failed += 1
-        super().finished(run, row)
 
     # --- The thread -----------------------------------------------------------------------------
 
     def _keep_writing(self) -> None:
         while not self._is_stopping.wait(POLL_INTERVAL_S):
             with self._lock:
-                under_way = list(self.under_way.values())
+                under_way = list(self._state.under_way.values())
                 if under_way:
                     self._take_sample(under_way[0])
                 progress = self._progress(under_way)
@@ -198,14 +168,14 @@ class ProgressWriter(SweepProgress):
         if run and run.has_lines:
             self._last_with_lines = run
         return progress_file.Progress(
-            suite=self._suite.name,
+            suite=self._state.plan.suite.name,
             name=self._name,
-            sweep_folder=self._sweep_folder,
-            runs=self.runs,
-            ended=self.ended,
-            failed=self._failed,
+            sweep_folder=self._state.folder,
+            runs=self._state.runs,
+            ended=self._state.ended,
+            failed=self._state.failed,
             updated_at_s=time.time(),
-            remaining_s=self.remaining_s(),
+            remaining_s=self._state.remaining_s(),
             run=run,
             other_running=max(0, len(under_way) - 1),
             previous_run=None if self._last_with_lines is run else self._last_with_lines,
@@ -214,7 +184,7 @@ class ProgressWriter(SweepProgress):
     def _describe_current_run(self, run: RunSpec) -> progress_file.CurrentRun:
         return progress_file.CurrentRun(
             run_id=run.run_id,
-            name=describe_run(self._suite, run),
+            name=describe_run(self._state.plan.suite, run),
             config=run.config,
             moments=tuple(self._samples),
             events=tuple(self.telemetry.events[-EVENTS_MAX:]),
@@ -224,13 +194,14 @@ class ProgressWriter(SweepProgress):
     def _repeat_reason(self, run: RunSpec) -> str:
         if run.run_id in self._repeat_reasons:
             return self._repeat_reasons[run.run_id]
-        if self._suite.precision and run.repeat >= self._suite.repeats:
-            return f"the point is repeated for a precision of {self._suite.precision:g}%"
+        suite = self._state.plan.suite
+        if suite.precision and run.repeat >= suite.repeats:
+            return f"the point is repeated for a precision of {suite.precision:g}%"
         return ""
 
     def _export(self, run: RunSpec, update: TelemetryUpdate) -> None:
         """Set the Prometheus metrics of `run`."""
-        label_values = (self._suite.name, run.run_id, run.config.protocol)
+        label_values = (self._state.plan.suite.name, run.run_id, run.config.protocol)
         run_labels = dict(zip(RUN_LABELS, label_values, strict=True))
         for metric, value, labels in samples(update):
             self._gauges[metric].set(value, run_labels | labels)

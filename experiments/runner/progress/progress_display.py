@@ -1,12 +1,8 @@
-"""Shows the progress of a command in the terminal: a bar, and a line for each run that ends.
-
-The base class `SweepProgress` counts the runs of the command's sweeps, and estimates the remaining
-time. This module only prints.
-"""
+"""Shows the progress of a command in the terminal: a bar, and a line for each run that ends."""
 
 import math
-from collections.abc import Iterable, Iterator, Sequence
-from typing import Any, Self
+from collections.abc import Iterator
+from typing import Self
 
 import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
@@ -19,15 +15,10 @@ from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
 from experiments.results.rows import Run, RunOrPoint
 from experiments.results.storage import environment
 from experiments.results.storage.tables import failure_reason, is_undecided, is_valid
-from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.progress.time_estimate import Sweep, SweepProgress, format_duration
-from experiments.runner.search.peak_search import PeakPlan
-from experiments.suite import (
-    RunSpec,
-    Suite,
-    describe_point,
-    describe_run,
-)
+from experiments.runner.observer import SweepObserver
+from experiments.runner.progress.state import CommandProgress
+from experiments.runner.progress.time_estimate import format_duration
+from experiments.suite import RunSpec, Suite, describe_point, describe_run
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
 # An announced time is corrected if it is wrong by more than this factor and this many seconds.
@@ -35,31 +26,19 @@ _ESTIMATE_ERROR_FACTOR_MAX = 1.3
 _ESTIMATE_ERROR_S_MAX = 5.0
 
 
-class ProgressDisplay(SweepProgress):
+class ProgressDisplay(SweepObserver):
     """Prints runs as they finish and, on a terminal, a progress bar with the remaining time.
 
     Without a terminal, it prints the remaining time whenever that has changed much. `name` is the
-    name of the command, by default that of the suite. Further keyword arguments go to
-    `SweepProgress`.
+    name of the command. Without `lists_runs`, only runs with problems get a line.
     """
 
     def __init__(
-        self,
-        console: Terminal,
-        suite: Suite,
-        runs: Sequence[RunSpec],
-        plan: PrecisionPlan | PeakPlan | None = None,
-        *,
-        name: str = "",
-        **estimate: Any,
+        self, console: Terminal, name: str, state: CommandProgress, *, lists_runs: bool = True
     ) -> None:
-        super().__init__(runs, suite=suite, **estimate)
-        self._began_at_s = self._clock_s()
-        self._announced_s = self.remaining_s()
-        self._suite = suite
-        self._name = name or suite.name
-        self.plan = plan
-        """The plan that adds runs to the current sweep, if any."""
+        self._name = name
+        self._state = state
+        self._lists_runs = lists_runs
         self._console = console
         self._progress = LiveProgress(
             BarColumn(),
@@ -69,66 +48,57 @@ class ProgressDisplay(SweepProgress):
             PlainColumn("{task.fields[sweep].remaining} left", style="cyan"),
             console=console,
         )
-        self._task = self._progress.add_task("", total=self.runs, sweep=self)
+        self._task = self._progress.add_task("", sweep=self)
 
     @property
     def remaining(self) -> str:
         """The remaining time, as text."""
-        return format_duration(self.remaining_s())
+        return format_duration(self._state.remaining_s())
 
     def __enter__(self) -> Self:
-        self._began_at_s = self._clock_s()
-        self._announced_s = self.remaining_s()
+        self._began_at_s = self._state.clock_s()
+        self._announced_s = self._state.remaining_s()
+        self._update_bar()
         self._progress.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._progress.stop()
 
-    def begin_sweep(self, sweep: Sweep, later: Iterable[Sweep] = ()) -> None:
-        """Continue the same bar with the next sweep of a command."""
-        super().begin_sweep(sweep, later)
-        self._suite = sweep.suite
+    def started(self, _run: RunSpec) -> None:
+        """Name the active runs beside the progress bar."""
         self._update_bar()
 
-    def started(self, run: RunSpec) -> None:
-        """Show `run` beside the progress bar."""
-        super().started(run)
-        self._update_bar()
-
-    def advanced(self, run: RunSpec, simulated_s: float) -> None:
+    def advanced(self, _run: RunSpec, _simulated_s: float) -> None:
         """Correct the remaining time."""
-        super().advanced(run, simulated_s)
         self._correct_announcement()
 
     def repeated(self, run: RunSpec, reason: str) -> None:
         """Print why `run` starts again."""
-        self._print(f"{describe_run(self._suite, run)}: {reason}", "yellow")
+        self._print(f"{describe_run(self._state.plan.suite, run)}: {reason}", "yellow")
 
     def finished(self, run: RunSpec, row: Run) -> None:
         """Print the result of `run`."""
-        super().finished(run, row)
         self._update_bar()
-        line = (
-            f"[{self.ended}/{self.runs}] {describe_run(self._suite, run)}: {_describe_result(row)}"
-        )
-        if isinstance(self.plan, PrecisionPlan):
-            line += f"; {self.plan.point_of(run).progress}"
-        if is_valid(row) and not row["outage"]:
-            self._console.print_progress(Text(line))
-        else:
+        name = describe_run(self._state.plan.suite, run)
+        line = f"[{self._state.ended}/{self._state.runs}] {name}: {_describe_result(row)}"
+        if remark := self._state.plan.remark(run):
+            line += f"; {remark}"
+        if not is_valid(row) or row["outage"]:
             self._print(line, "bold red")
+        elif self._lists_runs:
+            self._console.print_progress(Text(line))
         self._correct_announcement()
 
     def _correct_announcement(self) -> None:
         """Print the remaining time again if there is no bar, and the announced one is far off."""
-        total_s = self._clock_s() - self._began_at_s + self.remaining_s()
+        total_s = self._state.clock_s() - self._began_at_s + self._state.remaining_s()
         shorter_s, longer_s = sorted((total_s, self._announced_s))
         is_wrong = longer_s > max(
             _ESTIMATE_ERROR_FACTOR_MAX * shorter_s, shorter_s + _ESTIMATE_ERROR_S_MAX
         )
         has_no_bar = self._progress.disable
-        if is_wrong and self.remaining_s() >= 1 and has_no_bar:
+        if is_wrong and self._state.remaining_s() >= 1 and has_no_bar:
             self._announced_s = total_s
             self._console.print_progress(f"{self._name}: about {self.remaining} left")
 
@@ -137,11 +107,12 @@ class ProgressDisplay(SweepProgress):
 
     def _update_bar(self) -> None:
         """Name the run that started first, and count the others."""
-        names = [describe_run(self._suite, run) for run in self.under_way.values()]
+        state = self._state
+        names = [describe_run(state.plan.suite, run) for run in state.under_way.values()]
         text = names[0] if names else ""
         if len(names) > 1:
             text += f" and {len(names) - 1} more"
-        self._progress.update(self._task, completed=self.ended, total=self.runs, description=text)
+        self._progress.update(self._task, completed=state.ended, total=state.runs, description=text)
 
 
 def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:

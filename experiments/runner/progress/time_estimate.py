@@ -1,12 +1,9 @@
-"""Tracks the progress of a command that runs suites, and estimates the remaining time.
+"""Counts the runs of a plan's forecast, and estimates the remaining time.
 
 The settings of a run give a *first guess* of its time (`run_s`). `Corrections` compares the guesses
 with what runs really take, and scales the guesses for all runs of the same `Kind`. A simulation
 reports its progress, so it corrects the guesses even before it ends. `SweepProgress` keeps the sum
 of the guesses for each kind, so an update takes the same time however many runs are left.
-
-The number of trials in a search for the peak is not known in advance. So the guess for a trial
-also covers the trials and the runs that are expected to follow it.
 
 In the simulator, several runs share the cores. On Ray, a run takes place in real time.
 """
@@ -15,15 +12,17 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 from typing import NamedTuple, Self
 
+from actors.plugins.spelling import counted
 from actors.runtime.cores import available_cores
-from experiments.planning import margins, simulation_cost
+from experiments.planning import simulation_cost
+from experiments.planning.simulation_cost import run_s
 from experiments.results.rows import Run
 from experiments.runner.observer import SweepObserver
+from experiments.runner.plan import Forecast
 from experiments.runner.progress.machine_pace import slowness
-from experiments.suite import RunSpec, Suite
+from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
 OVERHEAD_S = 0.5
@@ -39,20 +38,6 @@ SIMULATION_FACTOR = 1.5
 """A simulation in a sweep takes so many times its own cost: cores share caches, and the experiments
 on its limit follow it.
 """
-
-AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
-"""How many trials are expected after the first of a search."""
-
-AFTER_LATER_TRIAL = 3.0
-"""How many trials are expected after a later one. Such a search goes on until it gains nothing."""
-
-
-class Sweep(NamedTuple):
-    """Runs of a suite that are carried out together, and the folder of their results."""
-
-    suite: Suite
-    folder: Path
-    runs: Sequence[RunSpec]
 
 
 class Kind(NamedTuple):
@@ -105,24 +90,17 @@ class Corrections:
         return self._taken_s[measured_kind] / self._guessed_s[measured_kind]
 
 
-def expected_s(
-    runs: Sequence[RunSpec], at_once: int | None = None, suite: Suite | None = None
-) -> float:
-    """Return the time in seconds that `runs` take in all.
-
-    Given their `suite`, that includes the runs that follow the trials of peak searches. At most
-    `at_once` simulated runs run at the same time, by default one on each core.
-    """
-    return still_progress(runs, at_once, suite).remaining_s()
+def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
+    """Return the total time of `runs`. By default, each core runs one simulation at a time."""
+    return still_progress(map(Forecast, runs), at_once).remaining_s()
 
 
-def still_progress(
-    runs: Sequence[RunSpec], at_once: int | None = None, suite: Suite | None = None
-) -> "SweepProgress":
+def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> "SweepProgress":
     """Return a progress on this machine whose clock stands still, so that all its time remains."""
-    corrections = Corrections.of_this_machine()
     at_once = at_once or available_cores()
-    return SweepProgress(runs, lambda: 0.0, at_once, suite=suite, corrections=corrections)
+    progress = SweepProgress(lambda: 0.0, at_once, Corrections.of_this_machine())
+    progress.expect(forecast)
+    return progress
 
 
 @dataclass
@@ -134,8 +112,6 @@ class _PendingRun:
     """The first guess of its time."""
     weight: float = 1.0
     """The multiple of `guessed_s` that is expected: less in a duet, and more for a trial."""
-    runs_after: int = 0
-    """How many runs follow a trial if it is the last of its search."""
     done_share: float = 0.0
     """The share of the run that is simulated already."""
     started_at_s: float | None = None
@@ -144,23 +120,11 @@ class _PendingRun:
     reported_at_s: float | None = None
 
     @classmethod
-    def of(
-        cls, run: RunSpec, suite: Suite | None = None, further_trials: float = 0.0
-    ) -> "_PendingRun":
-        """Return the first guess for a run. With its `suite`, a trial includes what follows it."""
-        config = run.config
+    def of(cls, config: RunConfig) -> Self:
+        """Return the first guess for a run."""
         kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
         overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
-        pending = cls(kind, run_s(config) + overhead_s)
-        if config.pairing == "duet" and not kind.is_simulated:
-            pending.weight /= 2
-        if suite is not None and config.peak_role == "trial":
-            # After the search, the peak and each lower load are run with all their repeats.
-            pending.runs_after = suite.repeats * (1 + suite.loads_below_peak)
-            if kind.is_simulated:
-                pending.runs_after -= 1  # The trial serves as the first repeat at the peak.
-            pending.weight += further_trials + pending.runs_after
-        return pending
+        return cls(kind, run_s(config) + overhead_s)
 
     @property
     def left_s(self) -> float:
@@ -179,60 +143,50 @@ class _BackendState:
 
 
 class SweepProgress(SweepObserver):
-    """Tracks the runs of a sweep, and estimates the time that is left, better with each report.
-
-    Given their `suite`, the counts and the time include the runs that follow the trials of peak
-    searches. After `begin_sweep`, they cover a whole command.
-    """
+    """Tracks the runs of a sweep, and estimates the time that is left, better with each report."""
 
     def __init__(
         self,
-        runs: Sequence[RunSpec],
         clock_s: Callable[[], float] = time.monotonic,
         at_once: int = 1,
-        *,
-        suite: Suite | None = None,
         corrections: Corrections | None = None,
     ) -> None:
         self.runs = 0
         """The number of runs that have ended or are expected."""
+        self.may_grow = False
         self.ended = 0
         self.under_way: dict[str, RunSpec] = {}  # By run_id, in the order in which they started.
-        self._clock_s = clock_s
+        self.clock_s = clock_s
         self._at_once = at_once
-        self._peak_suite = suite
         self._corrections = corrections or Corrections()
         self._pending: dict[str, _PendingRun] = {}
         self._left_s: defaultdict[Kind, float] = defaultdict(float)
         """The sum of the first guesses of all work that is left, by kind."""
         self._simulator = _BackendState(self._corrections.start_factor * START_S)
         self._ray = _BackendState(self._corrections.start_factor * RAY_START_S)
-        for run in runs:
-            self._add_pending(run, AFTER_FIRST_TRIAL)
         self._update_estimate()
 
-    def begin_sweep(self, sweep: Sweep, later: Iterable[Sweep] = ()) -> None:
-        """Expect the runs of the next sweep and of `later` ones, instead of all that was expected.
-
-        The runs that have ended still count, and so does what they have shown about the pace.
-        """
-        self.runs = self.ended
-        self._peak_suite = sweep.suite
-        self._pending.clear()
+    def expect(self, forecast: Iterable[Forecast]) -> None:
+        """Replace the remaining work. Ended runs still count, and so does the measured pace."""
+        forecast = list(forecast)
+        self.runs = self.ended + sum(entry.runs for entry in forecast)
+        self.may_grow = any(entry.may_grow for entry in forecast)
         self._left_s.clear()
-        self._simulator.pending_runs = 0
-        self._ray.pending_runs = 0
-        for run in sweep.runs:
-            self._add_pending(run, AFTER_FIRST_TRIAL)
-        for later_sweep in later:
-            for run in later_sweep.runs:
-                self._change_totals(_PendingRun.of(run, later_sweep.suite, AFTER_FIRST_TRIAL), 1)
+        self._simulator.pending_runs = self._ray.pending_runs = 0
+        for run, runs, likely_runs, _ in forecast:
+            if run.run_id not in self._pending:
+                self._pending[run.run_id] = _PendingRun.of(run.config)
+            pending = self._pending[run.run_id]
+            pending.weight = runs + likely_runs
+            if run.config.pairing == "duet" and not pending.kind.is_simulated:
+                pending.weight /= 2
+            self._change_totals(pending, 1)
         self._update_estimate()
 
     def started(self, run: RunSpec) -> None:
         """Take into account that `run` has started, perhaps again after a failed attempt."""
         pending = self._pending[run.run_id]
-        now_s = self._clock_s()
+        now_s = self.clock_s()
         if pending.started_at_s is None:
             pending.started_at_s = now_s
         pending.wasted_s = now_s - pending.started_at_s
@@ -243,7 +197,7 @@ class SweepProgress(SweepObserver):
     def advanced(self, run: RunSpec, simulated_s: float) -> None:
         """Learn the pace of `run` from the time since its last report."""
         pending = self._pending[run.run_id]
-        now_s = self._clock_s()
+        now_s = self.clock_s()
         # A run may need longer than expected to become steady, or to answer its last requests.
         # So at least a tenth of what it has simulated is assumed to be left.
         total_virtual_s = max(simulation_cost.virtual_s(run.config), 1.1 * simulated_s)
@@ -259,27 +213,12 @@ class SweepProgress(SweepObserver):
         self._simulator.has_started = True
         self._update_estimate()
 
-    def expect(self, more: Iterable[RunSpec], instead_of: Iterable[RunSpec]) -> None:
-        """Expect other runs than before, since results have changed how many are needed."""
-        for run in more:
-            self._add_pending(run, AFTER_LATER_TRIAL)
-        for run in instead_of:
-            self._change_totals(self._pending.pop(run.run_id), -1)
-        self._update_estimate()
-
-    def expect_later(self, runs: Iterable[RunSpec]) -> None:
-        """Expect runs that a later sweep will carry out."""
-        for run in runs:
-            self._change_totals(_PendingRun.of(run), 1)
-        self._update_estimate()
-
     def finished(self, run: RunSpec, row: Run) -> None:
         """Take into account that `run` has ended, with this row of the results."""
         del self.under_way[run.run_id]
         pending = self._pending.pop(run.run_id)
         self._change_totals(pending, -1)
         self.ended += 1
-        self.runs += 1  # It is no longer expected, but still counts.
         # The time of the first run on Ray is not used, since it includes the start of the actors.
         if pending.kind.is_simulated or self._ray.has_started:
             self._corrections.add(pending.kind, pending.guessed_s, pending.wasted_s + row["wall_s"])
@@ -288,25 +227,25 @@ class SweepProgress(SweepObserver):
 
     def remaining_s(self) -> float:
         """Return the time from now to the expected end, in seconds; never below 0."""
-        return max(0.0, self._ends_at_s - self._clock_s())
+        return max(0.0, self._ends_at_s - self.clock_s())
+
+    @property
+    def summary(self) -> str:
+        """The run count and the remaining time, such as "8 runs or more, about 20 s"."""
+        runs = counted(self.runs, "run") + (" or more" if self.may_grow else "")
+        return f"{runs}, about {format_duration(self.remaining_s())}"
 
     def _backend_of(self, kind: Kind) -> _BackendState:
         return self._simulator if kind.is_simulated else self._ray
 
-    def _add_pending(self, run: RunSpec, further_trials: float) -> None:
-        pending = _PendingRun.of(run, self._peak_suite, further_trials)
-        self._pending[run.run_id] = pending
-        self._change_totals(pending, 1)
-
     def _change_totals(self, pending: _PendingRun, sign: int) -> None:
         """Add a run to the totals of what is left (sign 1), or subtract it (sign -1)."""
-        self.runs += sign * (1 + pending.runs_after)
         self._backend_of(pending.kind).pending_runs += sign
         self._left_s[pending.kind] += sign * pending.left_s
 
     def _update_estimate(self) -> None:
         left_s = self._backend_remaining_s(self._simulator) + self._backend_remaining_s(self._ray)
-        self._ends_at_s = self._clock_s() + left_s
+        self._ends_at_s = self.clock_s() + left_s
 
     def _backend_remaining_s(self, backend: _BackendState) -> float:
         """Return the time that the pending runs of a backend still take."""
@@ -321,13 +260,6 @@ class SweepProgress(SweepObserver):
             longest_s = max((factor(run.kind) * run.left_s for run in running), default=0.0)
             work_s = max(work_s / min(self._at_once, backend.pending_runs), longest_s)
         return work_s if backend.has_started else work_s + backend.start_s
-
-
-def run_s(config: RunConfig) -> float:
-    """Return the real time that a simulation takes or, on Ray, for which the clients run."""
-    if config.backend != "simulation":
-        return config.load_s * config.dilation
-    return simulation_cost.cpu_s(config)
 
 
 def format_duration(seconds: float) -> str:

@@ -11,23 +11,30 @@ The setting `peak_role` marks a run as a `TRIAL`, as `AT` the peak, or as below 
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 
 from msgspec.structs import asdict, replace
 
+from experiments.planning import margins
+from experiments.planning.simulation_cost import run_s
 from experiments.results.estimates.peaks import AT, TRIAL
 from experiments.results.rows import Run
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsError, ResultsWriter
 from experiments.results.storage.tables import OK, is_valid
-from experiments.runner.observer import SweepObserver
-from experiments.runner.progress.time_estimate import SweepProgress, run_s
+from experiments.runner.plan import Forecast, Plan
 from experiments.runner.search.peak_settings import PeakSettings, Trial
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
+
+AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
+"""How many trials are expected after the first of a search."""
+
+AFTER_LATER_TRIAL = 3.0
+"""How many trials are expected after a later one. Such a search goes on until it gains nothing."""
 
 
 class Search:
@@ -88,6 +95,15 @@ class Search:
             yield stored.get(clients) or self._settings.below(peak, peak_rps, clients)
         yield peak
 
+    def forecast(self) -> Forecast:
+        """Return the next trial, which also stands for later trials and the runs of `points`."""
+        assert self.next is not None
+        runs = self._suite.repeats * (1 + self._suite.loads_below_peak)
+        if self.next.config.backend != "simulation":  # A simulated trial is one of those runs.
+            runs += 1
+        further_trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
+        return Forecast(self.next, runs, further_trials, may_grow=True)
+
     def runs_after_trials(self) -> list[RunSpec]:
         """Return the runs of `points` that no trial has carried out already."""
         runs = [
@@ -114,25 +130,21 @@ def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
     return SuiteAtPeaks(**fields, found=tuple(points))
 
 
-class PeakPlan(SweepObserver):
-    """The searches of a suite, continued from the `rows` of the trials that have ended.
-
-    It observes a sweep. After each trial, it tells the trackers in `progress` which runs to expect
-    next.
-    """
+class PeakPlan(Plan):
+    """The searches of a suite, continued from the `rows` of the trials that have ended."""
 
     def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
-        self._suite = suite
+        self.suite = suite
         self.searches = list(_create_searches(suite))
         stored = StoredSearches(suite, rows.values())
         for search in self.searches:
             search.resume(rows, stored)
         self._under_way: dict[str, Search] = {}
-        self.progress: tuple[SweepProgress, ...] = ()
+        self.next_stage: list[Forecast] = []
+        """The runs that are known to follow the trials."""
 
-    @property
-    def expected(self) -> list[RunSpec]:
-        """The next trial of each search that has not ended."""
+    def ready(self) -> list[RunSpec]:
+        """Return the next trial of each search that has not ended."""
         return [search.next for search in self.searches if search.next is not None]
 
     def suite_at_peaks(self) -> Suite:
@@ -142,46 +154,33 @@ class PeakPlan(SweepObserver):
         """
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
-        with_faults = [point for point in self._suite.points() if point.faults]
-        return with_points(self._suite, found_points + with_faults)
+        with_faults = [point for point in self.suite.points() if point.faults]
+        return with_points(self.suite, found_points + with_faults)
 
-    def parts(self, runs: Iterable[RunSpec]) -> Iterator[Iterator[RunSpec]]:
-        """Yield the trials of the searches whose next trial is among `runs`, in parts.
+    def ask(self, backends: Collection[str]) -> RunSpec | None:
+        """Hand out the longest waiting trial, which would leave cores idle if it started last."""
+        waiting = {
+            trial: search
+            for search in self.searches
+            if (trial := search.next) and trial.run_id not in self._under_way
+            if trial.config.backend in backends
+        }
+        if not waiting:
+            return None
+        longest = max(waiting, key=lambda trial: run_s(trial.config))
+        self._under_way[longest.run_id] = waiting[longest]
+        return longest
 
-        A part ends when every unfinished search waits for the result of a trial. The caller
-        finishes the trials of a part before it takes the next part.
-        """
-        run_ids = {run.run_id for run in runs}
-        searches = [
-            search for search in self.searches if search.next and search.next.run_id in run_ids
-        ]
-        while any(search.next for search in searches):
-            yield self._start_trials(searches)
-
-    def _start_trials(self, searches: Sequence[Search]) -> Iterator[RunSpec]:
-        """Yield the trials that can start, the longest first, and mark each as under way."""
-        while True:
-            waiting = {
-                search.next: search
-                for search in searches
-                if search.next is not None and search.next.run_id not in self._under_way
-            }
-            if not waiting:
-                return
-            # A long simulation that starts last would leave other cores idle.
-            longest = max(waiting, key=lambda trial: run_s(trial.config))
-            self._under_way[longest.run_id] = waiting[longest]
-            yield longest
-
-    def finished(self, run: RunSpec, row: Run) -> None:
-        """Expect the next trial of the search that `run` belongs to, or the runs at its peak."""
+    def tell(self, run: RunSpec, row: Run) -> None:
+        """Let the search of this trial choose its next trial, or end."""
         search = self._under_way.pop(run.run_id)
         search.add(row)
-        for progress in self.progress:
-            if search.next:
-                progress.expect([search.next], instead_of=[])
-            else:
-                progress.expect_later(search.runs_after_trials())
+        if search.next is None:
+            self.next_stage += map(Forecast, search.runs_after_trials())
+
+    def forecast(self) -> list[Forecast]:
+        """Return the unfinished searches, and the runs that follow the finished ones."""
+        return [search.forecast() for search in self.searches if search.next] + self.next_stage
 
 
 _cached_settings = lru_cache(maxsize=4096)(PeakSettings)
@@ -203,22 +202,11 @@ def _create_searches(suite: Suite) -> Iterator[Search]:
         yield Search(suite, settings, asked_loads)
 
 
-def peak_plan(suite: Suite, results: ResultsWriter, *, again: bool = True) -> PeakPlan:
-    """Return the plan of a suite with `peak`, continued from its stored trials.
-
-    With `again`, a trial that has failed is repeated. Otherwise it ends its search.
-    """
-    rows = results.rows()
-    if again:
-        rows = {run_id: row for run_id, row in rows.items() if row["outcome"] == OK}
-    return PeakPlan(suite, rows)
-
-
 def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
     """Return the suite at the peaks of its stored trials. A suite without `peak` is unchanged."""
     if not suite.peak:
         return suite
-    return peak_plan(suite, results, again=False).suite_at_peaks()
+    return PeakPlan(suite, results.rows()).suite_at_peaks()
 
 
 def _repeats_a_trial(run: RunSpec) -> bool:

@@ -4,8 +4,8 @@ Instead of running all points of a suite, a search lets Optuna, a library for bl
 optimization, choose some of them: the trials. Each protocol and each case of the suite has a
 search of its own.
 
-`tune` runs the searches one after the other. In each, a `TuningPlan` chooses a few points,
-`_measure` runs them, and the plan learns from their results before it chooses the next ones.
+`TuningPlan` takes the searches in turn. Each of its stages is a round: a `_Sampler` chooses a few
+points, and learns from their results before it chooses the next ones.
 
 The runs of each trial are stored like those of any suite. So finished runs are never repeated, and
 an interrupted search resumes.
@@ -16,7 +16,6 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import product
-from pathlib import Path
 from typing import Final, NamedTuple
 
 import optuna
@@ -31,14 +30,11 @@ from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point
 from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import is_valid
-from experiments.runner.backends import backends_for
-from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.plan import Forecast, Plan, StagedPlan
 from experiments.runner.search.peak_search import with_points
-from experiments.runner.suite_run import this_command
-from experiments.runner.sweep import Backend, pending_runs, plan_of, rows_of, run_all
-from experiments.signals import with_hint
-from experiments.suite import Suite, repeats
-from experiments.suite.run_config import KINDS, Value
+from experiments.runner.suite_plan import plan_of, rows_of
+from experiments.suite import RunSpec, Suite, repeats
+from experiments.suite.run_config import KINDS, RunConfig, Value
 
 SEED = 1
 """The seed of Optuna. Given the same results and size of rounds, a search repeats its choices."""
@@ -68,6 +64,13 @@ class Search(NamedTuple):
 
     suite: Suite
     trials: list[Trial]
+    trials_max: int
+
+    @property
+    def round_size(self) -> int:
+        """The trials per round. They cannot learn from each other, so cores may be left idle."""
+        cores = available_cores() if next(self.suite.points()).backend == "simulation" else 1
+        return max(1, min(cores, self.trials_max // ROUNDS_MIN))
 
     @property
     def best(self) -> Trial | None:
@@ -78,37 +81,62 @@ class Search(NamedTuple):
         )
 
 
-def tune(
-    suite: Suite,
-    folder: Path,
-    *,
-    p99_ms: float,
-    trials: int,
-    address: str | None,
-    on_trial: Callable[[Search], None],
-) -> list[Search]:
-    """Search each protocol and case of a suite, and call `on_trial` after each trial.
-
-    Each search has at most `trials` trials, and `p99_ms` is the limit on the 99th percentile of the
-    latency. Raise InputError if the suite leaves nothing to choose, and RunFailed if no run can
-    start.
-    """
-    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms, peak=False), folder)
+def searches_of(suite: Suite, trials: int) -> list[Search]:
+    """Return a search of at most `trials` trials per protocol and case. Raise InputError."""
     if "backend" in suite.axes:
         raise InputError(f"{suite.name}: backend: must be one value, not a list")
-    searches = [Search(protocol_suite, []) for protocol_suite in _suites_to_search(suite)]
+    searches = [
+        Search(part, [], min(trials, math.prod(map(len, part.axes.values()))))
+        for part in _suites_to_search(suite)
+    ]
     if not all(search.suite.axes for search in searches):
         example = "--set 'window=[1, 10, 50]'"
         raise InputError(f"{suite.name}: has no settings to choose from; add some: {example}")
-    with (
-        with_hint(lambda: f"all finished runs are saved; resume with: {this_command()}"),
-        ResultsWriter(folder, suite) as results,
-    ):
-        for search in searches:
-            for trial in _run_trials(search.suite, results, trials, address):
-                search.trials.append(trial)
-                on_trial(search)
     return searches
+
+
+class TuningPlan(StagedPlan):
+    """Fills in the trials of some searches, and calls `on_trial` after each trial."""
+
+    def __init__(
+        self, searches: Sequence[Search], results: ResultsWriter, on_trial: Callable[[Search], None]
+    ) -> None:
+        super().__init__(searches[0].suite, self._rounds())
+        self._searches = searches
+        self._results = results
+        self._on_trial = on_trial
+        self._unchosen = [search.trials_max for search in searches]
+
+    def forecast(self) -> list[Forecast]:
+        """Return the current round. The middle of each axis stands for the unchosen trials."""
+        forecast = super().forecast()
+        for index, trials in enumerate(self._unchosen):
+            suite = self._searches[index].suite
+            middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
+            sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
+            forecast += [Forecast(sample)] * (trials * suite.repeats)
+        return forecast
+
+    def _rounds(self) -> Iterator[Plan]:
+        for index, search in enumerate(self._searches):
+            suite = search.suite
+            sampler = _Sampler(suite)
+            while size := min(search.round_size, self._unchosen[index]):
+                self._unchosen[index] -= size
+                choices = [sampler.choose() for _ in range(size)]
+                points = [_point_with(suite, settings) for settings in choices]
+                # Runs are named by the axes of their suite, which should include the protocol.
+                named = replace(suite, axes={"protocol": [points[0].protocol], **suite.axes})
+                yield plan_of(with_points(named, points), self._results)
+                for settings, point in zip(choices, self._medians(suite, points), strict=True):
+                    trial = Trial(settings, point[THROUGHPUT], point[_LATENCY], point)
+                    sampler.learn(trial)
+                    search.trials.append(trial)
+                    self._on_trial(search)
+
+    def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
+        rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
+        return summarise([list(filter(is_valid, rows.values())) for rows in rows_by_point])
 
 
 def _suites_to_search(suite: Suite) -> Iterator[Suite]:
@@ -142,47 +170,11 @@ def _with_dissemination_axes(suite: Suite) -> Suite:
     return replace(suite, axes=axes)
 
 
-def _run_trials(
-    suite: Suite, results: ResultsWriter, trials: int, address: str | None
-) -> Iterator[Trial]:
-    """Yield up to `trials` trials of a suite, in rounds that each learn from the earlier ones."""
-    plan = TuningPlan(suite)
-    any_point = next(suite.points())
-    # All points have the same backend, so any of them tells which.
-    backends_with_runs = backends_for(repeats(suite, any_point), address)
-    backend, _ = backends_with_runs[0]
-    cores = available_cores() if any_point.backend == "simulation" else 1
-    combinations = math.prod(len(values) for values in suite.axes.values())
-    trials = min(trials, combinations)
-    # The trials of one round run in parallel, and cannot learn from each other. So rounds are kept
-    # small enough that there are `ROUNDS_MIN` of them, even if that leaves cores idle.
-    round_size = max(1, min(cores, trials // ROUNDS_MIN))
-    with backend:
-        for trials_done in range(0, trials, round_size):
-            choices = [plan.choose() for _ in range(min(round_size, trials - trials_done))]
-            for trial in _measure(suite, choices, backend, results):
-                plan.learn(trial)
-                yield trial
+def _point_with(suite: Suite, settings: dict[str, Value]) -> RunConfig:
+    return next(replace(suite, base=suite.base | settings, axes={}).points())
 
 
-def _measure(
-    suite: Suite, choices: Sequence[dict[str, Value]], backend: Backend, results: ResultsWriter
-) -> Iterator[Trial]:
-    """Run the point of each choice of settings, with the repeats or the precision of the suite."""
-    points = [
-        next(replace(suite, base=suite.base | settings, axes={}).points()) for settings in choices
-    ]
-    chosen_suite = with_points(suite, points)
-    runs = pending_runs(chosen_suite, results)
-    precision_plan = plan_of(chosen_suite, results, runs) if suite.precision else None
-    run_all(chosen_suite, runs, backend=backend, results=results, plan=precision_plan)
-    rows_by_point = [rows_of(repeats(suite, point), results).values() for point in points]
-    medians = summarise([list(filter(is_valid, rows)) for rows in rows_by_point])
-    for settings, point_medians in zip(choices, medians, strict=True):
-        yield Trial(settings, point_medians[THROUGHPUT], point_medians[_LATENCY], point_medians)
-
-
-class TuningPlan:
+class _Sampler:
     """Chooses the next point of a suite, and prefers those likely to have a high throughput.
 
     It uses Optuna's ask-and-tell interface. `choose` asks the sampler for an `optuna.Trial`, which

@@ -45,15 +45,14 @@ SECOND_SEED = 1_000_000
 def points_of(suite: Suite) -> pd.DataFrame:
     """Run the points of a suite in this process; return their medians and intervals."""
     plan, rows = PrecisionPlan(suite, {}), []
-    for runs in plan.parts(plan.expected):
-        for run in runs:
-            found = simulate(run.config)
-            metrics = run_metrics(found.measured_config(run.config), found.tables)
-            verdict = {"outcome": found.outcome, "safety": found.safety}
-            row = msgspec.structs.asdict(run.config) | metrics | verdict
-            of_point = {"seed": run.config.seed - run.repeat, "precision": suite.precision}
-            rows.append(row | of_point)
-            plan.finished(run, as_run(row))
+    while run := plan.ask({"simulation"}):
+        found = simulate(run.config)
+        metrics = run_metrics(found.measured_config(run.config), found.tables)
+        verdict = {"outcome": found.outcome, "safety": found.safety}
+        row = msgspec.structs.asdict(run.config) | metrics | verdict
+        of_point = {"seed": run.config.seed - run.repeat, "precision": suite.precision}
+        rows.append(row | of_point)
+        plan.tell(run, as_run(row))
     points = medians(pd.DataFrame(rows), suite.axes, MEASURES)
     return points.sort_values([*suite.axes], ignore_index=True)
 

@@ -31,8 +31,8 @@ from experiments.results.storage import progress_file
 from experiments.results.storage.progress_file import Progress
 from experiments.results.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.results.storage.store import SUITE_FILE, ResultsWriter
-from experiments.runner.progress.time_estimate import expected_s
-from experiments.runner.sweep import pending_runs
+from experiments.runner.progress.time_estimate import still_progress
+from experiments.runner.suite_plan import first_stage
 from experiments.suite import load_suite, shipped_suites
 from tests.dashboards.app.test_access import PUBLIC
 from tests.support.page_content import links, texts
@@ -154,7 +154,7 @@ def test_the_expected_duration_is_the_one_that_the_command_announces(
 ) -> None:
     suite = load_suite(name)
     with ResultsWriter(tmp_path, suite) as writer:
-        announced_s = expected_s(pending_runs(suite, writer), suite=suite)
+        announced_s = still_progress(first_stage(suite, writer).forecast()).remaining_s()
     assert tasks.expected_s(tasks.task_named(name)) == pytest.approx(announced_s)
 
 
@@ -278,6 +278,13 @@ def test_results_are_preliminary_until_their_command_has_finished(
     assert "Preliminary" in page_text(results, path)
     progress_file.mark_finished(folder)
     assert "Preliminary" not in page_text(results, path)
+
+
+def test_a_stopped_tuning_is_not_resumed_as_a_full_sweep(results: ResultIndex) -> None:
+    store_stopped(results, "intro", "repeats=2")
+    assert "Resume" in texts(live.status(results, [], "intro"))
+    store_stopped(results, "intro", "repeats=2", "p99_ms_max=20")
+    assert "Resume" not in texts(live.status(results, [], "intro"))
 
 
 def test_the_paper_does_not_suggest_the_reproduction_that_is_running(results: ResultIndex) -> None:

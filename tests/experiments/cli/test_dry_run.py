@@ -5,16 +5,21 @@ from pathlib import Path
 import pytest
 
 from experiments.cli import run
+from experiments.errors import InputError
+from experiments.results.storage.store import ResultsWriter
 from experiments.runner.progress import time_estimate
 from experiments.runner.progress.time_estimate import expected_s
+from experiments.runner.suite_plan import plan_of
+from experiments.runner.sweep import drive
 from experiments.suite import expand, load_suite
 from experiments.suite.overrides import from_texts
+from tests.support.fake_backend import FakeBackend
 
 SMALL = ["backend=simulation", "protocol=jpaxos", "warmup_s=0.1", "duration_s=0.2"]
 
 
 def printed(capsys: pytest.CaptureFixture[str], out: Path, *settings: str) -> list[list[str]]:
-    assert run.dry_run("intro", from_texts(settings), out=out, parallel=None) == 0
+    assert run.dry_run("intro", from_texts(settings), out=out, address=None, parallel=None) == 0
     return [line.split() for line in capsys.readouterr().out.splitlines() if line.strip()]
 
 
@@ -39,6 +44,50 @@ def test_finished_runs_are_not_counted(tmp_path: Path, capsys: pytest.CaptureFix
     overrides = from_texts([*SMALL, "clients=1"])
     run.run("intro", overrides, out=tmp_path, address=None, parallel=None, report=False)
     assert printed(capsys, tmp_path, *SMALL, "clients=1..4")[-1][1] == "3"
+
+
+def finish(folder: Path, *settings: str) -> None:
+    suite = load_suite("intro", settings)
+    with ResultsWriter(folder, suite) as results, FakeBackend() as backend:
+        drive(plan_of(suite, results), lambda runs: (backend, runs), results)
+
+
+@pytest.mark.parametrize("kind", ["precision=5", "peak=true"])
+@pytest.mark.sampled(every=2)
+def test_a_finished_open_ended_suite_has_nothing_to_do(
+    kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    finish(tmp_path, *SMALL, "clients=1", kind)
+    before = {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
+    assert printed(capsys, tmp_path, *SMALL, "clients=1", kind)[-1][-1] == "finished"
+    assert {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")} == before
+
+
+def test_a_damaged_run_is_counted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    finish(tmp_path, *SMALL, "clients=1")
+    next((tmp_path / "latency").iterdir()).unlink()
+    assert printed(capsys, tmp_path, *SMALL, "clients=1")[-1][1] == "1"
+
+
+def test_it_refuses_what_the_real_command_refuses(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    finish(tmp_path / "taken", *SMALL, "clients=1", "name=other")
+    with pytest.raises(InputError, match="suite other"):
+        printed(capsys, tmp_path / "taken", *SMALL)
+    with pytest.raises(InputError, match="holds taken"):
+        printed(capsys, tmp_path, *SMALL)
+    with pytest.raises(InputError, match="--address"):
+        printed(capsys, tmp_path / "new", "backend=ray", "faults=0.1 kill node leader")
+
+
+def test_a_narrow_terminal_truncates_no_name_or_value(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    wide = "dissemination_batch_bytes_max=[1MiB,2MiB]", "dissemination_batch_delay_ms=[1,2]"
+    lines = printed(capsys, tmp_path, "protocol=spaxos", "clients=4", *wide)
+    assert sum("dissemination_batch_bytes_max=1,048,576" in line for line in lines) == 2
 
 
 def test_a_slower_machine_expects_simulations_to_take_longer(

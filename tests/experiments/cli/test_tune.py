@@ -3,6 +3,7 @@
 import math
 from collections.abc import Sequence
 from pathlib import Path
+from queue import SimpleQueue
 
 import pytest
 from msgspec.structs import replace
@@ -10,12 +11,14 @@ from typer.testing import CliRunner, Result
 
 import paxoscope
 from experiments.cli.app import app
-from experiments.results.storage import store
+from experiments.results.storage import progress_file, store
 from experiments.results.storage.tables import RunResult
 from experiments.runner.search import tuning as search
+from experiments.runner.suite_run import Command
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
+from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend, measured
 
 pytestmark = pytest.mark.slow
@@ -55,7 +58,7 @@ class Tuning:
         self.backends: list[FakeBackend] = []
 
     def backends_for(
-        self, runs: Sequence[RunSpec], _address: str | None
+        self, runs: Sequence[RunSpec], *_: object
     ) -> list[tuple[Backend, Sequence[RunSpec]]]:
         self.backends.append(FakeBackend(_behave))
         return [(self.backends[-1], runs)]
@@ -68,7 +71,7 @@ class Tuning:
 @pytest.fixture
 def tuning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tuning:
     tuning = Tuning(tmp_path)
-    monkeypatch.setattr("experiments.runner.search.tuning.backends_for", tuning.backends_for)
+    monkeypatch.setattr("experiments.runner.backends.backends_for", tuning.backends_for)
     return tuning
 
 
@@ -153,6 +156,27 @@ def test_settings_without_any_replies_cause_no_error(
     assert "tried" in result.output
 
 
+@pytest.mark.usefixtures("no_report")
+def test_the_progress_file_counts_the_trials_of_all_searches(
+    tuning: Tuning, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    written: SimpleQueue[progress_file.Progress] = SimpleQueue()
+    seen = []
+
+    def wait_until_shown(config: RunConfig) -> RunResult:
+        while not ((now := written.get(timeout=60)).run and now.run.config == config):
+            pass
+        seen.append((now.ended, now.runs, config.protocol in now.run.name))
+        return measured(config)
+
+    monkeypatch.setattr(progress_file, "write", lambda _, progress: written.put(progress))
+    monkeypatch.setattr("experiments.runner.progress.monitor.POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(f"{__name__}._behave", wait_until_shown)
+    tuning.run("--p99-ms", "10", "--trials", "2")
+    assert seen == [(ended, 4, True) for ended in range(4)]
+    assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
+
+
 def test_a_suite_with_several_backends_is_refused(tuning: Tuning) -> None:
     result = tuning.run(
         "--p99-ms", "10", "--set", "backend=[ray, simulation]", "--set", "network_delay_ms=1"
@@ -174,7 +198,13 @@ def test_the_best_rate_is_the_highest_that_overloads_nothing(tmp_path: Path) -> 
     load = {"request_bytes": 1000, "clients": 200, "warmup_s": 0.5, "duration_s": 2}
     rates = {"arrival_rate_rps": [100, 300, 500, 580, 650, 700, 900, 2000]}
     suite = parse({"name": "rates", "base": hosts | load, "axes": rates})
-    (found,) = search.tune(suite, tmp_path, p99_ms=1000, trials=8, address=None, on_trial=id)
+    suite = replace(suite, p99_ms_max=1000.0)
+    (found,) = search.searches_of(suite, trials=8)
+    with (
+        Command("rates", tmp_path, Terminal()) as command,
+        store.ResultsWriter(tmp_path, suite) as writer,
+    ):
+        command.drive(search.TuningPlan([found], writer, on_trial=id), writer)
     assert len({each.settings["arrival_rate_rps"] for each in found.trials}) == 8
     assert found.best.settings == {"arrival_rate_rps": 580}
     results = paxoscope.load(tmp_path)

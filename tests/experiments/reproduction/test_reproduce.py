@@ -20,6 +20,7 @@ from experiments.results.storage.reproduction_files import read_scores
 from experiments.results.storage.store import ResultsWriter
 from experiments.results.storage.tables import RunResult
 from experiments.runner import backends
+from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
 from experiments.runner.sweep import pending_runs
@@ -130,7 +131,7 @@ def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path:
     with ResultsWriter(tmp_path, suite) as results:
         runs = pending_runs(suite, results)
     assert {run.config.peak_role for run in runs} == {TRIAL, ""}
-    assert expected_s(runs, suite=suite) > expected_s(runs)
+    assert expected_total_s([suite]) > expected_s(runs)
 
 
 def test_the_command_is_saved_next_to_the_report(reproduced: Stage) -> None:

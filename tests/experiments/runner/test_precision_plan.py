@@ -185,11 +185,10 @@ def test_a_point_whose_runs_all_fail_is_given_up_and_tried_again_by_the_next_swe
 
 def test_runs_that_are_under_way_count_when_a_point_is_given_up() -> None:
     plan = PrecisionPlan(replace(SUITE, axes={}), {})
-    part = next(plan.parts(plan.expected))
-    first, second = next(part), next(part)
+    first, second = plan.ask({"ray"}), plan.ask({"ray"})
     for run, left in ((first, 1), (second, 1)):
-        plan.finished(run, {"outcome": "failed: no quorum", "safety": ""})
-        assert len(plan.expected) == left
+        plan.tell(run, {"outcome": "failed: no quorum", "safety": ""})
+        assert len(plan.ready()) == left
 
 
 def test_a_point_with_too_few_valid_runs_says_so(sweeps: Sweeps) -> None:

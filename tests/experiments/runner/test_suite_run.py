@@ -112,8 +112,8 @@ def test_one_file_has_the_progress_of_the_whole_command(
     monkeypatch.setattr(progress_file, "write", keep)
     monkeypatch.setattr(monitor, "POLL_INTERVAL_S", 0.01)
     # The clock of the estimate stands still, or the short time of fake runs would be used up.
-    writer = partial(monitor.ProgressWriter, clock_s=lambda: 0.0)
-    monkeypatch.setattr(suite_run, "ProgressWriter", writer)
+    state = partial(suite_run.CommandProgress, clock_s=lambda: 0.0)
+    monkeypatch.setattr(suite_run, "CommandProgress", state)
     reader = Reader(written)
     run_all(tmp_path, FIRST, SECOND, observers=[reader])
     assert {(folder, each.title, each.runs) for folder, each in reader.seen} == {
@@ -168,8 +168,16 @@ def test_a_changed_file_of_the_user_gets_new_workers() -> None:
     run = expand(FIRST)[0]
     changed = run._replace(config=replace(run.config, own_files="other"))
     opened, first, second = OpenBackends(), FakeBackend(), FakeBackend()
-    with opened.use(first, [run]):
+    opened.use(first, [run])
+    assert opened.use(second, [changed]) is second
+    assert not first.is_open
+
+
+def test_a_cluster_has_one_open_backend_at_a_time() -> None:
+    class OtherBackend(FakeBackend):
         pass
-    with opened.use(second, [changed]) as backend:
-        assert backend is second
-        assert not first.is_open
+
+    opened, first, runs = OpenBackends(is_exclusive=True), FakeBackend(), expand(FIRST)
+    assert opened.use(first, runs) is opened.use(FakeBackend(), runs)
+    assert opened.use(OtherBackend(), runs).is_open
+    assert not first.is_open

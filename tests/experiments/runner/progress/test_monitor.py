@@ -25,6 +25,7 @@ from experiments.runner.progress.monitor import (
     samples,
 )
 from experiments.suite import RunSpec, Suite, expand
+from tests.support.progress_views import Broadcast, progress_of
 
 SUITE = Suite(name="small", axes={"protocol": ["jpaxos", "spaxos"]})
 RUNS = expand(SUITE)
@@ -45,6 +46,13 @@ def update(
     time_s: float, latencies_s: list[float], hosts: Mapping[int, Mapping[str, float]] | None = None
 ) -> TelemetryUpdate:
     return TelemetryUpdate(time_s, 1000.0, counted(latencies_s), hosts or {0: HOST})
+
+
+def monitored(folder: Path, suite: Suite) -> tuple[ProgressWriter, Broadcast]:
+    """Return a monitor, and an observer that passes events to it and to its state."""
+    state = progress_of(suite, expand(suite))
+    monitor = ProgressWriter(folder, suite.name, state)
+    return monitor, Broadcast(monitor, state)
 
 
 class Watched:
@@ -80,18 +88,19 @@ def watched(monkeypatch: pytest.MonkeyPatch) -> Watched:
 
 
 def test_the_progress_file_exists_only_while_a_sweep_runs(tmp_path: Path, watched: Watched) -> None:
-    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
         first = watched.wait_for(lambda progress: progress.run is None)
         watched.wait_for(lambda progress: progress.updated_at_s > first.updated_at_s)
-        monitor.started(RUNS[0])
+        sweep.started(RUNS[0])
         now = watched.wait_for(lambda progress: progress.run is not None)
         assert now.run is not None
         assert (now.runs, now.ended, now.run.run_id) == (2, 0, RUNS[0].run_id)
         assert now.run.name == f"protocol={RUNS[0].config.protocol}"
-        monitor.finished(RUNS[0], ROW)
+        sweep.finished(RUNS[0], ROW)
         assert watched.wait_for(lambda progress: progress.ended == 1).failed == 0
-        monitor.started(RUNS[1])
-        monitor.finished(RUNS[1], ROW | {"outcome": "no quorum"})
+        sweep.started(RUNS[1])
+        sweep.finished(RUNS[1], ROW | {"outcome": "no quorum"})
         assert watched.wait_for(lambda progress: progress.ended == 2).failed == 1
     assert not list(tmp_path.iterdir())
 
@@ -101,13 +110,14 @@ def test_the_first_of_several_current_runs_is_shown_and_others_are_counted(
 ) -> None:
     suite = Suite(name="small", repeats=2, axes={"protocol": ["jpaxos", "spaxos"]})
     runs = expand(suite)
-    with ProgressWriter(tmp_path, suite, runs) as monitor:
+    monitor, sweep = monitored(tmp_path, suite)
+    with monitor:
         for run in runs[:3]:
-            monitor.started(run)
+            sweep.started(run)
         all_three = watched.wait_for(lambda progress: progress.other_running == 2)
-        monitor.finished(runs[1], ROW)
+        sweep.finished(runs[1], ROW)
         without_another = watched.wait_for(lambda progress: progress.other_running == 1)
-        monitor.finished(runs[0], ROW)
+        sweep.finished(runs[0], ROW)
         alone = watched.wait_for(lambda progress: progress.other_running == 0)
     shown = [each.run.run_id for each in (all_three, without_another, alone) if each.run]
     assert shown == [runs[0].run_id, runs[0].run_id, runs[2].run_id]
@@ -116,8 +126,9 @@ def test_the_first_of_several_current_runs_is_shown_and_others_are_counted(
 def test_each_sample_has_the_latencies_since_the_previous_one(
     tmp_path: Path, watched: Watched
 ) -> None:
-    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
-        monitor.started(RUNS[0])
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
+        sweep.started(RUNS[0])
         found = []
         for number, latencies_s in enumerate(([1e-3], [1e-3, 1.0], [1e-3, 1.0]), start=1):
             watched.latest = update(number, latencies_s)
@@ -142,13 +153,13 @@ def test_each_sample_has_the_latencies_since_the_previous_one(
 def test_a_run_keeps_its_latest_samples_and_none_of_earlier_runs(
     tmp_path: Path, watched: Watched
 ) -> None:
-    monitor = ProgressWriter(tmp_path, SUITE, RUNS)
-    monitor.started(RUNS[0])
+    monitor, sweep = monitored(tmp_path, SUITE)
+    sweep.started(RUNS[0])
     for second in range(1, MAX_SAMPLES + 6):
         watched.latest = update(second, [])
         monitor._take_sample(RUNS[0])
     full = monitor._progress(RUNS[:1]).run
-    monitor.started(RUNS[1])
+    sweep.started(RUNS[1])
     empty = monitor._progress(RUNS[1:]).run
     assert full is not None
     assert [moment.time_s for moment in full.moments] == [6.0 + each for each in range(MAX_SAMPLES)]
@@ -159,8 +170,8 @@ def test_a_run_keeps_its_latest_samples_and_none_of_earlier_runs(
 def test_a_sample_does_not_count_for_a_run_that_starts_meanwhile(
     tmp_path: Path, watched: Watched, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monitor = ProgressWriter(tmp_path, SUITE, RUNS)
-    next_run = Thread(target=monitor.started, args=(RUNS[1],))
+    monitor, sweep = monitored(tmp_path, SUITE)
+    next_run = Thread(target=sweep.started, args=(RUNS[1],))
 
     def latest(*_: object, models_cpu: bool) -> TelemetryUpdate | None:
         if next_run.ident is not None:
@@ -170,7 +181,7 @@ def test_a_sample_does_not_count_for_a_run_that_starts_meanwhile(
         return update(9.0, [])
 
     monkeypatch.setattr(LiveMetrics, "latest", latest)
-    monitor.started(RUNS[0])
+    sweep.started(RUNS[0])
     with monitor:
         shown = watched.wait_for(lambda progress: progress.other_running == 1)
     assert shown.run is not None
@@ -180,8 +191,9 @@ def test_a_sample_does_not_count_for_a_run_that_starts_meanwhile(
 def test_only_the_latest_events_are_shown(tmp_path: Path, watched: Watched) -> None:
     """Repeated view changes can cause very many events."""
     events = [(float(second), "view", "host-1", "") for second in range(2 * EVENTS_MAX)]
-    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
-        monitor.started(RUNS[0])
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
+        sweep.started(RUNS[0])
         monitor.telemetry.events = events
         run = watched.wait_for(lambda progress: bool(progress.run and progress.run.events)).run
     assert run is not None
@@ -199,10 +211,11 @@ def test_a_sweep_continues_while_its_folder_cannot_be_written(
         tried.set()
         raise OSError(28, "No space left on device")
 
-    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
         monkeypatch.setattr(progress_file, "write", refuse)
         assert tried.wait(TIMEOUT_S)
-        monitor.started(RUNS[0])
+        sweep.started(RUNS[0])
         monkeypatch.setattr(progress_file, "write", write)
         watched.wait_for(lambda progress: progress.run is not None)
     assert not list(tmp_path.iterdir())
@@ -294,7 +307,7 @@ def test_metrics_are_labelled_with_their_run(
             recorded[self._name, frozenset(tags.items())] = value
 
     monkeypatch.setattr(ray.util.metrics, "Gauge", Gauge)
-    monitor = ProgressWriter(tmp_path, SUITE, RUNS)
+    monitor, _ = monitored(tmp_path, SUITE)
     for run in RUNS:
         monitor._export(run, update(1.5, [1e-3], {0: HOST | REPLICA}))
     of_runs = {tuple(dict(labels)[label] for label in RUN_LABELS) for _, labels in recorded}
@@ -315,11 +328,12 @@ def test_the_previous_run_is_kept_until_the_current_one_has_lines(
         watched.latest = None
         return seen
 
-    with ProgressWriter(tmp_path, SUITE, RUNS) as monitor:
-        monitor.started(RUNS[0])
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
+        sweep.started(RUNS[0])
         first = sample_twice(RUNS[0])
-        monitor.finished(RUNS[0], ROW)
-        monitor.started(RUNS[1])
+        sweep.finished(RUNS[0], ROW)
+        sweep.started(RUNS[1])
         starting = watched.wait_for(lambda now: bool(now.run and not now.run.moments))
         second = sample_twice(RUNS[1])
     assert starting.previous_run == first.run
@@ -328,13 +342,14 @@ def test_the_previous_run_is_kept_until_the_current_one_has_lines(
 
 def test_a_repeated_run_has_its_reason(tmp_path: Path, watched: Watched) -> None:
     suite = Suite(name="small", repeats=1, precision=5.0)
-    first, second, *_ = runs = expand(suite)
-    with ProgressWriter(tmp_path, suite, runs) as monitor:
-        monitor.started(first)
+    first, second, *_ = expand(suite)
+    monitor, sweep = monitored(tmp_path, suite)
+    with monitor:
+        sweep.started(first)
         watched.wait_for(lambda now: bool(now.run and not now.run.repeat_reason))
         monitor.repeated(first, "too slow")
-        monitor.started(first)
+        sweep.started(first)
         watched.wait_for(lambda now: bool(now.run and now.run.repeat_reason == "too slow"))
-        monitor.finished(first, ROW)
-        monitor.started(second)
+        sweep.finished(first, ROW)
+        sweep.started(second)
         watched.wait_for(lambda now: bool(now.run and "5%" in now.run.repeat_reason))

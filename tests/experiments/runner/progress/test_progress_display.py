@@ -1,6 +1,8 @@
 import io
 import math
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from rich.table import Table
 
@@ -10,9 +12,11 @@ from experiments.results.measures import WAITS
 from experiments.results.storage.store import Row
 from experiments.results.storage.tables import OK
 from experiments.runner.progress.progress_display import ProgressDisplay
+from experiments.runner.progress.state import CommandProgress
 from experiments.suite import Suite, describe_run, expand
 from experiments.terminal import Terminal
 from tests.dashboards.result_set import failed, runs_of
+from tests.support.progress_views import Broadcast, progress_of
 
 SUITE = Suite(
     name="s",
@@ -36,6 +40,12 @@ def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) ->
     return dict.fromkeys(measures, 1.5) | verdicts | limit | {"throughput_rps": throughput_rps}
 
 
+@contextmanager
+def _displayed(console: Terminal, state: CommandProgress) -> Iterator[Broadcast]:
+    with ProgressDisplay(console, "s", state) as display:
+        yield Broadcast(state, display)
+
+
 def _rendered(table: Table, width: int = 80) -> str:
     console = Terminal(file=io.StringIO(), width=width)
     console.print(table)
@@ -46,7 +56,7 @@ def _rendered(table: Table, width: int = 80) -> str:
 def test_hosts_without_a_modelled_cpu_show_no_number_for_it() -> None:
     row = _row() | {"cpu_us_per_request": math.nan}
     console = Terminal(file=io.StringIO(), width=160)
-    with ProgressDisplay(console, SUITE, RUNS) as display:
+    with _displayed(console, progress_of(SUITE, RUNS)) as display:
         display.started(RUNS[0])
         display.finished(RUNS[0], row)
     assert isinstance(console.file, io.StringIO)
@@ -69,7 +79,7 @@ def test_each_warning_has_its_reason_the_number_of_runs_and_advice() -> None:
 def test_a_terminal_shows_the_progress_and_the_remaining_time() -> None:
     screen = io.StringIO()
     console = Terminal(file=screen, force_terminal=True, width=160)
-    with ProgressDisplay(console, SUITE, RUNS) as display:
+    with _displayed(console, progress_of(SUITE, RUNS)) as display:
         display.started(RUNS[0])
         display.finished(RUNS[0], _row())
         display.started(RUNS[1])
@@ -81,7 +91,7 @@ def test_a_terminal_shows_the_progress_and_the_remaining_time() -> None:
 def test_piped_output_corrects_an_announced_time_that_proves_wrong() -> None:
     suite = Suite(name="s", base={"backend": "simulation", "network_delay_ms": 1, "duration_s": 8})
     (run,), pipe, now_s = expand(suite), io.StringIO(), 0.0
-    with ProgressDisplay(Terminal(file=pipe), suite, [run], clock_s=lambda: now_s) as display:
+    with _displayed(Terminal(file=pipe), progress_of(suite, [run], lambda: now_s)) as display:
         display.started(run)
         for now_s in (10.0, 20.0, 30.0, 40.0):  # A simulated second takes 100 s.
             display.advanced(run, now_s / 100)
@@ -92,7 +102,7 @@ def test_piped_output_corrects_an_announced_time_that_proves_wrong() -> None:
 def test_the_first_of_several_current_runs_is_named_and_others_are_counted() -> None:
     screen = io.StringIO()
     console = Terminal(file=screen, force_terminal=True, width=160)
-    with ProgressDisplay(console, SUITE, RUNS) as display:
+    with _displayed(console, progress_of(SUITE, RUNS)) as display:
         for run in RUNS[:3]:
             display.started(run)
         display.finished(RUNS[1], _row())
@@ -104,7 +114,7 @@ def test_the_first_of_several_current_runs_is_named_and_others_are_counted() -> 
 def test_an_unsafe_run_is_red_on_a_terminal() -> None:
     screen = io.StringIO()
     console = Terminal(file=screen, force_terminal=True, color_system="standard", width=160)
-    with ProgressDisplay(console, SUITE, RUNS) as display:
+    with _displayed(console, progress_of(SUITE, RUNS)) as display:
         display.started(RUNS[0])
         display.finished(RUNS[0], _row(safety="executed twice"))
     line = next(line for line in screen.getvalue().splitlines() if "unsafe" in line)

@@ -3,6 +3,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from experiments.runner.plan import Forecast
 from experiments.runner.progress import time_estimate
 from experiments.runner.progress.time_estimate import (
     OVERHEAD_S,
@@ -13,7 +14,7 @@ from experiments.runner.progress.time_estimate import (
     expected_s,
     format_duration,
 )
-from experiments.suite import RunSpec, Suite
+from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
 CONFIG = RunConfig(warmup_s=1.0, duration_s=8.0, cooldown_s=1.0)
@@ -36,13 +37,21 @@ class Clock:
         return self.now_s
 
 
+def tracking(
+    runs: list[RunSpec], clock: Clock, corrections: Corrections | None = None
+) -> SweepProgress:
+    progress = SweepProgress(clock, corrections=corrections)
+    progress.expect(map(Forecast, runs))
+    return progress
+
+
 def test_an_estimate_begins_with_the_usual_overhead() -> None:
     assert expected_s(RUNS) == RAY_START_S + 3 * (10 + OVERHEAD_S)
-    assert SweepProgress(RUNS, Clock()).remaining_s() == expected_s(RUNS)
+    assert tracking(RUNS, Clock()).remaining_s() == expected_s(RUNS)
 
 
 def test_an_estimate_uses_the_overhead_of_runs_that_found_their_actors_started() -> None:
-    countdown = SweepProgress(RUNS, Clock())
+    countdown = tracking(RUNS, Clock())
     countdown.started(RUNS[0])
     countdown.finished(RUNS[0], {"wall_s": 16})
     assert countdown.remaining_s() == 2 * (10 + OVERHEAD_S)
@@ -56,7 +65,7 @@ def test_runs_on_ray_that_end_early_or_are_repeated_correct_the_estimate(
     wasted_s: float, wall_s: float
 ) -> None:
     clock = Clock()
-    countdown = SweepProgress(RUNS, clock)
+    countdown = tracking(RUNS, clock)
     for run in RUNS[:2]:
         countdown.started(run)
         clock.now_s += wasted_s
@@ -66,16 +75,16 @@ def test_runs_on_ray_that_end_early_or_are_repeated_correct_the_estimate(
 
 
 def test_an_estimate_follows_when_more_or_fewer_runs_are_needed() -> None:
-    countdown = SweepProgress(RUNS[:2], Clock())
-    countdown.expect(RUNS[2:], instead_of=[])
+    countdown = tracking(RUNS[:2], Clock())
+    countdown.expect(map(Forecast, RUNS))
     assert (countdown.runs, countdown.remaining_s()) == (3, expected_s(RUNS))
-    countdown.expect([], instead_of=RUNS[1:])
+    countdown.expect([Forecast(RUNS[0])])
     assert (countdown.runs, countdown.remaining_s()) == (1, expected_s(RUNS[:1]))
 
 
 def test_an_estimate_counts_down_during_a_run_and_stops_at_zero() -> None:
     clock = Clock()
-    countdown = SweepProgress(RUNS[:1], clock)
+    countdown = tracking(RUNS[:1], clock)
     clock.now_s += 5
     assert countdown.remaining_s() == 5 + RAY_START_S + OVERHEAD_S
     clock.now_s += 100
@@ -99,7 +108,7 @@ def simulated(count: int) -> list[RunSpec]:
 
 def test_simulated_runs_are_expected_to_stay_as_parallel_as_before() -> None:
     clock, runs = Clock(), simulated(10)
-    countdown = SweepProgress(runs, clock)
+    countdown = tracking(runs, clock)
     for run in runs[:4]:
         countdown.started(run)
     for run in runs[:2]:
@@ -109,7 +118,7 @@ def test_simulated_runs_are_expected_to_stay_as_parallel_as_before() -> None:
 
 def test_runs_on_ray_are_estimated_apart_from_simulated_runs() -> None:
     clock, runs = Clock(), simulated(4)
-    countdown = SweepProgress([*runs, *RUNS], clock)
+    countdown = tracking([*runs, *RUNS], clock)
     for run in runs[:2]:
         countdown.started(run)
     countdown.finished(runs[0], {"wall_s": 2})
@@ -125,7 +134,7 @@ def test_simulated_runs_are_expected_to_use_all_cores() -> None:
 
 def test_the_estimate_uses_the_number_of_current_simulated_runs() -> None:
     runs = simulated(10)
-    countdown = SweepProgress(runs, Clock())
+    countdown = tracking(runs, Clock())
     alone_s = countdown.remaining_s()
     for run in runs[:5]:
         countdown.started(run)
@@ -152,7 +161,7 @@ def test_finished_runs_correct_the_estimate_of_longer_ones() -> None:
     """If a short run took three times as long as expected, a long one will."""
     (short, long) = simulated(2)
     long = long._replace(config=msgspec.structs.replace(long.config, duration_s=1000.0))
-    both, countdown = expected_s([short, long], 1), SweepProgress([short, long], Clock())
+    both, countdown = expected_s([short, long], 1), tracking([short, long], Clock())
     short_s = expected_s([short], 1) - START_S
     countdown.started(short)
     countdown.finished(short, {"wall_s": 3 * short_s})
@@ -170,7 +179,7 @@ def simulate_at(pace: float, run: RunSpec, countdown: SweepProgress, clock: Cloc
 @pytest.mark.parametrize("pace", [0.01, 1, 50])
 def test_a_tenth_of_the_first_run_shows_the_time_of_all_like_it(pace: float) -> None:
     clock, runs = Clock(), simulated(3)
-    countdown = SweepProgress(runs, clock)
+    countdown = tracking(runs, clock)
     simulate_at(pace, runs[0], countdown, clock)
     assert countdown.remaining_s() == pytest.approx((9 + 2 * 10) * pace, rel=0.01)
 
@@ -178,7 +187,7 @@ def test_a_tenth_of_the_first_run_shows_the_time_of_all_like_it(pace: float) -> 
 def test_each_protocol_is_corrected_by_its_own_runs() -> None:
     clock, (fast, other) = Clock(), simulated(2)
     slow = other._replace(config=msgspec.structs.replace(other.config, protocol="spaxos"))
-    countdown = SweepProgress([fast, slow], clock)
+    countdown = tracking([fast, slow], clock)
     simulate_at(1, fast, countdown, clock)
     simulate_at(20, slow, countdown, clock)
     assert countdown.remaining_s() == pytest.approx(9 * 20, rel=0.01), "they run side by side"
@@ -186,20 +195,23 @@ def test_each_protocol_is_corrected_by_its_own_runs() -> None:
 
 def test_a_later_sweep_begins_with_what_an_earlier_one_has_learned() -> None:
     clock, runs, corrections = Clock(), simulated(2), Corrections()
-    simulate_at(20, runs[0], SweepProgress(runs[:1], clock, corrections=corrections), clock)
-    later = SweepProgress(runs[1:], clock, corrections=corrections)
+    simulate_at(20, runs[0], tracking(runs[:1], clock, corrections=corrections), clock)
+    later = tracking(runs[1:], clock, corrections=corrections)
     assert later.remaining_s() == pytest.approx(START_S + 10 * 20, rel=0.01)
 
 
-def test_a_trial_stands_for_the_rest_of_its_search_and_the_runs_at_the_peak() -> None:
-    (run,) = simulated(1)
-    trial = run._replace(config=msgspec.structs.replace(run.config, peak_role="trial"))
-    few, many = (
-        SweepProgress([trial], Clock(), suite=Suite(name="s", loads_below_peak=loads)).remaining_s()
-        for loads in (0, 4)
-    )
-    assert few > expected_s([run], 1)
-    assert many - few == pytest.approx(4 * (expected_s([run], 1) - START_S))
+def test_likely_runs_add_to_the_time_but_not_to_the_count() -> None:
+    countdown = tracking([], Clock())
+    countdown.expect([Forecast(RUNS[0], runs=2, likely_runs=1.0)])
+    assert (countdown.runs, countdown.remaining_s()) == (2, expected_s(RUNS))
+
+
+def test_a_new_forecast_keeps_the_progress_of_an_active_run() -> None:
+    clock, runs = Clock(), simulated(1)
+    countdown = tracking(runs, clock)
+    simulate_at(20, runs[0], countdown, clock)
+    countdown.expect(map(Forecast, runs))
+    assert countdown.remaining_s() == pytest.approx(9 * 20, rel=0.01)
 
 
 def test_an_update_takes_as_long_with_many_runs_as_with_few(
@@ -216,7 +228,7 @@ def test_an_update_takes_as_long_with_many_runs_as_with_few(
 
     monkeypatch.setattr(time_estimate, "run_s", count)
     runs = simulated(500)
-    countdown = SweepProgress(runs)
+    countdown = tracking(runs, Clock())
     for run in runs:
         countdown.started(run)
         countdown.finished(run, {"wall_s": 1.0})

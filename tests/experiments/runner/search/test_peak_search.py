@@ -104,10 +104,10 @@ def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
     suite = parse({"name": "narrow", "peak": True, "base": base})
     plan, rows = PeakPlan(suite, {}), {}
     for _ in range(2):
-        (trial,) = plan.expected
+        (trial,) = plan.ready()
         rows[trial.run_id] = benchmark.measure(suite, trial)
         plan.searches[0].add(rows[trial.run_id])
-        assert PeakPlan(suite, rows).expected == plan.expected
+        assert PeakPlan(suite, rows).ready() == plan.ready()
     assert len(rows) == 2
 
 
@@ -256,5 +256,5 @@ def test_without_batching_the_window_covers_the_requests_of_a_round_trip() -> No
     """With 3 hosts, the leader sends 6,200 requests/s twice, and a round trip takes 0.2 s."""
     hosts = {"profile": "ethernet-100mbit", "network_delay_ms": 100, "request_bytes": 1000}
     base = {"backend": "simulation", "protocol": "multipaxos", **hosts}
-    (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), {}).expected
+    (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), {}).ready()
     assert first.config.window > 6200 * 0.2

@@ -29,10 +29,10 @@ def ids(runs: list[RunSpec]) -> set[str]:
 def stored() -> dict[str, Run]:
     """Return the rows of a finished search. Only its trial is simulated."""
     plan = PeakPlan(suite_with(), {})
-    (trial,) = plan.expected
+    (trial,) = plan.ready()
     found = row(trial.config)
     plan.searches[0].add(found)
-    assert not plan.expected
+    assert not plan.ready()
     rows = {trial.run_id: found}
     for run in expand(plan.suite_at_peaks()):
         settings = {key: getattr(run.config, key) for key in run.config.__struct_fields__}
@@ -46,7 +46,7 @@ def other_margins(stored: dict[str, Run], monkeypatch: pytest.MonkeyPatch) -> It
     monkeypatch.setattr(margins, "MEASURED_LATENCIES", 300)
     monkeypatch.setattr(margins, "SERVICE_TIME_FACTOR", 1)
     peak_search._cached_settings.cache_clear()
-    assert not ids(PeakPlan(suite_with(), {}).expected) & stored.keys()
+    assert not ids(PeakPlan(suite_with(), {}).ready()) & stored.keys()
     yield
     peak_search._cached_settings.cache_clear()
 
@@ -54,7 +54,7 @@ def other_margins(stored: dict[str, Run], monkeypatch: pytest.MonkeyPatch) -> It
 @pytest.mark.usefixtures("other_margins")
 def test_another_planner_keeps_the_trials_and_the_lower_loads(stored: dict[str, Run]) -> None:
     plan = PeakPlan(suite_with(), stored)
-    assert not plan.expected
+    assert not plan.ready()
     runs = ids(expand(plan.suite_at_peaks()))
     assert len(runs) == 4
     assert runs <= stored.keys()

@@ -1,0 +1,109 @@
+"""Builds the plan of a suite from its stored runs, so that finished runs are not repeated."""
+
+import logging
+from collections.abc import Iterable, Iterator, Sequence
+
+from actors.systems import registry
+from experiments.results.rows import Run
+from experiments.results.storage.store import ResultsWriter, StoredRuns
+from experiments.results.storage.tables import OK
+from experiments.runner.plan import GridPlan, Plan, StagedPlan
+from experiments.runner.precision_plan import PrecisionPlan
+from experiments.runner.search.peak_search import PeakPlan, at_peaks, copy_trials
+from experiments.suite import RunSpec, Suite, expand, run_id_of
+
+_log = logging.getLogger(__name__)
+
+
+def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
+    """Return the plan for all runs of a suite that are missing or have failed."""
+    if suite.peak:
+        return StagedPlan(suite, _search_and_measure(suite, results))
+    return first_stage(suite, results)
+
+
+def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
+    """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
+    if suite.peak:
+        succeeded = {run_id: row for run_id, row in stored.rows().items() if row["outcome"] == OK}
+        searches = PeakPlan(suite, succeeded)
+        searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
+        return searches
+    runs = expand(suite)
+    ids = stored_ids(runs, stored)
+    finished = finished_runs(ids.values(), stored)
+    unfinished = [run for run in runs if ids[run.run_id] not in finished]
+    if suite.precision:
+        return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
+    simulated = [run for run in unfinished if run.config.backend == "simulation"]
+    live = [run for run in unfinished if run.config.backend != "simulation"]
+    return GridPlan(suite, simulated + _largest_first(live) if live else simulated)
+
+
+def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
+    yield first_stage(suite, results)
+    found = at_peaks(suite, results)
+    copy_trials(found, first_stage(found, results).ready(), results)
+    yield first_stage(found, results)
+
+
+def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:
+    """Return which of these runs have succeeded and have intact tables."""
+    outcomes = results.outcomes()
+    succeeded = {run_id for run_id in run_ids if outcomes.get(run_id) == OK}
+    if damaged := results.damaged(succeeded):
+        subject = f"{len(damaged)} runs are" if len(damaged) > 1 else "a run is"
+        path = min(damaged.values())
+        _log.warning("%s repeated, because of damaged or missing tables: %s", subject, path)
+    return succeeded - damaged.keys()
+
+
+def stored_ids(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, str]:
+    """Return the id under which each run is stored, by its run_id; "" if it is not stored.
+
+    The two differ for results of older versions. Their ids did not cover the contents of a user's
+    files, and covered regions as they were typed.
+    """
+    stored_id_of = {run_id: run_id for run_id in results.outcomes()}
+    if any(run.config.regions and run.run_id not in stored_id_of for run in runs):
+        # Compute the id that each stored run with regions would get from this version.
+        rows = results.rows().items()
+        with_regions = {run_id_of(row): stored_id for stored_id, row in rows if row["regions"]}
+        stored_id_of = with_regions | stored_id_of
+    ids = {}
+    for run in runs:
+        matching_ids = [
+            run_id for run_id in (run.run_id, *run.earlier_ids) if run_id in stored_id_of
+        ]
+        ids[run.run_id] = stored_id_of[matching_ids[0]] if matching_ids else ""
+    return ids
+
+
+def rows_of(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, Run]:
+    """Return the row of each run that has one, by the run_id of `runs`."""
+    rows = results.rows()
+    ids = stored_ids(runs, results)
+    return {run_id: rows[stored] for run_id, stored in ids.items() if stored}
+
+
+def _largest_first(runs: Sequence[RunSpec]) -> list[RunSpec]:
+    """Move the run with the most actors to the front, so that later runs can reuse its actors.
+
+    Only the runs of the earliest repeat are candidates.
+    """
+    earliest_repeat = min(run.repeat for run in runs)
+    largest = max((run for run in runs if run.repeat == earliest_repeat), key=_actors_needed)
+    later_runs = list(runs)
+    later_runs.remove(largest)
+    return [largest, *later_runs]
+
+
+def _actors_needed(run: RunSpec) -> tuple[int, bool]:
+    """Return the size of a run as a sort key: its number of actors, and whether hosts have limits.
+
+    A run whose hosts have limits also needs an agent actor on each Ray node.
+    """
+    config = run.config
+    # Each host has a replica. Some protocols add a coordinator, which disseminates requests.
+    per_host = 2 if registry.find_protocol(config.protocol).coordinator else 1
+    return per_host * config.replicas + config.client_actors, config.is_limited
