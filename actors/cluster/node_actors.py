@@ -5,6 +5,7 @@ The actor of a node gives it a *runner*, which connects it to an event loop, soc
 
 import logging
 import random
+import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -109,7 +110,9 @@ class NodeActor(RunActor):
             self._tracer = SamplingTracer(self._me, self._clock.now, limits.pending_execution_s)
         else:
             self._runner = NodeRunner(*arguments)
-            self._tracer = SamplingTracer(self._me, self._clock.now, None)
+            # Without dilation, skipping the wrapper saves a call per milestone.
+            now = time.monotonic if self._config.dilation == 1 else self._clock.now
+            self._tracer = SamplingTracer(self._me, now, None)
         self._tracer.attach_to(self._node)
         self._clean_up.push_async_callback(self._runner.close)
         self._delay_links({})

@@ -40,11 +40,13 @@ ANSWERED: Final = 9
 class Tracer:
     """Receives the milestones of one node. This base class discards them."""
 
-    def mark(self, milestone: Milestone, batch: bytes) -> None:
-        """Record that an encoded `RequestBatch` passes a milestone on this host now."""
+    def mark(
+        self, milestone: Milestone, batch: bytes, host: ReplicaId = 0, at: float | None = None
+    ) -> None:
+        """Record that an encoded `RequestBatch` passes a milestone, by default here and now.
 
-    def mark_at(self, milestone: Milestone, batch: bytes, host: ReplicaId, at: float) -> None:
-        """Record a milestone with its host and time. Clients name the host at the other end."""
+        Clients give both the `host` at the other end, and the time `at` that their latency uses.
+        """
 
     def mark_due(
         self,

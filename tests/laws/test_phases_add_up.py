@@ -30,6 +30,7 @@ def test_phases_add_up(
 ) -> None:
     # These runs are short. With the real limits, every request would be in the sample.
     monkeypatch.setattr(priority_sample, "KEPT_MARKS", 1024)
+    monkeypatch.setattr(sampling_tracer, "HELD_BYTES", 16_384)
     monkeypatch.setattr(sampling_tracer, "BUFFERED_BATCHES", 64)
     monkeypatch.setattr(sampling_tracer, "BLOCK_MARKS", 512)
     settings = scenario(draw)

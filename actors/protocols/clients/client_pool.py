@@ -228,7 +228,7 @@ class ClientPool(Load):
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
-            self._out.tracer.mark_at(ANSWERED, replies, sender.number, now)
+            self._out.tracer.mark(ANSWERED, replies, sender.number, now)
             self._answers_by_host[sender.number] += RequestBatch.header(replies)[0]
             if self._answer_log is not None:
                 self._answered_by[RequestBatch.clients_of(replies)] = sender.number
@@ -325,7 +325,7 @@ class ClientPool(Load):
     def _send(self, host: NodeId, message: Any) -> None:
         """Send the router's `Requests` or `Reads`, which may be wrapped for a group."""
         frame = message.message if type(message) is InGroup else message
-        self._out.tracer.mark_at(SENT, frame.requests, host.number, self._now)
+        self._out.tracer.mark(SENT, frame.requests, host.number, self._now)
         self._out.send(host, message)
 
     def _record_latencies(self, responses_s: Floats) -> None:

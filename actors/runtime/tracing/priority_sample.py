@@ -28,6 +28,7 @@ class PrioritySample:
 
     def __init__(self) -> None:
         self.threshold_s = 0.0
+        self._client_share = 1.0
         self._closed: list[tuple[Marks, Floats]] = []  # With the priority of each mark.
         self._open = NO_MARKS
         self._open_since: Floats = np.empty(0)  # For each open mark, when its span began.
@@ -61,6 +62,9 @@ class PrioritySample:
 
     def restrict_clients(self, share: float) -> None:
         """Drop all clients outside the traced `share`."""
+        if share == self._client_share:
+            return
+        self._client_share = share
         stays = is_traced(clients_of(self._open.request), share)
         self._open, self._open_since = self._open.take(stays), self._open_since[stays]
         marks, priorities_s = self._merge_closed()

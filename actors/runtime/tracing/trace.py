@@ -68,7 +68,7 @@ def is_traced(clients: U32s, share: float) -> NDArray[np.bool_]:
 
     Fibonacci hashing spreads them evenly over the ids, and so over client actors and hosts.
     """
-    return clients * np.uint32(0x9E37_79B9) <= np.uint32(share * 0xFFFF_FFFF)
+    return clients * np.uint32(0x9E37_79B9) < np.uint32(share * 0xFFFF_FFFF)
 
 
 def uniform_hash(requests: RequestIds) -> Floats:

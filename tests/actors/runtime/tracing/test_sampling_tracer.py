@@ -21,7 +21,7 @@ def traced_rounds(clients: int, rounds: int) -> SamplingTracer:
             for first in range(0, clients, 10_000):
                 ids = np.arange(first, min(first + 10_000, clients), dtype=U32)
                 batch = RequestBatch(ids, np.full_like(ids, sequence), EMPTY.payloads)
-                tracer.mark_at(milestone, batch.encode(), 0, at)
+                tracer.mark(milestone, batch.encode(), 0, at)
     return tracer
 
 
@@ -57,7 +57,9 @@ def test_the_traced_clients_are_spread_over_the_hosts(hosts: int) -> None:
     assert per_host.tolist() == pytest.approx([1000 / 64] * hosts, abs=4)
 
 
-@pytest.mark.parametrize("value", [NO_OP, EMPTY.encode(), b"a value of a user's protocol"])
+@pytest.mark.parametrize(
+    "value", [NO_OP, EMPTY.encode(), b"a user's value", b"a long one" * 99], ids=len
+)
 def test_a_value_without_requests_leaves_no_mark(value: bytes) -> None:
     tracer = traced_rounds(clients=1, rounds=0)
     tracer.mark(DECIDED, value)

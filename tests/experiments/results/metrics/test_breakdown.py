@@ -35,7 +35,8 @@ def one_round_trip_with(**changes_ms: float) -> object:
 def small_samples(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make short runs drop most requests, as long ones do."""
     monkeypatch.setattr(priority_sample, "KEPT_MARKS", 200)
-    monkeypatch.setattr(sampling_tracer, "BUFFERED_BATCHES", 50)
+    monkeypatch.setattr(sampling_tracer, "HELD_BYTES", 16_384)
+    monkeypatch.setattr(sampling_tracer, "BUFFERED_BATCHES", 64)
     monkeypatch.setattr(sampling_tracer, "BLOCK_MARKS", 100)
 
 
