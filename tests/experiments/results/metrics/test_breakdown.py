@@ -127,10 +127,13 @@ def test_the_one_request_that_waits_for_a_fault_is_sampled(faults: str, phase: s
         result.tables["phases"].query("subset == @ALL")[["requests", "samples"]].sum()
     )
     assert samples < requests / 3
-    outage_ms = 8000 - 20 * requests
+    timeline = result.tables["timeline"]
+    outage_ms = (timeline["latency_ms_sum"] - 20 * timeline["completed"]).sum()
     for subset, count in ((ALL, requests), (SLOWEST, requests / 100)):
-        extra_ms = phases_ms(result, subset)[phase] - ONE_ROUND_TRIP_MS[phase]
-        assert extra_ms * count == pytest.approx(outage_ms, abs=20)
+        extra_ms = count * (pd.Series(phases_ms(result, subset)) - pd.Series(ONE_ROUND_TRIP_MS))
+        assert extra_ms.sum() == pytest.approx(outage_ms)
+        # No other phase grows. Ordering may shrink, if a new leader has the reply cached.
+        assert list(extra_ms.index[extra_ms > 0.01]) == [phase]
     assert outage_ms > 200
 
 
