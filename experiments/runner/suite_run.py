@@ -140,7 +140,8 @@ class Command:
         self._name = name
         self._folder = folder
         self._console = console
-        self._address = address
+        # Resolved once, because `find_cluster` would later find the command's own connection.
+        self._address = find_cluster(address) or address
         self._is_on_cluster = find_cluster(address) is not None
         self._address_line = AddressLine(console)
         self._parallel = parallel

@@ -65,6 +65,9 @@ class RayConnection:
     `address` must be None or that of the same cluster.
     """
 
+    is_any_open = False
+    """Whether Paxoscope, and not the user's program, has connected this process to Ray."""
+
     def __init__(self, address: str | None = None) -> None:
         self._address = address
         self._is_open = False
@@ -84,7 +87,7 @@ class RayConnection:
                     _start_local_ray(options, self._undo)
                 else:
                     _connect(self._address, options)
-            self._is_open = True
+            self._is_open = RayConnection.is_any_open = True
         except (ValueError, AuthenticationError) as error:  # InputError is a ValueError.
             raise InputError(self._cannot_connect(error)) from error
         except Exception as error:  # Ray has no type of its own for a start that takes too long.
@@ -113,7 +116,7 @@ class RayConnection:
 
     def __exit__(self, *_: object) -> None:
         if self._is_open:
-            self._is_open = False
+            self._is_open = RayConnection.is_any_open = False
             self._shut_down()
 
     def _shut_down(self) -> None:
@@ -127,7 +130,7 @@ def check_own_ray(address: str | None, needed: int) -> None:
 
     A cluster with an autoscaler may still grow, so there each run checks the size later.
     """
-    if not ray.is_initialized():
+    if RayConnection.is_any_open or not ray.is_initialized():
         return
     _check_same_cluster(address)
     cpus = ray.cluster_resources().get("CPU", 0)

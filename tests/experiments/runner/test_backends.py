@@ -1,11 +1,13 @@
 """The choice of the backend for each run."""
 
 import sys
+from types import SimpleNamespace
 
 import pytest
 
 from experiments.errors import InputError
 from experiments.runner.backends import backends_for
+from experiments.runner.on_ray import ray_connection
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.on_ray.ray_pool import RayWorkerPool
 from experiments.runner.simulated.local_pool import LocalWorkerPool
@@ -60,3 +62,21 @@ def test_a_malformed_range_of_ports_is_refused_before_any_run(
     monkeypatch.setenv("PAXOSCOPE_PORTS", "19000")
     with pytest.raises(InputError, match="PAXOSCOPE_PORTS"):
         backends_for([LIVE], None)
+
+
+def test_a_later_stage_does_not_mistake_our_connection_for_the_users(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The port of a Ray client differs from the GCS port that Ray reports."""
+    address, connections = "ray://127.0.0.1:10001", []
+    monkeypatch.setattr(ray_connection, "_connect", lambda to, _: connections.append(to))
+    monkeypatch.setattr("ray.is_initialized", lambda: bool(connections))
+    monkeypatch.setattr("ray.shutdown", connections.clear)
+    context = SimpleNamespace(gcs_address="127.0.0.1:6379")
+    monkeypatch.setattr("ray.get_runtime_context", lambda: context)
+    monkeypatch.setattr(ray_connection.RayConnection, "is_any_open", False)
+    with ray_connection.RayConnection(address):
+        assert len(backends_for([LIVE], address)) == 1
+    connections.append("the user's")
+    with pytest.raises(InputError, match="6379"):
+        backends_for([LIVE], address)
