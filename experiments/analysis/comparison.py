@@ -335,13 +335,13 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
     times = _times(measure, a, b)
     if math.isnan(times.value):
         return "not measured"
-    difference = judge(times, threshold + 1e-9)  # Allow for rounding.
+    threshold += 1e-9  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
     # A bound flatters its side: the true latency may be higher, or the true throughput lower.
-    if difference == "equal":
+    if abs(times.value - 1) < threshold:  # Unlike a tie, this is only about the medians.
         return "within" if after.bound == "exact" else "unclear"
     better_side = before if is_worse else after
-    if difference == "unclear" or better_side.bound != "exact":
+    if judge(times, threshold) == "unclear" or better_side.bound != "exact":
         return "unclear"
     return "worse" if is_worse else "better"
 

@@ -209,11 +209,12 @@ def _enough(section: _Section) -> Enough | None:
     (curve,) = section.curves
     cells = [row.cell(section.measure) for row in curve]
     best = ranked([each.point for each in cells], section.measure)[0]
-    ties = [contrast(each.point, best, section.measure).verdict == "equal" for each in cells]
+    verdicts = [contrast(each.point, best, section.measure).verdict for each in cells]
+    ties = [verdict == "equal" for verdict in verdicts]
     if not any(ties):
         return None
     first = ties.index(True)
-    is_plateau = 0 < first < len(curve) - 1 and all(ties[first:])
+    is_plateau = 0 < first < len(curve) - 1 and all(ties[first:]) and verdicts[first - 1] == "ahead"
     may_move = any(
         each.estimate.is_lower_bound or is_unsustainable(each.point) for each in cells[first:]
     )

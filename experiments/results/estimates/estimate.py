@@ -25,7 +25,7 @@ from experiments.results.metrics.window_latency import is_lower_bound
 from experiments.results.rows import RunOrPoint
 
 SAME_SHARE = 0.1
-"""Two values are called equal if they differ by less than this share."""
+"""Two values are called equal only if they differ by less than this share."""
 
 MISSING_VALUE = "\N{EN DASH}"
 AT_LEAST = "\N{GREATER-THAN OR EQUAL TO}"
@@ -227,9 +227,14 @@ Verdict = Literal["equal", "unclear", "ahead"]
 
 
 def judge(times: Interval, same_share: float = SAME_SHARE) -> Verdict:
-    """Return whether an `intervals.ratio` shows a difference: large enough, and not noise."""
+    """Return whether an `intervals.ratio` shows a tie, a difference, or neither.
+
+    A tie needs an interval that rules out twice `same_share`, in both directions.
+    """
     if abs(times.value - 1) < same_share:
-        return "equal"
+        factor_max = 1 + 2 * same_share
+        is_narrow = 1 / factor_max <= times.low and times.high <= factor_max
+        return "equal" if is_narrow else "unclear"
     may_be_noise = math.isnan(times.value) or times.low <= 1 <= times.high
     return "unclear" if may_be_noise else "ahead"
 

@@ -1,7 +1,7 @@
 """How far noise may move the ratio of two medians. Every test of a difference rests on this.
 
 A few repeats say little about their own variance, and a single run says nothing. So the test is a
-moderated t-test on logarithms: the variance of a point is the weighted mean of what its repeats
+moderated Welch test on logarithms: the variance of a point is the weighted mean of what its repeats
 show and of an assumed one, the *prior*, which counts as one more repeat.
 
 A point that was repeated until it had a precision keeps the interval of `precision` instead. Its
@@ -36,8 +36,8 @@ SIMULATED_PRIOR_SHARE_MIN = 0.03
 _ERROR_FACTOR = 2
 """A run estimates its own error from only three parts, so the true one may be twice as large."""
 
-_PRIOR_FREEDOM = 2
-"""Degrees of freedom beyond one for each run. With fewer, single runs would miss a gain of 2."""
+_FREEDOM_MIN = 2
+"""The degrees of freedom of a single run. With fewer, single runs would miss a gain of 2."""
 
 _SETTINGS = (
     *("protocol", "protocol_options", "backend", "faults"),
@@ -91,8 +91,7 @@ class Noise(NamedTuple):
 
 def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float, float]:
     """Return the 95% confidence interval of a ratio of two medians, given the noise of each."""
-    freedom = _PRIOR_FREEDOM + dividend.repeats + divisor.repeats
-    margin = _student_t(freedom) * math.sqrt(dividend.variance + divisor.variance)
+    margin = _welch_margin(dividend, divisor)
     least = math.exp(-margin) * max(0.0, 1 - dividend.reach_share) / (1 + divisor.reach_share)
     inverse = math.exp(-margin) * max(0.0, 1 - divisor.reach_share) / (1 + dividend.reach_share)
     return times * least, times / inverse if inverse else math.inf
@@ -174,6 +173,16 @@ def _variance_of_median(repeats: int) -> float:
     return math.pi / (2 * repeats + 1)
 
 
-@cache
-def _student_t(freedom: int) -> float:
-    return float(student_t_975(freedom))
+def _welch_margin(*sides: Noise) -> float:
+    """Return the half-width of the 95% interval of a log ratio.
+
+    The degrees of freedom are Welch's, so a quiet side with many repeats lends none to a noisy one.
+    Each side has `repeats - 1` from its runs, and one from the prior.
+    """
+    variance = sum(side.variance for side in sides)
+    if not 0 < variance < math.inf:
+        return variance
+    freedom = 1 / sum(
+        (side.variance / variance) ** 2 / max(side.repeats, _FREEDOM_MIN) for side in sides
+    )
+    return float(student_t_975(freedom)) * math.sqrt(variance)

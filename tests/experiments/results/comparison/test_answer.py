@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import Any
 
+import pandas as pd
 import pytest
 
 from experiments.overview.study import Study
@@ -119,6 +120,23 @@ def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
     form = form_of(Study(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
     assert isinstance(form, Cost)
     assert [ratio.direction.name for _, ratio in form.changes] == ["OPEN", "WORSE"]
+
+
+@pytest.mark.parametrize(("spread", "is_enough"), [(0.0, True), (80.0, False)])
+def test_a_plateau_has_no_start_if_its_first_point_is_noisy(
+    spread: float, *, is_enough: bool
+) -> None:
+    runs = sweep_of(protocol=["raft"], window=WINDOWS).drop_duplicates("window")
+    repeats = [
+        runs.assign(
+            repeat=repeat,
+            run_id=runs["run_id"] + str(repeat),
+            throughput_rps=[100.0, 300.0 + (repeat - 1) * spread, 310.0, 305.0],
+        )
+        for repeat in range(3)
+    ]
+    form = form_of(Study(pd.concat(repeats, ignore_index=True)))
+    assert isinstance(form, Enough) == is_enough
 
 
 def test_nothing_is_enough_if_larger_values_are_below_their_peaks() -> None:

@@ -28,9 +28,9 @@ def drawn(side: int, repeats: int, median: float = 1.0, noise: float = 0.1) -> l
     return points_in(medians(runs, ["draw"], [THROUGHPUT]))
 
 
-def share_ahead(ones: list[Point], others: list[Point]) -> float:
+def share_called(verdict: str, ones: list[Point], others: list[Point]) -> float:
     verdicts = [contrast(*pair, THROUGHPUT).verdict for pair in zip(ones, others, strict=True)]
-    return verdicts.count("ahead") / DRAWS
+    return verdicts.count(verdict) / DRAWS
 
 
 def point_of(*throughputs: float, **columns: object) -> Point:
@@ -41,7 +41,7 @@ def point_of(*throughputs: float, **columns: object) -> Point:
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
 def test_of_two_equal_protocols_one_is_ahead_in_at_most_5_percent(few: int, many: int) -> None:
-    assert share_ahead(drawn(0, few), drawn(1, many)) <= 0.05
+    assert share_called("ahead", drawn(0, few), drawn(1, many)) <= 0.05
 
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
@@ -53,13 +53,32 @@ def test_the_interval_of_a_ratio_contains_the_true_one_in_95_percent(few: int, m
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
 def test_a_gain_of_two_is_nearly_always_stated(few: int, many: int) -> None:
-    assert share_ahead(drawn(0, few), drawn(1, many, median=2.0)) >= 0.98
+    assert share_called("ahead", drawn(0, few), drawn(1, many, median=2.0)) >= 0.98
+
+
+@pytest.mark.parametrize(("noise", "share_max"), [(0.2, 0.05), (0.3, 0.1)])
+def test_many_quiet_repeats_lend_no_confidence_to_two_noisy_ones(
+    noise: float, share_max: float
+) -> None:
+    """At three times the prior, two repeats underestimate their variance, so 5% is exceeded."""
+    assert share_called("ahead", drawn(0, 2, noise=noise), drawn(1, 10, noise=0.02)) <= share_max
+
+
+@pytest.mark.parametrize("repeats", [1, 2, 3])
+def test_a_gain_of_a_quarter_is_rarely_called_a_tie(repeats: int) -> None:
+    assert share_called("equal", drawn(0, repeats), drawn(1, repeats, median=1.25)) <= 0.025
+
+
+def test_three_quiet_repeats_of_equal_protocols_usually_tie() -> None:
+    assert share_called("equal", drawn(0, 3, noise=0.02), drawn(1, 3, noise=0.02)) >= 0.9
 
 
 @pytest.mark.parametrize(
     ("slower", "faster", "columns", "verdict"),
     [
         ([100], [200], {}, "ahead"),
+        ([100], [101], {}, "unclear"),
+        ([100], [109], SIMULATED, "equal"),
         ([100], [130], {}, "unclear"),
         ([99, 100, 101], [119, 120, 121], {}, "ahead"),
         ([70, 100, 130], [90, 120, 150], {}, "unclear"),
