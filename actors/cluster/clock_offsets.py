@@ -40,10 +40,10 @@ class ClockOffsets:
     async def probe(self) -> None:
         """Measure the offset of each clock that is still up. Call it while there is no load."""
         actors = self._group.running(self._group.members)
-        if not self._clock_ids:
-            self._clock_ids = await self._group.call_all(actors, "clock_id")
+        self._clock_ids |= await self._group.call_all({*actors} - {*self._clock_ids}, "clock_id")
         if len(set(self._clock_ids.values())) > 1:
-            for clock, actor in {self._clock_ids[actor]: actor for actor in actors}.items():
+            readers = {clock: actor for actor, clock in self._clock_ids.items() if actor in actors}
+            for clock, actor in readers.items():
                 self._probes[clock] += await self._fastest_call(actor)
 
     def align(self, trace: Trace) -> Trace:

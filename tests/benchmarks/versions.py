@@ -1,16 +1,19 @@
 """Compares the speed of this checkout with another one, in alternation. Run it by hand.
 
-    python -m tests.benchmarks.versions simulation CHECKOUT [--pairs 10]
-    python -m tests.benchmarks.versions ray CHECKOUT [--pairs 10]
+    python -m tests.benchmarks.versions {simulation,loopback,ray} CHECKOUT [--pairs 10]
 
-`simulation` compares CPU time, and fails if the results differ. Both versions run at once on one
-core, so they alternate every few milliseconds and see the same machine speed. `ray` compares the
-throughput of short runs of `paxoscope bench`, one after the other. It needs an idle machine.
+- `simulation` compares CPU time, and fails if the results differ.
+- `loopback` compares the CPU time per request of `paxoscope bench`, with all actors in one process.
+- `ray` compares the throughput of short runs of `paxoscope bench`. It needs an idle machine.
+
+On Ray, the versions take turns run by run. Otherwise they run at once on one core, so they
+alternate every few milliseconds and see the same machine speed. That is far more precise.
 
 Prints the geometric mean of this checkout's value over the other's, with a 95% confidence interval.
 """
 
 import argparse
+import asyncio
 import json
 import os
 import subprocess
@@ -22,13 +25,17 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+import uvloop
 from msgspec.structs import replace
 
+from actors.protocols.types import NodeId
 from experiments.results.estimates.precision import student_t_975
 from experiments.results.metrics.run_metrics import run_metrics
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite import load_suite
+from experiments.suite.run_config import RunConfig
+from tests.support.loopback import System
 from tests.support.simulated import point
 
 POINTS = [
@@ -41,12 +48,13 @@ _ANSWER = "answer: "
 def main() -> None:
     """Print the ratio of each point, and of all together."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("backend", choices=("simulation", "ray"))
+    servers = {"simulation": _serve_simulations, "loopback": _serve_loopback, "ray": _serve_ray}
+    parser.add_argument("backend", choices=servers)
     parser.add_argument("checkout", type=Path, nargs="?", help="without it, act as a worker")
     parser.add_argument("--pairs", type=int, default=10)
     options = parser.parse_args()
     if options.checkout is None:
-        _serve_ray() if options.backend == "ray" else _serve_simulations()
+        servers[options.backend]()
         return
     ratios = defaultdict(list)
     with ExitStack() as stack:
@@ -79,7 +87,7 @@ def _start(backend: str, checkout: Path) -> subprocess.Popen[str]:
 def _measure(workers: list[subprocess.Popen[str]], number: int, backend: str) -> list[list[float]]:
     """Return each worker's answer for a point: its value, then digests of its results."""
     answers = []
-    for together in [workers] if backend == "simulation" else [[worker] for worker in workers]:
+    for together in [workers] if backend != "ray" else [[worker] for worker in workers]:
         for worker in together:
             print(number, file=worker.stdin, flush=True)
         for worker in together:
@@ -114,13 +122,37 @@ def _serve_simulations() -> None:
         print(_ANSWER + json.dumps([cpu_s, *digests]), flush=True)
 
 
+def _serve_loopback() -> None:
+    os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
+    for line in sys.stdin:
+        cpu_s = uvloop.run(_cpu_s_per_request(_bench_config(int(line))))
+        print(_ANSWER + json.dumps([cpu_s]), flush=True)
+
+
+async def _cpu_s_per_request(config: RunConfig) -> float:
+    readings = []
+
+    async def read_after(delay_s: float) -> None:
+        await asyncio.sleep(delay_s)
+        completed = system.counts(NodeId("client_actor", 0))["completed"]
+        readings.append((time.process_time(), completed))
+
+    end_s = config.warmup_s + config.duration_s
+    async with System(config.workload_config()) as system:
+        await system.run(end_s, read_after(config.warmup_s), read_after(end_s))
+    cpu_s, requests = np.diff(readings, axis=0)[0]
+    return float(cpu_s / requests)
+
+
+def _bench_config(number: int) -> RunConfig:
+    configs = load_suite("bench").points()
+    return next(config for config in configs if (config.protocol, config.clients) == POINTS[number])
+
+
 def _serve_ray() -> None:
-    configs = {(config.protocol, config.clients): config for config in load_suite("bench").points()}
     with RayBackend() as backend:
         for line in sys.stdin:
-            config = replace(
-                configs[POINTS[int(line)]], warmup_s=0.3, duration_s=1.0, cooldown_s=0.0
-            )
+            config = replace(_bench_config(int(line)), warmup_s=0.3, duration_s=1.0, cooldown_s=0.0)
             metrics = run_metrics(config, backend.run(config).tables)
             print(_ANSWER + json.dumps([metrics["throughput_rps"]]), flush=True)
 
