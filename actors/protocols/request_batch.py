@@ -55,6 +55,7 @@ FRAME_BYTES = 1 << 20
 U32s = NDArray[np.uint32]
 Bytes = NDArray[np.uint8]
 Rows = NDArray[np.intp] | NDArray[np.bool_]
+ClientIndex = U32s | NDArray[np.intp] | slice
 
 
 class ByteStringArray:
@@ -206,7 +207,7 @@ class RequestBatch:
         payloads = self.payloads
         header = HEADER.pack(self.count, payloads.size)
         sizes = b"" if payloads.sizes is None else payloads.sizes.data
-        columns = (self.clients.data, self.sequences.data, sizes, payloads.buffer.data)
+        columns = (self.clients.tobytes(), self.sequences.tobytes(), sizes, payloads.buffer.data)
         return b"".join((header, *columns))
 
     @classmethod
@@ -314,6 +315,10 @@ class RequestBatch:
         """Return the same rows with empty payloads."""
         empty = ByteStringArray(self.count, 0, None, np.empty(0, np.uint8))
         return RequestBatch(self.clients, self.sequences, empty)
+
+    def encode_ids(self) -> bytes:
+        """Return `without_payloads().encode()`. A tracer marks this in place of many frames."""
+        return HEADER.pack(self.count, 0) + self.clients.tobytes() + self.sequences.tobytes()
 
     def where(self, mask: NDArray[np.bool_]) -> "RequestBatch":
         """Return the rows for which `mask` is true. If all are, return this batch itself."""

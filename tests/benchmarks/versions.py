@@ -39,9 +39,11 @@ from tests.support.loopback import System
 from tests.support.simulated import point
 
 POINTS = [
-    *((protocol, clients) for protocol in ("jpaxos", "spaxos") for clients in (1, 100, 4000)),
-    ("multipaxos", 100),  # Unbatched: one request per instance.
+    *((protocol, clients, 0) for protocol in ("jpaxos", "spaxos") for clients in (1, 100, 4000)),
+    ("multipaxos", 100, 0),  # Unbatched: one request per instance.
+    ("jpaxos", 1000, 1),
 ]
+"""The protocol, the clients and `requests_per_frame_max`."""
 _ANSWER = "answer: "
 
 
@@ -67,7 +69,7 @@ def main() -> None:
                 assert ours[1:] == theirs[1:], f"the results of {POINTS[number]} differ"
                 ratios[number].append(ours[0] / theirs[0])
                 print(*POINTS[number], f"{ours[0]:.6g} vs. {theirs[0]:.6g}", flush=True)
-    for number, (protocol, clients) in enumerate(POINTS):
+    for number, (protocol, clients, _) in enumerate(POINTS):
         print(f"{protocol:10} {clients:5,} clients: {_summary(ratios[number])}")
     print(f"all points: {_summary([ratio for each in ratios.values() for ratio in each])}")
 
@@ -106,14 +108,16 @@ def _summary(ratios: list[float]) -> str:
 def _serve_simulations() -> None:
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     for line in sys.stdin:
-        protocol, clients = POINTS[int(line)]
+        protocol, clients, per_frame = POINTS[int(line)]
         load = {
             "clients": clients,
             "warmup_s": 0.1,
             "duration_s": 0.4,
             "network_delay_ms": 0.1 if clients == 1 else 1,
         }
-        config = point(protocol=protocol, profile="srds12", window=2, **load)
+        config = point(
+            protocol=protocol, profile="srds12", window=2, requests_per_frame_max=per_frame, **load
+        )
         began_s = time.process_time()
         tables = simulate(config).tables
         cpu_s = time.process_time() - began_s
@@ -145,8 +149,9 @@ async def _cpu_s_per_request(config: RunConfig) -> float:
 
 
 def _bench_config(number: int) -> RunConfig:
-    configs = load_suite("bench").points()
-    return next(config for config in configs if (config.protocol, config.clients) == POINTS[number])
+    protocol, clients, per_frame = POINTS[number]
+    configs = {(config.protocol, config.clients): config for config in load_suite("bench").points()}
+    return replace(configs[protocol, clients], requests_per_frame_max=per_frame)
 
 
 def _serve_ray() -> None:

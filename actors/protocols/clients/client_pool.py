@@ -10,7 +10,7 @@ The arrival process decides when clients send (`arrivals`).
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, cast
+from typing import cast
 
 import numpy as np
 from numpy.typing import NDArray
@@ -24,7 +24,7 @@ from actors.protocols.clients.retry_timeouts import CHECKS_PER_TIMEOUT
 from actors.protocols.clients.router import LastRequests, Router, RoutingType, index_of
 from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import CheckedWorkload, ReadableWorkload, Workload
-from actors.protocols.messages import InGroup, Message
+from actors.protocols.messages import Message
 from actors.protocols.milestones import ANSWERED, SENT, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
@@ -156,7 +156,7 @@ class ClientPool(Load):
         requests = self._requests = LastRequests(
             client_actor, self._share, config.clients, workload
         )
-        self._router = routing(config, requests, client_facing_role, clients_go_to, self._send)
+        self._router = routing(config, requests, client_facing_role, clients_go_to, self._out.send)
         self._sequences, self._outstanding = requests.sequences, requests.is_outstanding
         self._sent_at, self._is_read = requests.sent_at, requests.is_read
         # The same memory: single elements are faster to access.
@@ -167,6 +167,7 @@ class ClientPool(Load):
         self._reads_completed: U32s = np.zeros(config.clients, U32)
         self._retry_interval_s = config.client_timeout_ms / 1e3 / CHECKS_PER_TIMEOUT
         self._arrived: list[bytes] = []  # Frames of replies that wait for the next drain.
+        self._replier = 0  # Their sender. A measured run drains after each connection's read.
         self._answered_by = np.zeros(config.clients, np.int16)
         self._is_open_loop = config.arrival_rate_rps > 0
         self._has_ready_clients = False  # Whether a client may have a new request to send.
@@ -220,6 +221,7 @@ class ClientPool(Load):
     def attach_tracer(self, tracer: Tracer) -> None:
         """Report the milestones of requests to `tracer`, for the latency breakdown."""
         self._out.tracer = tracer
+        self._requests.trace_sent = self._trace_sent
 
     # --- Events ---
 
@@ -228,7 +230,7 @@ class ClientPool(Load):
         self._now = now
         if replies := self._router.on_message(sender, message, now, self._retry_at):
             self._arrived.append(replies)
-            self._out.tracer.mark(ANSWERED, replies, sender.number, now)
+            self._replier = sender.number
             self._answers_by_host[sender.number] += RequestBatch.header(replies)[0]
             if self._answer_log is not None:
                 self._answered_by[RequestBatch.clients_of(replies)] = sender.number
@@ -236,6 +238,8 @@ class ClientPool(Load):
     def _take_replies(self) -> None:
         """Complete the answered requests, of many frames at once."""
         replies = self._select_awaited(RequestBatch.decode_many(self._arrived))
+        batch = self._arrived[0] if len(self._arrived) == 1 else replies.encode_ids()
+        self._out.tracer.mark(ANSWERED, batch, self._replier, self._now)
         self._arrived.clear()
         if not replies.count:
             return
@@ -322,11 +326,8 @@ class ClientPool(Load):
                 self._out.tracer.mark_due(clients, sequences, due_at)
         self._out.wake_by(ARRIVAL, self._arrival_process.next_arrival_at)
 
-    def _send(self, host: NodeId, message: Any) -> None:
-        """Send the router's `Requests` or `Reads`, which may be wrapped for a group."""
-        frame = message.message if type(message) is InGroup else message
-        self._out.tracer.mark(SENT, frame.requests, host.number, self._now)
-        self._out.send(host, message)
+    def _trace_sent(self, batch: bytes, host: ReplicaId) -> None:
+        self._out.tracer.mark(SENT, batch, host, self._now)
 
     def _record_latencies(self, responses_s: Floats) -> None:
         time_s = self._now - self.started_at

@@ -20,7 +20,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.request_batch import U32s
+from actors.protocols.request_batch import ClientIndex
 from actors.protocols.types import ReplicaId
 
 LOST = -1
@@ -52,7 +52,7 @@ class LeaderChoice:
         self.switched_at = now
         self._ignored_redirect = None
 
-    def record_sent(self, clients: U32s | slice) -> None:
+    def record_sent(self, clients: ClientIndex) -> None:
         """Record that these clients send their requests to the leader."""
         self.of_client[clients] = self.leader
 

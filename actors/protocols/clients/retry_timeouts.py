@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.retransmission import BACKOFF_MAX
-from actors.protocols.request_batch import U32, U32s
+from actors.protocols.request_batch import U32, ClientIndex, U32s
 
 RETRIES_MIN = 64
 """How many clients may retransmit together, even if nobody gets replies: about one batch."""
@@ -38,7 +38,7 @@ class RetryTimeouts:
         """How long a host may be silent, and a client wait for its first reply."""
         return max(self.shortest_s, 3 * self._reply_s)
 
-    def start(self, clients: U32s | slice, now: float) -> None:
+    def start(self, clients: ClientIndex, now: float) -> None:
         """Record that clients have sent new requests."""
         self.sent_at[clients] = now
         self._factors[clients] = 1

@@ -33,7 +33,7 @@ from actors.protocols.clients.retry_timeouts import RETRIES_MIN, RetryTimeouts
 from actors.protocols.config import Clients, WorkloadConfig
 from actors.protocols.execution.service import Workload
 from actors.protocols.messages import Message, Reads, Redirect, Replies, Requests
-from actors.protocols.request_batch import U32, RequestBatch, U32s
+from actors.protocols.request_batch import U32, ClientIndex, RequestBatch, U32s
 from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, Role
 
 SendMessage = Callable[[NodeId, Message], None]
@@ -70,6 +70,8 @@ class LastRequests:
         """The group that orders the request, if the hosts run several independent logs."""
         self.longest_retry: Retry | None = None
         """Of all retransmissions so far, the one whose request had been waiting longest."""
+        self.trace_sent: Callable[[bytes, ReplicaId], None] = lambda _batch, _host: None
+        """Marks that an encoded batch is sent to a host."""
 
     def record_retry(self, clients: U32s, now: float) -> None:
         """Record that these clients, if any, retransmit their requests."""
@@ -80,12 +82,12 @@ class LastRequests:
             self.longest_retry = retry
 
 
-def index_of(clients: U32s) -> U32s | slice:
-    """Return an index that selects `clients` in an array. For one client, a slice is faster."""
+def index_of(clients: U32s) -> ClientIndex:
+    """Return an index that selects `clients` in an array, faster than their ids would."""
     if len(clients) == 1:
         client = clients.item()
         return slice(client, client + 1)
-    return clients
+    return clients.astype(np.intp)  # numpy would convert them at each use.
 
 
 class Routing(Protocol):
@@ -435,7 +437,10 @@ class Router:
             room_in_frame = -earlier_clients % self._requests_per_frame
             batches = requests.split(min(len(clients), room_in_frame))
         for batch in filter(len, batches):
-            for frame in batch.encode_chunks(self._requests_per_frame):
+            frames = [*batch.encode_chunks(self._requests_per_frame)]
+            traced = frames[0] if len(frames) == 1 else batch.encode_ids()
+            self._requests.trace_sent(traced, self._hosts[receiver.number])
+            for frame in frames:
                 message = Reads(frame) if kind is Reads else Requests(frame, are_copies)
                 self._send_message(receiver, message)
 

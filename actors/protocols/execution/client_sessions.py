@@ -68,14 +68,14 @@ class ClientSessions:
         """Return the requests that have arrived and are not pending, or None."""
         if not self._arrived:
             return None
-        frames = []
-        for _, message in self._arrived:
-            frames.append(message.requests)
-            if not message.are_copies:
-                self._out.tracer.mark(ADMITTED, message.requests)
-        if self._copies_arrived:
-            self._trace_retries()
+        frames = [message.requests for _, message in self._arrived]
         requests = RequestBatch.decode_many(frames)
+        if self._copies_arrived:
+            self._trace_with_retries()
+        else:
+            self._out.tracer.mark(
+                ADMITTED, frames[0] if len(frames) == 1 else requests.encode_ids()
+            )
         if requests.count == 1:
             requests = self._admit_one(requests)
         else:
@@ -91,13 +91,15 @@ class ClientSessions:
         self._throttle()
         return requests if requests.count else None
 
-    def _trace_retries(self) -> None:
-        """Mark the retransmissions whose first attempt is neither pending nor has just arrived."""
+    def _trace_with_retries(self) -> None:
+        """Mark first attempts, and the retransmissions of requests that this host lacks."""
         copies = [message.requests for _, message in self._arrived if message.are_copies]
         retries = RequestBatch.decode_many(copies).without_payloads()
         is_new = retries.sequences > self._sequences[retries.clients]
         if firsts := [message.requests for _, message in self._arrived if not message.are_copies]:
-            is_new &= ~np.isin(retries.clients, RequestBatch.decode_many(firsts).clients)
+            first_attempts = RequestBatch.decode_many(firsts)
+            self._out.tracer.mark(ADMITTED, first_attempts.encode_ids())
+            is_new &= ~np.isin(retries.clients, first_attempts.clients)
         self._out.tracer.mark(RETRY_ADMITTED, retries.where(is_new).encode())
 
     def _admit_one(self, request: RequestBatch) -> RequestBatch:
@@ -186,8 +188,9 @@ class ClientSessions:
 
     def _send(self, client_actor: int, replies: RequestBatch) -> None:
         receiver = NodeId("client_actor", client_actor)
-        for frame in replies.encode_chunks(self._rows_per_frame):
-            self._out.tracer.mark(REPLIED, frame)
+        frames = [*replies.encode_chunks(self._rows_per_frame)]
+        self._out.tracer.mark(REPLIED, frames[0] if len(frames) == 1 else replies.encode_ids())
+        for frame in frames:
             self._out.send(receiver, Replies(frame))
 
     def counts(self) -> dict[str, float]:
