@@ -35,6 +35,8 @@ REPLIED: Final = 8
 """The host has the reply ready to send."""
 ANSWERED: Final = 9
 """The client receives a reply."""
+READ_REDIRECTED: Final = 10
+"""A replica drops a read, and sends its client to the leader."""
 
 
 class Tracer:

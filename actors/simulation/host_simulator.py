@@ -99,7 +99,8 @@ class HostSimulator(Simulator):
         self._resources: dict[ReplicaId, HostResources] = {}
         self._ports: dict[NodeId, Port] = {}
         self._tables: list[tuple[NodeId, MetricsTable]] = []
-        self._tracers: list[SamplingTracer] = []
+        self._tracers: dict[NodeId, SamplingTracer] = {}
+        self._crashed_traces: list[Trace] = []
 
     def add(self, address: NodeId, node: Node, observer: DrainObserver | None = None) -> None:
         """Start a node at an address where none is up, and measure it."""
@@ -109,7 +110,9 @@ class HostSimulator(Simulator):
         execution_s = port.limits.pending_execution_s if port.limits else None
         tracer = SamplingTracer(address, lambda: self.now, execution_s)
         tracer.attach_to(node)
-        self._tracers.append(tracer)
+        if address in self._tracers:  # The former tracer would keep its replica's state alive.
+            self._crashed_traces.append(self._tracers[address].trace())
+        self._tracers[address] = tracer
         if self.speeds and port.limits is not None:
             port.limits.set_speeds(address.number, self.speeds)
         if port.process.incarnation:
@@ -218,7 +221,7 @@ class HostSimulator(Simulator):
 
     def traces(self) -> list[Trace]:
         """Return the sampled milestones of each incarnation of each node."""
-        return [tracer.trace() for tracer in self._tracers]
+        return self._crashed_traces + [tracer.trace() for tracer in self._tracers.values()]
 
     def _store_metrics(self, address: NodeId) -> None:
         port = self._ports.pop(address, None)

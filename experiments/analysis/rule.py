@@ -11,6 +11,8 @@ import pandas as pd
 
 from experiments.analysis.wording import Facts
 from experiments.results.bottlenecks.limits import Cause
+from experiments.results.measures import MEAN_LATENCY
+from experiments.results.phases import PHASE_COLUMNS
 from experiments.suite.run_config import Value
 
 Severity = Literal["error", "warning", "note"]
@@ -121,6 +123,8 @@ class Rule(NamedTuple):
 
     def is_about(self, column: str) -> bool:
         """Return whether the rule is about the number in this column of the table of runs."""
+        if column in PHASE_COLUMNS:  # They are parts of the mean latency.
+            column = MEAN_LATENCY
         return not self.concerns or column.startswith(self.concerns)
 
     def without_settings_in_force(self, runs: Sequence[Facts]) -> "Rule":

@@ -141,7 +141,7 @@ MEAN_LATENCY: Final = "latency_ms_mean"
 WAIT: Final = "unavailability_s"
 
 LATENCY_PREFIXES = ("latency_ms", "phase_ms")
-"""How the measures begin that have no steady value under overload."""
+"""Measures with these prefixes have no steady value under overload."""
 
 USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""

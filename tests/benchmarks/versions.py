@@ -134,7 +134,7 @@ def _serve_loopback() -> None:
 
 
 async def _cpu_s_per_request(config: RunConfig) -> float:
-    readings = []
+    readings: list[tuple[float, float]] = []
 
     async def read_after(delay_s: float) -> None:
         await asyncio.sleep(delay_s)

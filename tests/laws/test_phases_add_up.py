@@ -6,8 +6,9 @@ import pytest
 
 from actors.runtime.tracing import priority_sample, sampling_tracer
 from experiments.results.phases import PHASE_COLUMNS
+from experiments.runner.simulated.simulated_backend import simulate
 from tests.laws.drawn import Draw, Settings, brief, is_possible, loaded
-from tests.support.simulated import measure
+from tests.support.simulated import measure, point
 
 
 def heavy_tailed(draw: Draw) -> Settings:
@@ -38,3 +39,10 @@ def test_phases_add_up(
     phases_ms = [run[column] for column in PHASE_COLUMNS]
     assert not any(ms < 0 for ms in phases_ms), settings
     assert sum(phases_ms) == pytest.approx(run["latency_ms_mean"], rel=0.03, nan_ok=True), settings
+
+
+def test_every_request_of_a_short_run_is_joined(draw: Draw) -> None:
+    """The weights would hide a class of requests that the join loses."""
+    settings = brief(draw)
+    rows = simulate(point(**settings)).tables["phases"].query("subset == 'all'")
+    assert list(rows["samples"]) == pytest.approx(list(rows["requests"]), rel=0.01), settings

@@ -28,7 +28,14 @@ from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
 from actors.protocols.messages import Lease, ReadIndex, ReadIndexQuery, Reads, Redirect, Replies
-from actors.protocols.milestones import BATCHED, DECIDED, READ_RECEIVED, REPLIED, Milestone
+from actors.protocols.milestones import (
+    BATCHED,
+    DECIDED,
+    READ_RECEIVED,
+    READ_REDIRECTED,
+    REPLIED,
+    Milestone,
+)
 from actors.protocols.quorums import bits
 from actors.protocols.request_batch import U32, LastOccurrence, RequestBatch
 from actors.protocols.types import Instance, NodeId, RemoteProtocolError, ReplicaId
@@ -182,6 +189,8 @@ class LocalReads(Part):
         """Redirect all clients that wait here to the leader."""
         for client_actor in dict.fromkeys(sender for sender, _ in chain(*self._queues())):
             self._out.send(client_actor, Redirect(self._consensus.leader))
+        for _, frame in chain(*self._queues()):
+            self._out.tracer.mark(READ_REDIRECTED, frame)
         self._arrived.clear()
         self._asking.clear()
         self._waiting.clear()
@@ -271,6 +280,6 @@ class LocalReads(Part):
                 is_last_of_client = self._last_rows.mask(requests.clients)
                 requests = requests.where(is_last_of_client)  # A retry gets no second reply.
                 replies = self._executor.read(requests)
+                self._out.tracer.mark(REPLIED, replies.encode_ids())
                 for encoded in replies.encode_chunks(self._rows_per_frame):
-                    self._out.tracer.mark(REPLIED, encoded)
                     self._out.send(client_actor, Replies(encoded))

@@ -45,14 +45,14 @@ class SampledRequests(NamedTuple):
 def join_traces(traces: Sequence[Trace], request_delay_s: float) -> SampledRequests | None:
     """Return the sampled requests of a run, or None if its protocol does not report milestones.
 
-    The traces must share one clock. `request_delay_s` is the modelled network delay, which both
-    backends move from a request to its reply. It is moved back.
+    The traces must share one clock, and a node's incarnations must be in order. `request_delay_s`
+    is the modelled delay that both backends move from a request to its reply. It is moved back.
     """
     marks = Marks.concatenate([trace.marks for trace in traces])
     if not all(milestone in marks.milestone for milestone in _REQUIRED):
         return None
     requests, weights, started_at = _common_sample(traces)
-    hosts, times = _successful_attempts(_Lookup(requests, marks), clock_error_s(traces))
+    hosts, times = _successful_attempts(_Lookup(requests, marks), traces)
     answered_s = times[:, -1] - started_at
     sampled = SampledRequests(hosts, answered_s, weights, _phases_s(times, request_delay_s))
     is_complete = np.isfinite(sampled.phases_s).all(axis=1)
@@ -128,21 +128,32 @@ class _Lookup:
         return self._rows[chosen], self._marks.at[chosen], self._marks.host[chosen]
 
 
-def _successful_attempts(lookup: _Lookup, error_s: float) -> tuple[Hosts, Floats]:
+def _successful_attempts(lookup: _Lookup, traces: Sequence[Trace]) -> tuple[Hosts, Floats]:
     """Return each request's serving host, and the boundaries of its phases; shape (requests, 8)."""
+    error_s = clock_error_s(traces)
     answered = lookup.first(milestones.ANSWERED)
     replier = lookup.host(milestones.ANSWERED, answered)
-    replied = lookup.first(milestones.REPLIED, replier)
+    # A reply may be lost in a crash, and be repeated by the next incarnation.
+    last_replied = lookup.last(milestones.REPLIED, replier, until=answered + error_s)
+    restarted = _last_restart(traces, replier, last_replied)
+    replied = lookup.first(milestones.REPLIED, replier, since=restarted)
+    redirected = lookup.last(milestones.READ_REDIRECTED, replier, until=replied)
+    kept_since = np.fmax(restarted, np.nextafter(redirected, np.inf))
+    read = lookup.first(milestones.READ_RECEIVED, replier, since=kept_since)
+    is_read = np.isfinite(read)
 
     # A proxy replies to requests that the leader has admitted.
-    is_proxied = np.isnan(_admitted_at(lookup, replier, replied))
+    is_proxied = np.isnan(_admitted_at(lookup, replier, replied)) & ~is_read
     last_batched = lookup.last(milestones.BATCHED, until=replied + error_s)
     host = np.where(is_proxied, lookup.host(milestones.BATCHED, last_batched), replier)
     admitted = _admitted_at(lookup, host, np.where(is_proxied, last_batched, replied))
+    admitted = np.where(is_read, read, admitted)
 
     # Retransmissions may be on their way while the first attempt still waits in a queue.
     is_first_attempt = admitted == lookup.first(milestones.ADMITTED, host)
     first_sent = lookup.first(milestones.SENT)
+    began_at_host = first_sent == lookup.first(milestones.SENT, host)
+    is_first_attempt |= is_read & began_at_host & (first_sent > restarted) & np.isnan(redirected)
     last_sent = lookup.last(milestones.SENT, host, until=np.minimum(admitted + error_s, answered))
     sent = np.where(is_first_attempt, first_sent, last_sent)
     due = np.fmin(lookup.first(milestones.DUE), first_sent)
@@ -153,25 +164,34 @@ def _successful_attempts(lookup: _Lookup, error_s: float) -> tuple[Hosts, Floats
     decided = np.fmin(lookup.first(milestones.DECIDED, replier), replied).clip(admitted)
     batched = np.fmin(lookup.first(milestones.BATCHED, host, since=admitted), decided)
     stable = lookup.first(milestones.STABLE, host, since=batched)
-    is_read = np.isfinite(lookup.first(milestones.READ_RECEIVED))
     is_disseminated = np.isfinite(stable).any() & ~is_read
     stable = np.where(is_disseminated, np.fmin(stable, decided), batched)
     return host, np.column_stack((due, sent, admitted, batched, stable, decided, replied, answered))
 
 
+def _last_restart(traces: Sequence[Trace], host: Hosts, until: Floats) -> Floats:
+    """Return when a node that replies on each `host` last resumed after a crash, or -inf."""
+    restarted = np.full(len(host), -np.inf)
+    seen = set()
+    for trace in traces:
+        if trace.node in seen and milestones.REPLIED in trace.marks.milestone:
+            at = trace.marks.at.min()
+            restarted[(host == trace.node.number) & (restarted < at) & (at <= until)] = at
+        seen.add(trace.node)
+    return restarted
+
+
 def _admitted_at(lookup: _Lookup, host: Hosts, until: Floats) -> Floats:
     """Return when a host last admitted each request. A view change drops the pending ones."""
-    ordered = np.fmax(
+    admitted: Floats = np.fmax(
         lookup.last(milestones.ADMITTED, host, until=until),
         lookup.last(milestones.RETRY_ADMITTED, host, until=until),
     )
-    read = lookup.last(milestones.READ_RECEIVED, host, until=lookup.first(milestones.BATCHED, host))
-    admitted: Floats = np.fmax(ordered, read)
     return admitted
 
 
 def _phases_s(times: Floats, request_delay_s: float) -> Floats:
-    """Return the phases between boundaries. A clock error only moves time between the two legs."""
+    """Return the phases between boundaries. A clock error never makes a leg negative."""
     due, sent, admitted, *_, answered = times.T
     round_trip_s = answered - sent
     since_admission_s = np.minimum(times[:, 2:-1] - admitted[:, None], round_trip_s[:, None])

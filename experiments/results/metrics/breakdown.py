@@ -38,12 +38,15 @@ def phase_rows(
     counts = histogram(latency[latency["bin"].isin(bins)]).astype(float)
     if not (is_inside.any() and counts.any()):
         return []
+    rows = {ALL: _means_by_host(sample, counts), SLOWEST: _means_by_host(sample, _slowest(counts))}
+    if not rows[ALL]:
+        return []
     hosts = usage_by_host(tables["counters"], config.warmup_s, config.duration_s)
     leaders = set(hosts.loc[hosts["leads"], "host"])
     return [
         {**row, "leads": row["host"] in leaders, "subset": subset}
-        for subset, subset_counts in ((ALL, counts), (SLOWEST, _slowest(counts)))
-        for row in _means_by_host(sample, subset_counts)
+        for subset, subset_rows in rows.items()
+        for row in subset_rows
     ]
 
 

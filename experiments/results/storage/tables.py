@@ -27,6 +27,7 @@ from experiments.results.metrics.health import trouble
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.metrics.until_steady import UntilSteady
+from experiments.results.phases import ALL, mean_phases
 from experiments.results.rows import Run, as_run
 from experiments.results.storage import store
 from experiments.results.storage.history_file import to_edn
@@ -110,7 +111,10 @@ class RunResult(NamedTuple):
         """Return this result with the table `phases`, computed from the traces of its nodes."""
         rows = phase_rows(self.measured_config(config), self.tables, traces)
         phases = pd.DataFrame(rows, columns=list(TABLES["phases"]))
-        error_ms = 1e3 * clock_error_s(traces) if rows else math.nan
+        # The sum of the legs is exact and neither is negative, which also bounds the error.
+        means_ms = mean_phases(phases[phases["subset"] == ALL])
+        longer_leg_ms = max(means_ms["phase_ms_to_host"], means_ms["phase_ms_to_client"])
+        error_ms = min(1e3 * clock_error_s(traces), float(longer_leg_ms)) if rows else math.nan
         return self._replace(tables={**self.tables, "phases": phases}, clock_error_ms=error_ms)
 
     @classmethod

@@ -1,16 +1,21 @@
 """The latency breakdown of simulated runs agrees with arithmetic, and locates injected causes."""
 
+from pathlib import Path
+
 import pandas as pd
 import pytest
 
+import paxoscope
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.registry import replicated_protocols
 from actors.runtime.tracing import priority_sample, sampling_tracer
 from actors.runtime.tracing.sampling_tracer import SamplingTracer
 from actors.simulation.run import simulate_run
 from experiments.results.phases import ALL, SLOWEST
+from experiments.results.storage import store
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.simulated.simulated_backend import simulate
+from tests.laws.drawn import stored
 from tests.support.breakdowns import IDLE_HOSTS, IDLE_PHASES_MS, phases_ms
 from tests.support.simulated import point
 
@@ -100,6 +105,25 @@ def test_a_cause_appears_only_in_its_phase(
     assert phases_ms(run(**cause)) == one_round_trip_with(**changes_ms)
 
 
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_execution_takes_the_cpu_time_of_the_service(protocol: str) -> None:
+    phases = phases_ms(run(protocol=protocol, cpu_us_per_executed_request=3000))
+    assert (phases["execution"], phases["to_client"]) == pytest.approx((3, 5), abs=0.05)
+
+
+def test_requests_in_frames_of_their_own_are_all_traced() -> None:
+    result = run(clients=20, requests_per_frame_max=1, window=20)
+    assert phases_ms(result) == one_round_trip_with()
+    assert result.tables["phases"]["samples"][0] == result.tables["phases"]["requests"][0].round()
+
+
+def test_the_stored_breakdown_stays_small_and_is_bundled(tmp_path: Path) -> None:
+    folder = tmp_path / "results"
+    stored(folder, {"clients": 1, "network_delay_ms": 5}, axes={"duration_s": [0.3, 3]})
+    assert list(paxoscope.measurements(folder, "phases")["subset"]) == [ALL, SLOWEST] * 2
+    assert {*folder.glob("phases/*")} < {*store.read_measurement_files(folder)}
+
+
 def test_waiting_for_the_slots_of_a_distant_owner_is_execution() -> None:
     phases = phases_ms(run(protocol="mencius", faults="0 slow host 2 by 20ms", duration_s=1))
     assert phases["ordering"] == pytest.approx(10)
@@ -137,9 +161,20 @@ def test_the_one_request_that_waits_for_a_fault_is_sampled(faults: str, phase: s
     assert outage_ms > 200
 
 
-def test_a_needless_retransmission_is_no_client_wait() -> None:
-    slow = {"cpu_us_per_client_request": 200_000, "client_timeout_ms": 100, "warmup_s": 0}
-    result = run(protocol="unreplicated", replicas=1, **slow)
+def test_a_reply_that_is_lost_in_a_crash_is_client_wait() -> None:
+    slow_replies = {"overhead_bytes_per_reply": 100_000, "egress_mbit_s": 8}  # 100 ms each.
+    crash = {"crash_model": "full", "faults": "0.2 kill host 0; 0.7 restart host 0"}
+    slowest = phases_ms(run(replicas=1, duration_s=3, **slow_replies, **crash), SLOWEST)
+    assert slowest["client"] > 500
+    assert slowest["to_client"] == pytest.approx(105, abs=3)
+
+
+@pytest.mark.parametrize(
+    "workload", [{}, {"workload": "ycsb-c", "kv_keys": 2, "reads_from": "any_replica"}]
+)
+def test_a_needless_retransmission_is_no_client_wait(workload: dict[str, object]) -> None:
+    pause = {"faults": "0.1 pause host 0; 0.6 resume host 0", "client_timeout_ms": 100}
+    result = run(replicas=1, duration_s=1, **pause, **workload)
     assert result.tables["timeline"]["retried"].sum() > 0
     assert phases_ms(result)["client"] == 0
 
