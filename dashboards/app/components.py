@@ -176,6 +176,15 @@ def select(select_id: Any, label: str, names: Mapping[str, str], value: Any, **p
     )
 
 
+def switch(switch_id: Any, label: str, names: Mapping[str, str], value: str) -> Any:
+    """Return a small segmented control for a figure's corner. Only screen readers get `label`."""
+    data: Any = [{"value": option, "label": name} for option, name in names.items()]
+    aria: Any = {"aria-label": label}
+    return dmc.SegmentedControl(
+        id=switch_id, data=data, value=value, size="xs", p=2, className="switch", **aria
+    )
+
+
 def table(head: Sequence[str], rows: Iterable[Sequence[Any]]) -> Any:
     """Return a table; cells are texts or numbers."""
     return dmc.Table(
@@ -253,7 +262,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
     return dmc.Alert(item_list, title="Warnings", color=severity_colour(warnings))
 
 
-def tile(title: str, text: str, *badges: Any) -> Any:
+def tile(title: str, text: Any, *badges: Any) -> Any:
     """Return a card with a number. The badges are beside its title."""
     head = dmc.Group([note(title, fz=13), *badges], justify="space-between", wrap="nowrap", gap=2)
     return dmc.Paper([head, dmc.Text(text, fw=650)], withBorder=True, px=8, py=6)

@@ -3,6 +3,9 @@
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from dashboards.findings.illustrations import Illustration
+from experiments.overview.study import Study
+
 
 def figure_code(
     folders: Mapping[Path, str],
@@ -34,6 +37,15 @@ def figure_code(
     lines.append(f"figure = results.figure({', '.join(arguments)})")
     lines.append("figure.show()")
     return "\n".join(lines) + "\n"
+
+
+def illustration_code(study: Study, illustration: Illustration, *, names_runs: bool = False) -> str:
+    """Return the program for a study's figure. Set `names_runs` if its folder has further runs."""
+    assert study.folder is not None
+    is_subset = names_runs or study.runs is not study.all_runs
+    run_ids = study.runs["run_id"].tolist() if is_subset else []
+    name = illustration.plot.__name__
+    return figure_code({study.folder: ""}, name, run_ids, **illustration.options)
 
 
 def _code_to_select(run_ids: Sequence[str] | None) -> list[str]:

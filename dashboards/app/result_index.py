@@ -81,7 +81,8 @@ class _CachedFolder:
 
     @cached_property
     def study(self) -> Study:
-        return Study(self.runs, self._folder, self.points, self.warnings)
+        points = self.points.assign(point=self.points.index)  # Table rows keep only the columns.
+        return Study(self.runs, self._folder, points, self.warnings)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:

@@ -5,7 +5,7 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.illustrations import first_figures
+from dashboards.findings.illustrations import card_figures, first_figures
 from dashboards.findings.questions import of_report
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of
@@ -20,12 +20,13 @@ from experiments.suite.run_config import one_of
 
 BY_NAME_ONLY = (
     "custom",
+    "request_cost",
     "latency_under_load",
     "run_over_time",
     "latency_distribution",
     "service_by_host",
 )
-"""Figures that can be drawn from any runs. `figure` draws them even if `names` leaves them out."""
+"""Figures that `figure` draws on request, even if `names` leaves them out."""
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
@@ -47,6 +48,8 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
         plots += [headline.throughput, headline.latency]
         plots += [headline.host_usage] if largest_gain(table) else []
     plots += of_report(points, study.p99_ms_max)
+    if len(study.points):
+        plots += [each.plot for each in card_figures(study, study.table())]
     plots += [entry.plot for entry in CATALOGUE.values() if entry.suits(points)]
     return list(dict.fromkeys(plot.__name__ for plot in plots))
 

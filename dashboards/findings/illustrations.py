@@ -1,7 +1,7 @@
 """Chooses the figures of a sweep for its page, its report and its paper: first, and further."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -9,10 +9,11 @@ import plotly.graph_objects as go
 
 from dashboards.findings.questions import BY_CLIENTS, of_report
 from dashboards.plots import headline
+from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.catalogue import entry_of
-from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.failures import Failure, attempt
+from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_region, latency_by_throughput
 from dashboards.plots.time_series.side_by_side import faults_over_time
 from dashboards.plots.view import View
@@ -21,7 +22,10 @@ from experiments.overview.study import Study
 from experiments.results.comparison.question import Question
 from experiments.results.comparison.table import ComparisonTable, is_latency
 from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.measures import THROUGHPUT, WAIT
+from experiments.results.measures import WAIT
+
+CARDS = (latency_by_throughput, latency_breakdown, usage_of_hosts)
+"""The figures directly below the table, in order."""
 
 
 class Illustration(NamedTuple):
@@ -54,18 +58,34 @@ def first_figures(study: Study, question: Question) -> list[Illustration]:
         has_faults = study.points["faults"].any()
         beside = Illustration(faults_over_time) if has_faults else latency
         return [Illustration(headline.longest_wait, options), beside]
+    if question.measure in headline.COSTS:
+        cost = Illustration(headline.request_cost, {**options, "measure": question.measure})
+        return [cost, latency if is_latency(question.measure) else throughput]
     return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
 
 
-def further_figures(study: Study, table: ComparisonTable) -> list[Illustration]:
-    """Return the figures that follow the first screen on a page, and in a report."""
+def further_figures(
+    study: Study, table: ComparisonTable, percentile: str = ""
+) -> list[Illustration]:
+    """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures."""
     all_points = study.points if study.p99_ms_max == math.inf else aggregate_repeats(study.runs)
-    left_out: set[object] = {latency_by_region}
-    if not has_curves_by_clients(study.points):  # They would have a single marker in each panel.
+    left_out: set[object] = {*CARDS, latency_by_region}
+    # Curves by client count add nothing if they are single markers, or all on the first screen.
+    has_curves = has_curves_by_clients(study.points)
+    if not (has_curves and headline.place(study.points, table.question).printed):
         left_out.update(BY_CLIENTS)
-    elif not headline.place(study.points, table.question).printed:  # The first screen has all.
-        left_out.update(set(BY_CLIENTS) - {latency_by_throughput})
     plots = [plot for plot in of_report(all_points, study.p99_ms_max) if plot not in left_out]
-    if table.question.measure == THROUGHPUT and largest_gain(table):
-        plots.insert(0, headline.host_usage)
-    return [Illustration(plot) for plot in plots]
+    return [*card_figures(study, table, percentile), *map(Illustration, plots)]
+
+
+def card_figures(
+    study: Study, table: ComparisonTable, percentile: str = ""
+) -> Iterator[Illustration]:
+    """Yield the `CARDS` that apply to a study. `percentile` defaults to its suite's."""
+    if study.p99_ms_max < math.inf:
+        return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
+    if any(row.loads for row in table.folded):
+        yield Illustration(latency_by_throughput, {"percentile": percentile or study.percentile})
+    if has_breakdown(study.points):
+        yield Illustration(latency_breakdown)
+    yield Illustration(usage_of_hosts)

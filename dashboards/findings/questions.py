@@ -12,6 +12,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from dashboards.plots import latency, open_loop, throughput, tuning
+from dashboards.plots.breakdown import latency_breakdown
 from dashboards.plots.curves import has_curves_by_clients
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf
@@ -134,14 +135,14 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
     """Return the figures for a paper. The arguments are those of `of_report`.
 
     A paper has the figures of a report, with two changes if these include the `GENERAL` ones. It
-    adds the distribution of the latency. And if the experiment varied the hosts or the request size
+    adds the latency breakdown and distribution. And if the sweep varied the hosts or request size
     instead of the clients, figures along those settings replace the figures along the clients.
     """
     plots = list(of_report(points, p99_ms_max))
     has_general_figures = all(plot in plots for plot in GENERAL)
     if not has_general_figures:
         return plots
-    plots += _suitable_plots(points, [latency_cdf])
+    plots += _suitable_plots(points, [latency_breakdown, latency_cdf])
     if has_curves_by_clients(points):
         return plots
     replacements = _plots_by_hosts_or_request_size(points)

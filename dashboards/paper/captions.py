@@ -14,7 +14,7 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.paper.about_hosts import have_single_leader, target_of_leader_faults
+from dashboards.paper.about_hosts import target_of_leader_faults
 from dashboards.paper.about_workload import read_paths_in_words, workload_name
 from dashboards.paper.setup_words import (
     BESIDE_HOST_0,
@@ -175,9 +175,6 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "drawn_load": _drawn_load_phrase,
     "faults": _faults_sentence,
     "fewest_clients": lambda runs: count(at_lowest_load(runs)["clients"], "client"),
-    "hatched": lambda runs: (
-        "Hatched bars belong to the leader's host." if have_single_leader(runs).any() else ""
-    ),
     "high_load": _high_load_phrase,
     "low_load": _low_load_phrase,
     "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),

@@ -142,6 +142,12 @@ def _distinguish_bars(entries: Sequence[_LegendEntry]) -> None:
     patterns_by_entry = [_patterns_in(entry) for entry in entries]
     if any(len(patterns) > 1 for patterns in patterns_by_entry):
         return
+    traces = list(chain(*entries))
+    if any(bars.textposition == "inside" for bars in traces):
+        # A pattern would obscure the numbers. Outlined segments follow the legend's order.
+        for bars in traces:
+            bars.marker.line = {"color": "white", "width": _THIN_LINE_WIDTH}
+        return
     are_hatched = [patterns != {""} for patterns in patterns_by_entry]
     hatched_patterns = cycle(_HATCHED_PATTERNS)
     if any(are_hatched):

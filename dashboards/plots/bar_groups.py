@@ -38,7 +38,7 @@ def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatt
     for protocol, rows in variants.with_variants(bars).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
-            hover_text(f"{name}, {cell(row, 'group').replace('<br>', ', ')}", row)
+            hover_text(f"{name}, {cell(row, 'group').replace('<br>', ', ')}", row, measure=measure)
             for row in points_in(rows)
         ]
         protocol_attributes = {"name": name, "legendgroup": name, "offsetgroup": name}

@@ -6,6 +6,7 @@ figure is that of its function. To add a figure, write the function and add an `
 """
 
 import inspect
+import math
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -14,6 +15,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots import headline, latency, model_validation, open_loop, throughput, tuning
+from dashboards.plots.breakdown import latency_breakdown, traced_runs
 from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf, latency_distribution
@@ -37,6 +39,7 @@ from experiments.overview.last_suite import accepted_p99_ms
 from experiments.overview.setting_words import phrase
 from experiments.overview.study import Study, read_regions
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
+from experiments.results.comparison.cells import WARNINGS
 from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.storage import store
 
@@ -126,14 +129,19 @@ class Entry(NamedTuple):
     def draw_study(self, study: Study, view: View = AUTOMATIC, **options: object) -> go.Figure:
         """Draw the figure from the runs of a study that count, without computing its points again.
 
-        So markers have the index of the study's points. Raises as `draw` does.
+        So a marker carries its index in the study's points, or its run id. Raises as `draw` does.
         """
         assert study.folder is not None
-        if self.of_study is None:
-            return self.draw(study.folder, study.runs, view, **options)
+        if self.of_study:
+            tables = self.of_study(study)
+        elif self.takes_points and study.p99_ms_max == math.inf:  # A bound drops points.
+            tables = [study.points.drop(columns=WARNINGS)]
+        else:
+            runs = study.runs.set_axis(study.runs["run_id"].tolist())
+            return self.draw(study.folder, runs, view, **options)
         if self.takes_view:
             options["view"] = view
-        return self.plot(*self.of_study(study), **options)
+        return self.plot(*tables, **options)
 
     def draw(
         self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
@@ -314,6 +322,9 @@ _ENTRIES = (
         follows=_LATENCY_LINES,
     ),
     _study_entry(headline.longest_wait, lambda study: [study.points], options=("subject",)),
+    _study_entry(
+        headline.request_cost, lambda study: [study.points], options=("subject", "measure")
+    ),
     Entry(
         faults_over_time,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
@@ -368,7 +379,19 @@ _ENTRIES = (
     Entry(throughput.throughput_by_replicas),
     Entry(throughput.throughput_by_request_size),
     Entry(tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")),
-    Entry(usage_of_hosts, read=_reader_of_runs(_all_runs, "counters"), follows=_PANELS),
+    Entry(
+        latency_breakdown,
+        read=_reader_of_runs(traced_runs, "phases"),
+        shown=traced_runs,
+        options=("requests", "by_host"),
+        follows=_PANELS,
+    ),
+    Entry(
+        usage_of_hosts,
+        read=_reader_of_runs(_all_runs, "counters"),
+        options=("scale",),
+        follows=_PANELS,
+    ),
     Entry(
         service_by_host,
         read=_reader_of_runs(_all_runs, "counters"),

@@ -301,7 +301,7 @@ def _add_bars(
     names = [figure_text(design) for design in points["design"]]
     named = points.assign(group=names)
 
-    hovers = [*map(hover_text, names, rows)]
+    hovers = [hover_text(*each, measure=panel.measure) for each in zip(names, rows, strict=True)]
     bars = measured_bars(named, panel.measure, hovers, is_horizontal=True)
     bars.update(marker_color=[theme.colour(variant_of(row)) for row in rows], showlegend=False)
     figure.add_trace(bars, **place)

@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.curves import Curve
+from dashboards.plots.curves import Curve, varies
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.highest_load import (
     has_points,
@@ -89,7 +89,8 @@ def latency_cdf(
             Subplot(panel.row, left, panel.labels, cdfs, x, _CDF_AXIS, "latency"),
             Subplot(panel.row, left + 1, panel.labels, tails, x, tail_axis, "latency"),
         ]
-    figure = draw_grid(latency_cdf.title, layout, subplots, notes=load_notes(layout))
+    title = latency_cdf.title if varies(layout.points["protocol"]) else latency_distribution.title
+    figure = draw_grid(title, layout, subplots, notes=load_notes(layout))
     return with_drawn_runs(figure, layout)
 
 

@@ -129,10 +129,10 @@ def draw_grid(
     )
 
 
-def height_for_bars(subplots: Sequence[Subplot]) -> int:
+def height_for_bars(subplots: Sequence[Subplot], bar_pixels: int = _BAR_PIXELS) -> int:
     """Return the height of a panel that has room for the most horizontal bars of any subplot."""
     most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
-    return _BAR_PIXELS * (most_bars + 1)
+    return bar_pixels * (most_bars + 1)
 
 
 def with_printed_values(figure: go.Figure, note: str) -> go.Figure:

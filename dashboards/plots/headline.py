@@ -1,4 +1,4 @@
-"""The figures of the first screen: throughput, latency and the longest wait, along the subject."""
+"""The figures of the first screen: throughput, latency, downtime and costs, along the subject."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -21,8 +21,12 @@ from experiments.results.comparison.table import BELOW_PEAK, REGION, with_bounds
 from experiments.results.comparison.variation import PROTOCOL
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.variants import with_variants
-from experiments.results.measures import THROUGHPUT, WAIT
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import one_of
+
+COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, WAIT, *LATENCIES.values())]
+"""The main measures that `request_cost` plots: CPU time, network cost and the phases."""
 
 _SHADES_MAX = 4
 """With one protocol, a setting with more values gets panels instead of shades."""
@@ -63,6 +67,24 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
 def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the longest wait of a client."""
     return _draw(longest_wait.title, points, view, subject, WAIT)
+
+
+@theme.plot(
+    "Cost per request",
+    "The bytes, messages, CPU time or time in one phase that a request costs. Lower is better.",
+)
+def request_cost(
+    points: pd.DataFrame,
+    view: View = AUTOMATIC,
+    subject: str = "",
+    measure: str = "",
+) -> go.Figure:
+    """Plot a cost `measure`: by default the suite's, or else `bytes_per_request`."""
+    of_suite = suite_order.named(points).measure
+    measure = measure or (of_suite if of_suite in COSTS else "bytes_per_request")
+    if measure not in COSTS:
+        raise InputError(f"measure {measure!r}: {one_of(measure, COSTS)}")
+    return _draw(MEASURES[measure].label, points, view, subject, measure)
 
 
 def _draw(

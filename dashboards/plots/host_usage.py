@@ -1,20 +1,16 @@
-"""Plots the CPU and network usage of each host, as stacked horizontal bars.
+"""Plots each host's CPU load and network traffic, as utilization or as cost per request.
 
-The two parts of a bar are the two *roles* on a host: its replica and, in some protocols, its
-coordinator. The usage comes from the table `counters`.
+A bar stacks the host's two *roles*: its replica and, in some protocols, its coordinator.
 """
 
-from collections.abc import Hashable, Iterator, Mapping, Sequence
-from itertools import product
-from typing import Any
+from collections.abc import Iterator, Mapping, Sequence
+from typing import NamedTuple
 
-import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.bar_groups import measured_bars
 from dashboards.plots.curves import Curve, varies
-from dashboards.plots.facets import can_share
 from dashboards.plots.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.plots.guides import legend_entry
 from dashboards.plots.highest_load import (
@@ -23,48 +19,70 @@ from dashboards.plots.highest_load import (
     place_at_highest_load,
     with_drawn_runs,
 )
+from dashboards.plots.horizontal_bars import end_labels, length_axis, name_axis, share_length_axis
 from dashboards.plots.layout import AUTOMATIC, Panel, View
-from dashboards.plots.time_series.event_marks import above_panel, whole_panel
-from dashboards.style import setting_labels, theme
-from experiments.results.bottlenecks.host_resources import own_capacities
+from dashboards.style import theme
+from experiments.errors import InputError
+from experiments.overview.numbers import rounded
+from experiments.results.bottlenecks.host_resources import has_real_hosts, limits_of
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
+from experiments.results.estimates.estimate import SAME_SHARE
 from experiments.results.estimates.points import medians
+from experiments.results.measures import THROUGHPUT
 from experiments.results.metrics.host_usage import usage_by_run
-from experiments.results.rows import as_point, runs_in
+from experiments.results.rows import cell, points_in, runs_in
+from experiments.suite.run_config import one_of
 
-PANELS = {
-    "cpu_cores": "CPU (cores)",
-    "network_mbit_s_in": "Network in (Mbit/s)",
-    "network_mbit_s_out": "Network out (Mbit/s)",
+UTILIZATION, PER_REQUEST, ABSOLUTE = _SCALES = "utilization", "per_request", "absolute"
+
+
+class _Resource(NamedTuple):
+    name: str
+    rate_unit: str
+    cost_unit: str
+    cost_per_s: float
+    """What one rate unit amounts to in a second: a core supplies a million µs."""
+
+
+_RESOURCES = {
+    "cpu_cores": _Resource("CPU", "cores", "µs/request", 1e6),
+    "network_mbit_s_in": _Resource("Inbound", "Mbit/s", "bytes/request", 1e6 / 8),
+    "network_mbit_s_out": _Resource("Outbound", "Mbit/s", "bytes/request", 1e6 / 8),
 }
-NEAR_SHARE = 0.4
-"""The capacity of a host is shown if a host uses at least this share of it."""
+_PERCENT = "% of capacity"
+_OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.6}
 
-_OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.5}
-"""The opacity of the part of a bar that the actors with each role use."""
+_SEPARATE_HOSTS_MAX = 10
+"""In a panel with more hosts, equally loaded followers share a bar."""
 
 
 @theme.plot(
-    "Resource usage of each host",
-    "Equal bars mean that the load is balanced.",
-    caption="Resource usage of each host. {hatched} {unmodelled_cpu}",
+    "Load per host",
+    "Equal bars mean a balanced load. Utilization is relative to the host's capacity, or absolute "
+    "if the resource has no limit. The cost per request is the host's load divided by the "
+    "cluster's throughput.",
+    caption="Load per host. {unmodelled_cpu}",
     suits=has_points,
 )
-def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the usage with the most clients, with a column for each resource that was measured."""
-    layout = place_at_highest_load(runs, view, ["clients"])
-    used = _usage_by_role(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
-    resources = [key for key in PANELS if used[key].notna().any()]
-    subplots: list[Subplot] = []
-    limits = []
-    for panel in layout.panels:
-        bars = _bars_of(panel.curves, used)
-        for index, resource in enumerate(resources):
-            limit = _near_limit(panel, bars, resource)
-            column = len(resources) * panel.column + index
-            subplots.append(_subplot(panel, column, bars, resource, limit))
-            limits.append(limit)
-    for index in range(len(resources)):
-        _share_range(subplots[index :: len(resources)])
+def usage_of_hosts(
+    runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC, scale: str = UTILIZATION
+) -> go.Figure:
+    """Plot each host at the highest load. `scale` is "utilization", "per_request" or "absolute"."""
+    if scale not in _SCALES:
+        raise InputError(f"scale {scale!r}: {one_of(scale, _SCALES)}")
+    layout = place_at_highest_load(runs, view)
+    runs = runs[runs["run_id"].isin(layout.points["run_id"])]
+    counters = counters[counters["run_id"].isin(runs["run_id"])]
+    used = _usage_by_role(runs, counters)
+    resources = [key for key in _RESOURCES if used[key].notna().any()] or list(_RESOURCES)
+    units = {key: _unit(runs, key, scale) for key in resources}
+    if scale == PER_REQUEST:
+        used = _per_request(used, runs)
+    else:
+        used = _in_percent(used, runs, counters, [key for key in units if units[key] == _PERCENT])
+    subplots = [subplot for panel in layout.panels for subplot in _subplots(panel, used, units)]
+    for unit in set(units.values()):
+        share_length_axis([each for each in subplots if unit in each.x["title"]["text"]])
     figure = draw_grid(
         usage_of_hosts.title,
         layout,
@@ -74,42 +92,14 @@ def usage_of_hosts(runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTO
         panel_height=height_for_bars(subplots),
         barmode="stack",
     )
-    for number, (subplot, limit) in enumerate(zip(subplots, limits, strict=True), start=1):
-        if limit is not None:
-            _add_limit(figure, limit, number)
-        if subplot.traces and all(pd.isna(bars["x"]).all() for bars in subplot.traces):
-            middle = above_panel(number) | {"x": 0.5, "y": 0.5}  # The axis ends at 1.
-            figure.add_annotation(text=theme.NOT_MODELLED, font={"color": theme.MUTED}, **middle)
     return with_drawn_runs(figure, layout)
 
 
-def _bars_of(curves: Sequence[Curve], used: pd.DataFrame) -> pd.DataFrame:
-    """Return a row for each curve, host and role, in drawing order, with the `medians` of `PANELS`.
-
-    Further columns: `protocol`, `leads` (whether the host led in most repeats), `run` (the row name
-    of the first repeat), and the `label` and the `hover` text of the bar, as HTML.
-    """
-    tables = []
-    for curve in curves:
-        rows = used.merge(curve.rows.assign(run=curve.rows.index), on="run_id")
-        rows = rows.sort_values(["host", "role"], kind="stable")
-        repeats = rows.groupby(["host", "role"])
-        table = medians(rows, ["host", "role"], PANELS).assign(
-            leads=(repeats["leads"].mean() > 0.5).to_numpy(),
-            run=repeats["run"].first().to_numpy(),
-            clients=curve.records[0]["clients"],
-            protocol=curve.protocol,
-            curve=curve.name,
-        )
-        settings = setting_labels.hover_lines(curve.records[0])
-        records = table.to_dict("records")
-        hovers = [_usage_hover_text(row, settings) for row in records]
-        tables.append(table.assign(label=[*map(_host_label, records)], hover=hovers))
-    return pd.concat(tables, ignore_index=True) if tables else pd.DataFrame({"label": []})
+# --- Numbers ------------------------------------------------------------------------------------
 
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the usage for each run, host and role. `leads` is about the host, not the role."""
+    """Return the usage per run, host and role. `leads` describes the host, not the role."""
     tables = []
     for role in _OPACITY_BY_ROLE:
         used = usage_by_run(runs, counters[counters["role"] == role])
@@ -118,79 +108,112 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     return pd.concat(tables, ignore_index=True).merge(leads, on=["run_id", "host"])
 
 
-def _longest(bars: pd.DataFrame, resource: str) -> float:
-    return float(bars.groupby("label")[f"{resource}_high"].sum().max()) if len(bars) else 0.0
+def _unit(runs: pd.DataFrame, resource: str, scale: str) -> str:
+    if scale == PER_REQUEST:
+        return _RESOURCES[resource].cost_unit
+    is_limited = all(resource in limits_of(run) for run in runs_in(runs))
+    return _PERCENT if is_limited and scale == UTILIZATION else _RESOURCES[resource].rate_unit
 
 
-def _near_limit(panel: Panel, bars: pd.DataFrame, resource: str) -> float | None:
-    """Return the capacity of a resource if all hosts have the same, and one comes near it."""
-    limits = {own_capacities(run)[resource] for run in runs_in(panel.points)}
-    are_equal = len(limits) == 1 and not panel.points["slow_hosts"].any()
-    is_near = are_equal and _longest(bars, resource) >= NEAR_SHARE * max(limits)
-    return max(limits) if is_near else None
+def _per_request(used: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
+    rates_rps = used["run_id"].map(runs.set_index("run_id")[THROUGHPUT])
+    rates_rps = rates_rps.where(rates_rps > 0)
+    costs = {key: used[key] * each.cost_per_s / rates_rps for key, each in _RESOURCES.items()}
+    return used.assign(**costs)
 
 
-def _subplot(
-    panel: Panel, column: int, bars: pd.DataFrame, resource: str, limit: float | None
-) -> Subplot:
-    highest = max(_longest(bars, resource), limit or 0.0)
-    x = theme.linear_axis(PANELS[resource], theme.PLAIN_TICKS) | {"range": [0, 1.05 * highest or 1]}
-    # The first place stays empty, for the label of a limit.
-    y = theme.categories(bars["label"]) | {"range": [bars["label"].nunique() - 0.5, -1.5]}
-    traces = list(_usage_bars(bars, resource)) if len(bars) else []
-    return Subplot(panel.row, column, panel.labels, traces, x, y, "", f"{panel.row} {panel.column}")
+def _in_percent(
+    used: pd.DataFrame, runs: pd.DataFrame, counters: pd.DataFrame, resources: Sequence[str]
+) -> pd.DataFrame:
+    """Return the usage with `resources` relative to each host's own capacity."""
+    if not resources:
+        return used
+    by_run = {
+        run["run_id"]: capacities_by_host(run, counters[counters["run_id"] == run["run_id"]])
+        for run in runs_in(runs)
+    }
+    host = ["run_id", "host"]
+    capacities = used[host].join(pd.concat(by_run), on=host)
+    # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
+    totals = used.groupby(host)[list(resources)].transform("sum")
+    real_ids = [run["run_id"] for run in runs_in(runs) if has_real_hosts(run)]
+    totals[used["run_id"].isin(real_ids)] = 0.0  # A real host may truly exceed its estimate.
+    shares = {key: 100 * used[key] / capacities[key].clip(lower=totals[key]) for key in resources}
+    return used.assign(**shares)
 
 
-def _share_range(subplots: Sequence[Subplot]) -> None:
-    """Give the panels of one resource the same range, if all stay readable."""
-    ends = [subplot.x["range"][1] for subplot in subplots]
-    if can_share([np.array([end]) for end in ends]):
-        for subplot in subplots:
-            subplot.x["range"] = [0, max(ends)]
+def _bars_of(curve: Curve, used: pd.DataFrame, *, may_pool: bool) -> pd.DataFrame:
+    """Return the `medians` per bar and role, indexed by the first run. `group` names the bar."""
+    rows = used[used["run_id"].isin(curve.rows["run_id"])].sort_values("host", kind="stable")
+    leads = rows.groupby("host")["leads"].transform("mean") > 0.5  # In most repeats.
+    names = f"{curve.name}: host " + rows["host"].astype(str)
+    names = names.mask(leads, "<b>" + names + " (leader)</b>")
+    if may_pool and _are_balanced(rows, rows.loc[~leads, "host"]):
+        names = names.where(leads, f"{curve.name}: {'other hosts' if leads.any() else 'each host'}")
+    keys = ["group", "role"]
+    by_run = rows.assign(group=names).groupby([*keys, "run_id"], sort=False)[list(_RESOURCES)]
+    bars = medians(by_run.mean().reset_index(), keys, _RESOURCES)
+    return bars.assign(protocol=curve.protocol).set_axis(curve.rows.index[:1].repeat(len(bars)))
+
+
+def _are_balanced(rows: pd.DataFrame, hosts: "pd.Series[int]") -> bool:
+    """Return whether `hosts` differ little in every resource, relative to the busiest host."""
+    totals = rows.groupby("host")[list(_RESOURCES)].sum()
+    chosen = totals[totals.index.isin(hosts)]
+    return bool((chosen.max() - chosen.min() <= SAME_SHARE * totals.max()).all())
+
+
+# --- Drawing ------------------------------------------------------------------------------------
+
+
+def _subplots(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
+    curves = [each for each in panel.curves if each.rows["run_id"].isin(used["run_id"]).any()]
+    is_crowded = sum(each.records[0]["replicas"] for each in curves) > _SEPARATE_HOSTS_MAX
+    tables = [_bars_of(each, used, may_pool=is_crowded) for each in curves]
+    y = name_axis(name for bars in tables for name in bars["group"])
+    for index, (resource, unit) in enumerate(units.items()):
+        labels = [_totals(bars, resource, unit) for bars in tables]
+        title = f"{_RESOURCES[resource].name} ({unit})"
+        longest = max((end for each in labels for end in each["x"]), default=0)
+        if unit == _PERCENT:
+            x = length_axis(title, max(longest, 100)) | {"tickvals": [0, 25, 50, 75, 100]}
+        else:
+            x = length_axis(title, longest)
+        traces = [trace for bars in tables for trace in _role_bars(bars, resource, units)]
+        column, y_scale = len(units) * panel.column + index, f"{panel.row} {panel.column}"
+        yield Subplot(panel.row, column, panel.labels, traces + labels, x, y, "", y_scale)
+
+
+def _totals(bars: pd.DataFrame, resource: str, unit: str) -> Json:
+    """Return each bar's total as a label, placed beyond its error bars."""
+    by_bar = bars.groupby("group", sort=False)
+    totals = by_bar[resource].sum(min_count=1)
+    texts = totals.map("{:.0f}%".format if unit == _PERCENT else rounded)
+    ends = by_bar[f"{resource}_high"].sum()
+    return end_labels(totals.index, ends, texts.where(totals.notna(), theme.MISSING_VALUE))
+
+
+def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> Iterator[Json]:
+    protocol = bars["protocol"].iloc[0]
+    for role, rows in bars.groupby("role", sort=False):
+        hovers = [
+            theme.hover(
+                f"{cell(row, 'group')}, {role}",
+                {_RESOURCES[key].name: theme.measured(row, key, units[key]) for key in units},
+            )
+            for row in points_in(rows)
+        ]
+        colour = theme.with_opacity(protocol, _OPACITY_BY_ROLE[str(role)])
+        yield measured_bars(rows, resource, hovers, is_horizontal=True).to_plotly_json() | {
+            "name": f"{theme.label(protocol)} {role}",
+            "marker": {"color": colour},
+            "width": 0.7,
+            "showlegend": False,
+        }
 
 
 def _legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
-    """Yield the entries of the roles. The names of the bars have the protocols."""
+    """Yield an entry per role. The bars' names identify the protocols."""
     if len(used) and varies(used["role"]):
         for role, opacity in _OPACITY_BY_ROLE.items():
             yield legend_entry(role, marker={"symbol": "square", "size": 12, "opacity": opacity})
-
-
-def _add_limit(figure: go.Figure, limit: float, number: int) -> None:
-    """Mark a capacity in a panel. Panels count from 1."""
-    line = {"color": theme.MUTED, "dash": "dash", "width": 1}
-    figure.add_shape(type="line", x0=limit, x1=limit, line=line, **whole_panel(number))
-    place = above_panel(number) | {"x": limit, "xanchor": "right", "yanchor": "top"}
-    figure.add_annotation(text=f"limit: {limit:g}", font={"size": 11}, **place)
-
-
-def _usage_bars(rows: pd.DataFrame, measure: str) -> Iterator[Json]:
-    """Yield a trace for each look of bars, which the role, the leader and the protocol decide."""
-    rows = rows.assign(group=rows["label"]).set_index("run")
-    protocols = rows["protocol"].unique()
-    # Replicas come first, because the bottom of a stack is easiest to compare.
-    for role, leads, protocol in product(_OPACITY_BY_ROLE, (False, True), protocols):
-        has_this_look = (
-            (rows["role"] == role) & (rows["leads"] == leads) & (rows["protocol"] == protocol)
-        )
-        bars = rows[has_this_look]
-        if bars.empty:
-            continue
-        name = f"{theme.label(protocol)} {role}"
-        marker = {
-            "color": theme.with_opacity(protocol, _OPACITY_BY_ROLE[role]),
-            "pattern": theme.hatching([leads] * len(bars)),
-        }
-        trace = measured_bars(bars, measure, list(bars["hover"]), is_horizontal=True)
-        yield trace.update(width=0.8, name=name, showlegend=False, marker=marker).to_plotly_json()
-
-
-def _host_label(row: dict[Hashable, Any]) -> str:
-    text = f"{row['curve']}: host {row['host']}"
-    return f"<b>{text} (leader)</b>" if row["leads"] else text
-
-
-def _usage_hover_text(row: dict[Hashable, Any], settings: Mapping[str, str]) -> str:
-    facts = {"Clients": f"{row['clients']:,}", "Role": row["role"]}
-    facts |= {title: theme.measured(as_point(row), measure) for measure, title in PANELS.items()}
-    return theme.hover(_host_label(row), {**facts, **settings})

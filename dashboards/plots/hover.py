@@ -6,12 +6,12 @@ from typing import Any
 
 import pandas as pd
 
-from dashboards.plots.curves import PERCENTILES
 from dashboards.style import setting_labels, theme
 from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.comparison.question import MEDIAN, P99
+from experiments.results.estimates.estimate import in_words
+from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.rows import Point, RunOrPoint
-
-_MBIT_PER_BYTE = 8e-6
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:
@@ -23,27 +23,21 @@ def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, A
     return {"hovertext": texts, "hoverinfo": "text", "customdata": points.index.tolist()}
 
 
-def hover_text(name: str, row: Point, further: Mapping[str, str] = {}) -> str:
-    """Return the hover label of a point.
+def hover_text(name: str, row: Point, further: Mapping[str, str] = {}, measure: str = "") -> str:
+    """Return a point's hover label: its name, throughput, latency and bottleneck.
 
-    It lists the results, then the lines in `further`, then the settings that are not default.
+    The plotted `measure` gets a line if it is none of these. The lines in `further` come last.
     """
     facts = {
-        "Hosts": f"{row['replicas']}",
-        "Clients": f"{row['clients']:,.0f}",
-        "Throughput": theme.measured(row, "throughput_rps", "requests/s"),
-        **_size_facts(row),
+        "Throughput": in_words(row, THROUGHPUT),
+        "Latency": f"median {in_words(row, MEDIAN)}, p99 {in_words(row, P99)}",
     }
+    if measure in MEASURES and measure not in (THROUGHPUT, MEDIAN, P99):
+        facts[MEASURES[measure].label] = in_words(row, measure)
     if row["limited_by"]:
         facts["Limited by"] = limit_name(row)
-    if math.isfinite(row["capacity_rps"]):
-        capacity = theme.format_si(row["capacity_rps"], "requests/s")
-        facts["Computed limit"] = f"{capacity} ({row['bottleneck']})"
-    for percentile, measure in PERCENTILES.items():
-        facts[f"Latency {percentile}"] = theme.measured(row, measure, "ms")
-    facts["CPU of all hosts"] = cpu_per_request(row)
-    facts["Repeats"] = f"{row['repeats']:.0f}"
-    return theme.hover(name, {**facts, **further, **setting_labels.hover_lines(row)})
+    parts = dict.fromkeys([*name.split(", "), *setting_labels.hosts_and_load(row)])
+    return theme.hover(", ".join(parts), {**facts, **further})
 
 
 def cpu_per_request(row: RunOrPoint) -> str:
@@ -51,12 +45,3 @@ def cpu_per_request(row: RunOrPoint) -> str:
     if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
         return theme.NOT_MODELLED
     return theme.measured(row, "cpu_us_per_request", "µs/request")
-
-
-def _size_facts(row: Point) -> dict[str, str]:
-    """Return the size of a point's requests and their goodput, or the size of its records."""
-    size = f"{row['request_bytes']:,.0f} bytes"
-    if row["service"] == "kv":
-        return {} if row["kv_trace"] else {"Record size": size}
-    goodput_mbit_s = row["throughput_rps"] * row["request_bytes"] * _MBIT_PER_BYTE
-    return {"Request size": size, "Goodput": f"{theme.format_significant(goodput_mbit_s)} Mbit/s"}

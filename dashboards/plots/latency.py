@@ -30,7 +30,6 @@ from dashboards.plots.distribution import (  # Released programs import it from 
 from dashboards.plots.facets import Shown, bars, can_share, lines, title_against
 from dashboards.plots.grid import Subplot, draw_grid, facts_of, with_printed_values
 from dashboards.plots.guides import halo, legend_entry
-from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import AUTOMATIC, Direction, View, place_settings
 from dashboards.plots.open_loop import has_offered_loads
 from dashboards.plots.scatter import latency_axis
@@ -86,9 +85,9 @@ _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
 
 
 @theme.plot(
-    "Latency against throughput",
+    "Latency vs. throughput",
     "Lower and further right is better.",
-    caption="Latency against throughput.",
+    caption="Latency vs. throughput.",
     suits=has_closed_loads,
 )
 def latency_by_throughput(
@@ -143,10 +142,9 @@ def _latency_lines(
     """
     rates, medians = curve.rows[x].tolist(), curve.rows[_KNEE_MEASURE].tolist()
     index = knee(rates, medians) if has_knee else None
-    hovers = [hover_text(curve.name, point) for point in curve.records]
     traces = []
     for name in percentiles:
-        trace = measured_line(curve, x, LATENCIES[name], hovers) | {"meta": name}
+        trace = measured_line(curve, x, LATENCIES[name]) | {"meta": name}
         if name != _KNEE_PERCENTILE:
             trace["line"] |= _look(name)["line"]
             trace["marker"]["size"] = _look(name)["marker"]["size"]

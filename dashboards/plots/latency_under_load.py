@@ -41,7 +41,7 @@ _SINGLE_PANEL_PIXELS = 220
 
 
 @theme.plot(
-    "Latency against throughput",
+    "Latency vs. throughput",
     "Lower and further right is better. A line that turns upwards has reached its peak: more load "
     "only increases the latency.",
     caption="A percentile of the latency against throughput.",

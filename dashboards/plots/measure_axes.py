@@ -14,7 +14,8 @@ from dashboards.plots.grid import Json, wrapped
 from dashboards.plots.layout import Layout, Panel
 from dashboards.style import theme
 from experiments.overview import setting_words
-from experiments.results.comparison.table import REGION, is_latency
+from experiments.results.comparison.question import MEDIAN
+from experiments.results.comparison.table import REGION
 from experiments.results.comparison.variation import LOADS
 from experiments.results.estimates.precision import Floats
 from experiments.results.measures import MEASURES, THROUGHPUT
@@ -109,7 +110,7 @@ def _measure_axis(
     layout: Layout, panels: Sequence[Panel], columns: Sequence[str], *, has_lines: bool
 ) -> Json:
     measure = MEASURES[columns[0]]
-    title = f"{'Latency' if is_latency(measure.column) else measure.label} ({measure.unit})"
+    title = f"{'Latency' if measure.column == MEDIAN else measure.label} ({measure.unit})"
     ends = [f"{columns[0]}_low", f"{columns[0]}_high"]
     values = np.concatenate([_values(panel.points, [*columns, *ends]) for panel in panels])
     curves = [_values(curve.rows, columns) for panel in panels for curve in panel.curves]

@@ -144,7 +144,7 @@ class _Drawing:
 
     def _curve_traces(self, curve: Curve, y: Json) -> Iterator[Json]:
         cells = self._cells(curve)
-        hovers = [hover_text(curve.name, point) for point in curve.records]
+        hovers = [hover_text(curve.name, point, measure=self._measure) for point in curve.records]
         yield {
             **self._values(curve, self._measure, y),
             **(self._bars(curve, cells) if self._has_bars else self._markers(curve, cells)),

@@ -130,8 +130,9 @@ def _bar_hover_text(row: dict[Hashable, Any]) -> str:
         return ""  # There is no bar.
     facts = {}
     if not math.isnan(row["capacity_rps"]):
-        facts["Of the limit"] = f"{row['throughput_rps'] / row['capacity_rps']:.1%}"
-    return hover_text(f"{row['group']}: {BAR_LABELS[row['bar']]}", as_point(row), facts)
+        share = row["throughput_rps"] / row["capacity_rps"]
+        facts["Of the limit"] = f"{share:.1%} ({row['bottleneck']})"
+    return hover_text(f"{row['group']}, {BAR_LABELS[row['bar']]}", as_point(row), facts)
 
 
 # --- Calibration --------------------------------------------------------------------------------

@@ -25,11 +25,11 @@ _CELL_OPACITY_MAX = 0.6
 def measured_line(curve: Curve, x: str, y: str, hovers: Sequence[str] = ()) -> dict[str, Any]:
     """Return the trace of a curve, with error bars if the table has intervals of `y`.
 
-    `hovers` replace the usual labels of its points, which take long to write.
+    `hovers` replace the usual labels of its points.
     """
     # A dict, because Plotly would validate a go.Scatter twice.
     rows = curve.rows
-    texts = list(hovers) or [hover_text(curve.name, row) for row in curve.records]
+    texts = list(hovers) or [hover_text(curve.name, row, measure=y) for row in curve.records]
     return {
         "type": "scatter",
         "x": rows[x].tolist(),

@@ -28,7 +28,7 @@ from experiments.results.comparison.variation import LOADS, swept_settings
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import varying_settings
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies
-from experiments.results.rows import cell, points_in
+from experiments.results.rows import Point, cell, points_in
 from experiments.suite.run_config import DECLARED
 
 # --- Many settings ------------------------------------------------------------------------------
@@ -84,7 +84,7 @@ def best_settings(
     for panel, own in zip(layout.panels, rates, strict=True):
         y_axis = y.fitted(np.concatenate(rates) if is_shared else own)
         place = panel.row, panel.column, panel.labels
-        traces = _search_traces(panel, p99_ms_max)
+        traces = _search_traces(panel, tuned, p99_ms_max)
         subplots.append(Subplot(*place, traces, x_axis, y_axis, "x", "y" if is_shared else ""))
     legend, marks = [], []
     drawn = (trace for subplot in subplots for trace in subplot.traces)
@@ -98,14 +98,15 @@ def best_settings(
     return draw_grid(best_settings.title, layout, subplots, legend=legend, notes=notes, marks=marks)
 
 
-def _search_traces(panel: Panel, p99_ms_max: float) -> list[Json]:
+def _search_traces(panel: Panel, tuned: Sequence[str], p99_ms_max: float) -> list[Json]:
     """Return the markers and the frontier of each protocol, and the marks of a finite bound."""
     has_bound = math.isfinite(p99_ms_max)
     traces = []
     for curve in panel.curves:
         ordered = curve.rows.sort_values([_LATENCY, THROUGHPUT], ascending=[True, False])
         traces.append(_pareto_frontier(curve, ordered).to_plotly_json())
-        markers = measured_line(curve, _LATENCY, THROUGHPUT)
+        hovers = [_trial_hover_text(curve.name, point, tuned) for point in curve.records]
+        markers = measured_line(curve, _LATENCY, THROUGHPUT, hovers)
         traces.append(markers | {"mode": "markers", "error_y": None})
         accepted = within_bound(ordered, p99_ms_max)
         if has_bound and len(accepted):
@@ -116,6 +117,12 @@ def _search_traces(panel: Panel, p99_ms_max: float) -> list[Json]:
         bound = guide(*ends, f"bound: {p99_ms_max:g} ms", line={"dash": "dash"})
         traces.append(bound.to_plotly_json())
     return traces
+
+
+def _trial_hover_text(name: str, point: Point, tuned: Sequence[str]) -> str:
+    """Add the tuned settings to a hover label, because the figure has no place for them."""
+    settings = ", ".join(setting_words.phrase(key, cell(point, key)) for key in tuned)
+    return hover_text(name, point, {"Settings": settings} if tuned else {})
 
 
 def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> Iterator[str]:

@@ -69,20 +69,28 @@ def draw(illustration: Illustration, study: Study) -> go.Figure | Failure:
     figure = illustration.draw(study)
     if isinstance(figure, Failure):
         return figure
-    layout = figure.layout
-    title = f"<b>{layout.title.text}</b>"
+    restyle(figure)
     y_title, *others = {panel["y_title"] for panel in facts_of(figure)["panels"]}
     if not others:
-        unit = figure_text(y_title.partition("(")[2].removesuffix(")"))
-        title += f'  <span style="font-size: 13px">{unit}</span>'
+        unit = figure_text(y_title.rpartition("(")[2].removesuffix(")"))
+        figure.layout.title.text += f'  <span style="font-size: 13px">{unit}</span>'
         figure.update_yaxes(title_text="")
-    margins = _MARGINS_PIXELS | {"t": layout.margin.t - _SPARED_ABOVE_PIXELS}
-    figure.update_layout(
-        title={"text": title, "font": {"size": 15}, "pad": {"l": 0}},
-        font_size=12,
-        legend=_LEGEND,
-        margin=margins,
-    )
-    figure.update_xaxes(title_font_size=12, title_standoff=6, ticklen=3, linecolor=theme.MUTED)
-    figure.update_yaxes(title_font_size=12, title_standoff=6)
-    return figure.update_annotations(selector={"name": NOTES}, xshift=-8)
+    return figure
+
+
+def restyle(figure: go.Figure) -> None:
+    """Give a grid of panels the page's style: small type, tight margins and the legend below."""
+    restyle_texts(figure)
+    margins = _MARGINS_PIXELS | {"t": figure.layout.margin.t - _SPARED_ABOVE_PIXELS}
+    figure.update_layout(legend=_LEGEND, margin=margins)
+    figure.update_xaxes(title_standoff=6, ticklen=3, linecolor=theme.MUTED)
+    figure.update_yaxes(title_standoff=6)
+    figure.update_annotations(selector={"name": NOTES}, xshift=-8)
+
+
+def restyle_texts(figure: go.Figure) -> None:
+    """Give any figure the page's title style and font sizes."""
+    title = {"text": f"<b>{figure.layout.title.text}</b>", "font": {"size": 15}, "pad": {"l": 0}}
+    figure.update_layout(title=title, font_size=12)
+    figure.update_xaxes(title_font_size=12)
+    figure.update_yaxes(title_font_size=12)

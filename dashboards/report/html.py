@@ -15,6 +15,7 @@ from dashboards.style import look, theme
 from experiments.analysis.rule import Change
 from experiments.overview.text_table import TextTable
 from experiments.results.comparison.cells import OPEN, WARNED
+from experiments.results.rows import Point
 from experiments.results.storage.presentations import protocol_name
 
 PLOTLY_CONFIG = {
@@ -30,9 +31,18 @@ PLOTLY_CONFIG = {
 
 def embed_figure(figure: go.Figure) -> Markup:
     """Return a figure as HTML, without its title, because pages have headings."""
+    return Markup('<div class="figure">{}</div>').format(figure_markup(untitled(figure)))
+
+
+def untitled(figure: go.Figure) -> go.Figure:
+    """Return a copy of a figure without its title."""
     top_margin = figure.layout.margin.t or figure.layout.template.layout.margin.t
-    untitled = go.Figure(figure).update_layout(title=None, margin_t=top_margin - theme.TITLE_PIXELS)
-    return Markup('<div class="figure">{}</div>').format(figure_markup(untitled))
+    return go.Figure(figure).update_layout(title=None, margin_t=top_margin - theme.TITLE_PIXELS)
+
+
+def figure_json(figure: go.Figure) -> str:
+    """Return a figure as JSON, for a switch to swap in."""
+    return str(figure.update_traces(customdata=None).to_json())
 
 
 def figure_markup(figure: go.Figure) -> Markup:
@@ -69,7 +79,14 @@ def render(template: str, **values: object) -> str:
     return _ENVIRONMENT.get_template(template).render(values)
 
 
-def render_table(texts: TextTable, address_of: Callable[[Change], str]) -> str:
-    """Return a comparison table as HTML. `address_of` leads to the form for a change, or is ""."""
+def render_table(
+    texts: TextTable,
+    address_of: Callable[[Change], str],
+    name_of: Callable[[Point], str] | None = None,
+) -> str:
+    """Return a comparison table as HTML. `address_of` leads to the form for a change, or is "".
+
+    With `name_of`, which names a point, each row has a button for the dashboard's side panel.
+    """
     macros: Any = _ENVIRONMENT.get_template("result.html").module
-    return str(macros.table(texts, address_of))
+    return str(macros.table(texts, address_of, name_of))

@@ -18,6 +18,8 @@ from plotly.offline import get_plotlyjs
 TRACES = frozenset({"bar", "heatmap"})
 """Trace types of the figures, except scatter, which is part of Plotly's core."""
 
+_ADDITIONS = ("tick_labels.js", "stacked_panels.js")
+
 _BRACKETS = {
     'this, () => {\n"use strict";': 'this, (() => {\n"use strict";',
     "return Plotly;\n}));": "return Plotly;\n})));",
@@ -40,9 +42,10 @@ _TRACE_NAME = re.compile(r"\bname[:=]\"(?P<type>\w+)\"")
 
 @cache
 def text() -> str:
-    """Return the script that defines `window.Plotly`, and our code to keep tick labels apart."""
-    tick_labels = Path(__file__).parent / "templates" / "tick_labels.js"
-    return f"{strip_unused_traces(get_plotlyjs())};\n{tick_labels.read_text(encoding='utf-8')}"
+    """Return the script that defines `window.Plotly`, with our additions for narrow screens."""
+    folder = Path(__file__).parent / "templates"
+    additions = [(folder / name).read_text(encoding="utf-8") for name in _ADDITIONS]
+    return ";\n".join([strip_unused_traces(get_plotlyjs()), *additions])
 
 
 def strip_unused_traces(script: str) -> str:

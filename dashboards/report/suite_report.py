@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pandas as pd
-import plotly.graph_objects as go
 from markupsafe import Markup
 
 from dashboards.findings.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
@@ -19,8 +18,10 @@ from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import result_table, to_latex
 from dashboards.plots.failures import Failure
+from dashboards.plots.grid import facts_of
 from dashboards.plots.need_curves import has_need_curves, need_curves
-from dashboards.report import first_screen, html
+from dashboards.report import cards, first_screen, html
+from dashboards.report.cards import Card, Face
 from dashboards.report.first_screen import Place
 from dashboards.report.run_table import (
     constant_settings,
@@ -28,8 +29,7 @@ from dashboards.report.run_table import (
     peak_table,
     run_table,
 )
-from dashboards.style import theme
-from dashboards.style.markup import shorten
+from dashboards.style.markup import plain_text, shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import group_by_rule
@@ -55,6 +55,16 @@ class _Shown(NamedTuple):
     is_wide: bool
     percentiles: Mapping[str, str]
     """The figure as JSON for each percentile that a reader can choose, if there is a choice."""
+
+
+class _Section(NamedTuple):
+    """A card below the table."""
+
+    title: str
+    card: Card
+    facts: Mapping[str, Any]
+    faces: Mapping[str, str]
+    """The figure as JSON for each label of the card's switch, if it has one."""
 
 
 def render_folder(folder: Path, study: Study | None = None) -> str:
@@ -101,7 +111,7 @@ def _of_sweep(study: Study) -> dict[str, Any]:
         return _without_table(headline(study, None), [])
     table = study.table()
     first = [_draw_first(place, study) for place in first_screen.places(study, table.question)]
-    further = [(each.plot, each.draw(study)) for each in further_figures(study, table)]
+    further = [cards.draw(each, study) for each in further_figures(study, table)]
     parts = _without_table(headline(study, table), further)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
@@ -113,23 +123,31 @@ def _of_sweep(study: Study) -> dict[str, Any]:
 
 def _of_advice(study: Study, advice: Advice) -> dict[str, Any]:
     """Return the answer with its figure. Others would mix runs of different loads and purposes."""
-    figures: list[tuple[theme.Plot[...], go.Figure | Failure]] = []
+    figures: list[Card | Failure] = []
     if has_need_curves(advice):
-        figures.append((need_curves, need_curves(advice)))
+        face = Face(Illustration(need_curves), need_curves(advice))
+        figures.append(Card(need_curves, {"": face}))
     elif plot := findings_of(study).plot:
-        figures.append((plot, Illustration(plot).draw(study)))
+        figures.append(cards.draw(Illustration(plot), study))
     return _without_table(Headline(advice.sentence, [Tag(advice.hosts)], (), ""), figures)
 
 
-def _without_table(
-    head: Headline, figures: Sequence[tuple[theme.Plot[...], go.Figure | Failure]]
-) -> dict[str, Any]:
+def _without_table(head: Headline, figures: Sequence[Card | Failure]) -> dict[str, Any]:
     return {
         "headline": head,
-        "figures": [(plot, each) for plot, each in figures if not isinstance(each, Failure)],
-        "failures": [each for _, each in figures if isinstance(each, Failure)],
+        "figures": [_section(each) for each in figures if isinstance(each, Card)],
+        "failures": [each for each in figures if isinstance(each, Failure)],
         **dict.fromkeys(("pair", "table", "latex")),
     }
+
+
+def _section(card: Card) -> _Section:
+    positions = card.switch.positions if card.switch else {}
+    faces = {
+        label: html.figure_json(html.untitled(card.faces[position].figure))
+        for position, label in positions.items()
+    }
+    return _Section(plain_text(card.figure.layout.title.text), card, facts_of(card.figure), faces)
 
 
 def _draw_first(place: Place, study: Study) -> _Shown | Failure:
@@ -142,7 +160,7 @@ def _draw_first(place: Place, study: Study) -> _Shown | Failure:
         if name != study.percentile:
             other = first_screen.draw(place.illustration.with_options(percentile=name), study)
         if not isinstance(other, Failure):
-            percentiles[name] = other.update_traces(customdata=None).to_json()
+            percentiles[name] = html.figure_json(other)
     return _Shown(html.figure_markup(figure), place.is_wide, percentiles)
 
 

@@ -92,11 +92,16 @@ def repeat_name(number: int) -> str:
 
 def point_name(run: RunOrPoint) -> str:
     """Return the protocol, the number of hosts and the load of a run, as plain text."""
+    return ", ".join([protocol_name(variant_of(run)), *hosts_and_load(run)])
+
+
+def hosts_and_load(run: RunOrPoint) -> tuple[str, str]:
+    """Return a run's cluster size and load, such as "3 hosts" and "12 clients"."""
     if run["arrival_rate_rps"]:
         load = label("arrival_rate_rps", run["arrival_rate_rps"])
     else:
         load = count([run["clients"]], "client")
-    return f"{protocol_name(variant_of(run))}, {phrase('replicas', run['replicas'])}, {load}"
+    return phrase("replicas", run["replicas"]), load
 
 
 def non_default_settings(row: RunOrPoint) -> dict[str, str]:
@@ -105,22 +110,6 @@ def non_default_settings(row: RunOrPoint) -> dict[str, str]:
     default = defaults(*preset_names)
     values: Mapping[str, object] = row
     return {key: format_value(values[key]) for key in _SETTINGS if values[key] != default[key]}
-
-
-def hover_lines(row: RunOrPoint) -> dict[str, str]:
-    """Return `non_default_settings` as facts for `theme.hover`, with two settings per line.
-
-    For example, {"window": "4, seed: 7"} becomes the line "window: 4, seed: 7".
-    """
-    settings = list(non_default_settings(row).items())
-    lines = {}
-    for index in range(0, len(settings), 2):
-        key, value = settings[index]
-        lines[key] = _short_value(value)
-        if index + 1 < len(settings):
-            next_key, next_value = settings[index + 1]
-            lines[key] += f", {next_key}: {_short_value(next_value)}"
-    return lines
 
 
 def _short_value(value: object) -> str:

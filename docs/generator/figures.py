@@ -59,6 +59,7 @@ _CHOSEN_BY_TABLE = {
     "latency": "to any sweep",
     "longest_wait": "if the longest wait is the main measure",
     "faults_over_time": "if the longest wait is the main measure, and there are faults",
+    "request_cost": "to any sweep; it is on the first screen if a cost is the main measure",
     "host_usage": "if two protocols have run with equal settings",
 }
 """The conditions of the figures that the comparison table chooses, and not their own `suits`."""
@@ -81,12 +82,12 @@ def page() -> Iterator[str]:
 
 
 def _condition(name: str, entry: Entry) -> str:
+    if name in _CHOSEN_BY_TABLE:
+        return _CHOSEN_BY_TABLE[name]
     if name in BY_NAME_ONLY:
         return "to any runs, but is drawn only by its name"
     if entry.suits_suite:
         return f"to the suites of its reproduction: {code(*OF_REPRODUCTION[name].suites)}"
-    if name in _CHOSEN_BY_TABLE:
-        return _CHOSEN_BY_TABLE[name]
     assert entry.plot.suits.__doc__, f"the condition of {name} needs a docstring"
     return _summary(entry.plot.suits).replace("Return whether", "if").removesuffix(".")
 

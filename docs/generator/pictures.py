@@ -43,6 +43,8 @@ EXAMPLES = {
     "workloads.png": Example("guides/workloads.md", "reads_and_writes"),
 }
 
+BREAKDOWN = Example("guides/breakdown.md", "latency_breakdown")
+
 
 def store(folder: Path) -> None:
     """Replace the pictures of the reproduction, of the findings and of the guides."""
@@ -51,6 +53,7 @@ def store(folder: Path) -> None:
     assert peaks is not None, f"{folder} has no valid peak"
     assert designs is not None, f"{folder} has no valid run of a design"
     with_panels = {
+        "breakdown.png": draw_example(BREAKDOWN, folder),
         "designs.png": designs,
         "raft_relief.png": paxoscope.load(folder / "raft_relief").figure("relief"),
         "slow_hosts.png": paxoscope.load(folder / "slow_hosts").figure("throughput"),

@@ -22,6 +22,7 @@ from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.guarantees import Loss, guarantees
 from experiments.results.estimates.peaks import BEST
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.results.rows import Point
 from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import KINDS
 
@@ -62,6 +63,8 @@ class TextRow(NamedTuple):
     begins_group: bool
     """Whether it is the first row with its settings."""
     loads: Sequence["TextRow"]
+    point: Point
+    """The point behind its main measure."""
 
 
 class TextTable(NamedTuple):
@@ -91,11 +94,12 @@ def text_table(
     def text_row(row: Row, above: Row | None, *, is_load: bool = False) -> TextRow:
         repeated = _repeated_columns(table.keys, row, above) + is_load
         cells = [Text()] * repeated + [column.write(row) for column in columns[repeated:]]
-        main = row.cell(measure).estimate
+        main_cell = row.cell(measure)
+        main = main_cell.estimate
         share = main.value / longest if main.value > 0 else 0.0
         loads = [text_row(each, row, is_load=True) for each in row.loads]
         begins_group = above is None or repeated < len(table.keys)
-        return TextRow(cells, row.protocol, share, main.bound, begins_group, loads)
+        return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
 
     measures = [column.measure for column in columns if column.measure]
     notes = list(footnotes(study, table, rows, measures))

@@ -7,7 +7,6 @@ import pytest
 
 import paxoscope
 from dashboards.findings import bottleneck
-from dashboards.paper import captions
 from dashboards.paper.about_hosts import faults
 from dashboards.plots.headline import host_usage
 from dashboards.plots.host_load import host_load
@@ -65,7 +64,6 @@ def test_figures_and_their_texts_mark_only_a_single_leader(folder: Path, case: s
     usage = usage_of_hosts(runs, counters)
     texts = {
         "usage": " ".join(usage.layout.yaxis.categoryarray),
-        "caption": captions.of_figure(usage_of_hosts, usage, runs),
         "headline": " ".join(host_usage(host_load(runs, counters)).layout.yaxis.categoryarray),
         "over time": str(run_over_time(run, timeline, latency, counters, events).data),
         "events": str(events_in_window(run.to_dict(), events)),

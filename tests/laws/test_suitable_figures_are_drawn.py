@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from dashboards.app.pages import results
-from dashboards.app.pages.result_figures import further
+from dashboards.app.pages.result_cards import below_table
+from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import figures
 from experiments.errors import InputError
@@ -82,7 +83,9 @@ def assert_all_are_drawn(folder: Path) -> None:
     for name in figures.names(folder, runs):
         assert figures.figure(folder, name, runs).data, name
     index = ResultIndex(folder.parent)
-    assert "cannot be drawn" not in texts([results.layout(index, ""), *further(index, folder.name)])
+    assert "cannot be drawn" not in texts(
+        [results.layout(index, ""), *below_table(index, Choices(folder.name))]
+    )
 
 
 @pytest.mark.long

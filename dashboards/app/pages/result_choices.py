@@ -4,15 +4,15 @@ The link keeps the choices, as in `?folder=mine&subject=window&where.replicas=5`
 the link, and the page is laid out anew from that.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple, Self
 from urllib.parse import parse_qs
 
-import dash_mantine_components as dmc
 from dash import ALL, Dash, Input, Output, State
 
-from dashboards.app.components import select
+from dashboards.app.components import select, switch
 from dashboards.plots.curves import PERCENTILES as COLUMNS
+from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
 from experiments.overview.names import Names
 from experiments.overview.numbers import measure_heading
@@ -20,7 +20,9 @@ from experiments.overview.study import Study
 from experiments.results.comparison.question import Question
 from experiments.results.comparison.table import ComparisonTable
 from experiments.results.measures import WAIT
+from experiments.results.phases import PHASE_COLUMNS
 from experiments.suite.definition import MAIN_MEASURES
+from experiments.suite.run_config import format_value
 
 FOLDER_SELECT = "findings-folder"
 
@@ -36,6 +38,10 @@ class Choices(NamedTuple):
     measure: str = ""
     percentile: str = ""
     where: Mapping[str, str] = {}
+    switches: Mapping[str, str] = {}
+    """The positions of the cards' switches, by option."""
+    point: str = ""
+    """The id of the point in the side panel, or of one of its runs."""
 
     @classmethod
     def parse(cls, query: str) -> Self:
@@ -48,7 +54,22 @@ class Choices(NamedTuple):
             measure=given.get("measure", ""),
             percentile=percentile if percentile in COLUMNS else "",
             where={k.removeprefix(WHERE): v for k, v in given.items() if k.startswith(WHERE)},
+            switches={
+                each.option: given[each.option]
+                for each in SWITCHES.values()
+                if given.get(each.option) in each.positions
+            },
+            point=given.get("point", ""),
         )
+
+    def values_among(self, printed: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
+        """Return the chosen value of each `Printed` setting of a figure that offers it."""
+        return {
+            each["setting"]: value
+            for each in printed
+            for value in each["values"]
+            if format_value(value) == self.where.get(each["setting"])
+        }
 
     def table(self, study: Study) -> ComparisonTable:
         """Return the comparison table of a study that has points."""
@@ -71,22 +92,16 @@ def table_selectors(study: Study, table: ComparisonTable) -> list[Any]:
 
 def selector(parameter: str, label: str, names: Mapping[str, str], shown: str) -> Any:
     """Return a choice of the value of a parameter of the link. `names` has the text of each."""
-    return select(_id(parameter, shown), label, names, shown, size="xs", className="inline")
+    look = {"size": "xs", "className": "inline", "maxDropdownHeight": 420}
+    menu = {"width": "max-content", "position": "bottom-end"}
+    return select(_id(parameter, shown), label, names, shown, comboboxProps=menu, **look)
 
 
 def percentile_switch(choices: Choices) -> Any:
     """Return the choice of the percentile that stands beside the median."""
-    label: Any = {"aria-label": "Latency percentile"}
-    offered = percentiles(choices.percentile)
-    return dmc.SegmentedControl(
-        id=_id("percentile", choices.percentile),
-        data=offered,
-        value=choices.percentile,
-        size="xs",
-        p=2,
-        className="percentiles",
-        **label,
-    )
+    shown = choices.percentile
+    names = {name: name for name in percentiles(shown)}
+    return switch(_id("percentile", shown), "Latency percentile", names, shown)
 
 
 def connect(app: Dash) -> None:
@@ -116,5 +131,6 @@ def _measures(study: Study, question: Question) -> list[str]:
     """Return the main measures that say something about the points of a study."""
     points = study.points
     is_known = points[list(MAIN_MEASURES)].notna().any()
+    is_known[list(PHASE_COLUMNS)] = (points[list(PHASE_COLUMNS)] > 0).any()
     is_known[WAIT] = bool(is_known[WAIT] and points["faults"].any())
     return [each for each in MAIN_MEASURES if is_known[each] or each == question.measure]

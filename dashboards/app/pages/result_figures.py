@@ -1,4 +1,4 @@
-"""The figures of the page "Results", with a selector for each setting that has a printed value."""
+"""The first screen's figures, with a selector for each setting that has a printed value."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
@@ -6,17 +6,15 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 from dash import html
 
-from dashboards.app.components import bare_graph, error_alert, explained_graph
-from dashboards.app.figure_code import figure_code
+from dashboards.app.components import bare_graph, error_alert
+from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.illustrations import Illustration, further_figures
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import facts_of
 from dashboards.report import first_screen
 from dashboards.report.first_screen import Place
 from experiments.overview import setting_words
-from experiments.overview.study import Study
 from experiments.results.comparison.table import ComparisonTable
 from experiments.suite.run_config import format_value
 
@@ -52,12 +50,7 @@ def draw_first(
     for place in first_screen.places(results.study(name), table.question):
         options = {"percentile": choices.percentile} if place.has_percentiles else {}
         drawn = _draw(results, name, place, options)
-        where = {
-            each["setting"]: value
-            for each in drawn.printed
-            for value in each["values"]
-            if format_value(value) == choices.where.get(each["setting"])
-        }
+        where = choices.values_among(drawn.printed)
         narrowed = _draw(results, name, place, {**options, "where": where}) if where else drawn
         figures.append(drawn if isinstance(narrowed.figure, Failure) else narrowed)
     return figures
@@ -78,19 +71,6 @@ def card(figures: Sequence[Drawn], choices: Choices | None) -> Any:
     return html.Div([*selectors, pair], className="card")
 
 
-def further(results: ResultIndex, name: str) -> list[Any]:
-    """Return the figures of a folder that follow its first screen."""
-    study = results.study(name)
-
-    def draw_all() -> list[Any]:
-        return [
-            explained_graph(f"further-{number}", each.plot, each.draw(study), _code(study, each))
-            for number, each in enumerate(further_figures(study, study.table()), start=1)
-        ]
-
-    return results.cached("further figures", [name], draw_all)
-
-
 def _selectors(figures: Iterable[Drawn]) -> list[Any]:
     printed: dict[str, Mapping[str, Any]] = {}
     for drawn in figures:
@@ -109,13 +89,7 @@ def _draw(results: ResultIndex, name: str, place: Place, options: Mapping[str, A
 
     def compute() -> Drawn:
         study = results.study(name)
-        return Drawn(place, first_screen.draw(illustration, study), _code(study, illustration))
+        figure = first_screen.draw(illustration, study)
+        return Drawn(place, figure, illustration_code(study, illustration))
 
     return results.cached(("first screen", place.name, repr(illustration.options)), [name], compute)
-
-
-def _code(study: Study, illustration: Illustration) -> str:
-    assert study.folder is not None
-    run_ids = [] if study.runs is study.all_runs else study.runs["run_id"].tolist()
-    name = illustration.plot.__name__
-    return figure_code({study.folder: ""}, name, run_ids, **illustration.options)

@@ -7,7 +7,7 @@ from typing import Any
 from dash import html
 
 from dashboards.app import form_links
-from dashboards.app.pages import result_figures
+from dashboards.app.pages import point_panel, result_figures
 from dashboards.app.pages.result_choices import Choices, table_selectors
 from dashboards.app.pages.result_figures import Drawn
 from dashboards.app.result_index import ResultIndex
@@ -45,8 +45,10 @@ class Screen:
         texts = text_table(self._study, self.table, ROWS_MAX, percentile=self._chosen.percentile)
         address_of = partial(form_links.change_address, self._results, self._name)
         selectors = table_selectors(self._study, self.table) if self._choices else []
+        name_of = partial(point_panel.title_of, self._study) if self._choices else None
+        table = render_table(texts, address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.
-        markup: Any = {"data-markup": render_table(texts, address_of)}
+        markup: Any = {"data-markup": table}
         parts = [html.Div(selectors, className="choices"), html.Div(id="comparison", **markup)]
         return html.Div(parts, className="card", id="comparison-card")
 

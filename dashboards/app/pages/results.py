@@ -5,10 +5,11 @@ Throughout, `name` is the name of the result folder.
 
 from collections.abc import Iterator, Sequence
 from typing import Any
+from urllib.parse import urlencode
 
 import dash_mantine_components as dmc
 import pandas as pd
-from dash import Dash, Input, Output, State, dcc, html
+from dash import Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
 from dashboards.app import export, form_links
@@ -25,7 +26,7 @@ from dashboards.app.components import (
     warnings_alert,
 )
 from dashboards.app.figure_code import figure_code
-from dashboards.app.pages import result_choices, result_figures, result_screen
+from dashboards.app.pages import point_panel, result_cards, result_choices, result_screen
 from dashboards.app.pages.design_answer import number_components
 from dashboards.app.pages.result_choices import FOLDER_SELECT, Choices
 from dashboards.app.pages.result_screen import Screen
@@ -34,7 +35,6 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.findings.illustrations import Illustration
 from dashboards.findings.summary import findings_of
 from dashboards.plots.failures import Failure
-from dashboards.plots.headline import latency, longest_wait, throughput
 from experiments.advice.answer import Advice, stored_advice
 from experiments.overview.headline import Headline
 from experiments.overview.tags import Tag
@@ -64,39 +64,30 @@ def layout(results: ResultIndex, query: str) -> Any:
     actions = [folder_choice, *form_links.change_button(results, name)]
     advice = stored_advice(results.path(name))
     if advice is None:
-        parts = _of_sweep(results, name, choices, actions)
+        parts = _of_sweep(results, f"{query}&{urlencode({'folder': name})}", actions)
     else:
         parts = _of_advice(results, name, advice, actions)
     return dmc.Stack([*notes, *parts], gap="sm")
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
-    """Follow the choices of the reader, add the further figures, and open the runs of a marker."""
+    """Follow the choices of the reader, add the cards, and open the side panel."""
     open_chosen_folder(app, FOLDER_SELECT, "/")
     result_choices.connect(app)
+    result_cards.connect(app)
+    point_panel.connect(app, results)
 
-    @app.callback(Output("further-figures", "children"), Input("further-folder", "data"))
-    def show_further_figures(name: str) -> list[Any]:
-        if name not in results.readable() or results.study(name).points.empty:
+    @app.callback(Output("further-figures", "children"), Input("further-query", "data"))
+    def show_further_figures(query: str) -> list[Any]:
+        choices = Choices.parse(query)
+        if choices.folder not in results.readable() or results.study(choices.folder).points.empty:
             raise PreventUpdate
-        return result_figures.further(results, name)
-
-    # The `customdata` of a point in these graphs is the id of its row on the page "Runs".
-    for plot in (throughput, latency, longest_wait):
-        app.clientside_callback(
-            "(click, folders) => click?.points[0].customdata && folders ? paxoscopePrefix.address("
-            "`/runs?${new URLSearchParams({ folders, ticked: click.points[0].customdata })}`)"
-            " : dash_clientside.no_update",
-            Output("address", "href", allow_duplicate=True),
-            Input({"graph": plot.__name__.replace("_", "-")}, "clickData"),
-            State(FOLDER_SELECT, "value", allow_optional=True),  # Not on every page.
-            prevent_initial_call=True,
-        )
+        return result_cards.below_table(results, choices)
 
 
-def _of_sweep(
-    results: ResultIndex, name: str, choices: Choices, actions: Sequence[Any]
-) -> Iterator[Any]:
+def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Iterator[Any]:
+    choices = Choices.parse(query)
+    name = choices.folder
     screen = Screen(results, name, choices)
     files = {"Report (HTML)": report_address(name)}
     if screen.table is not None:
@@ -110,8 +101,10 @@ def _of_sweep(
     is_error = warnings["severity"] == "error"
     yield warnings_alert(warnings[is_error], results.runs([name]))
     # They come with a request of their own, so that they do not delay the first screen.
-    yield dcc.Store(id="further-folder", data=name)
-    yield html.Div(id="further-figures")
+    yield dcc.Store(id="further-query", data=query)
+    folder: Any = {"data-folder": name}  # For `results.js`.
+    yield html.Div(id="further-figures", **folder)
+    yield from point_panel.layout(results, choices)
     yield from _foot(results, name, warnings[~is_error])
 
 

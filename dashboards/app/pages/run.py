@@ -35,6 +35,8 @@ from dashboards.app.components import (
 from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.findings import bottleneck
+from dashboards.findings.figures import draw
+from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.failures import attempt
 from dashboards.plots.host_service import served_by_run, service_by_host
@@ -247,6 +249,10 @@ def _figures(
         yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
         if has_faults(one_run).any():
             yield _events_table(run, events)
+    if has_breakdown(one_run[is_valid(one_run) & ~(one_run["overloaded"] > 0)]):
+        breakdown = attempt(latency_breakdown, lambda: draw(latency_breakdown, path, one_run))
+        code = figure_code({path: ""}, latency_breakdown.__name__, [run["run_id"]])
+        yield explained_graph("breakdown", latency_breakdown, breakdown, code)
     if len(usage_by_run(one_run, counters)):
         yield graph_of("hosts", usage_of_hosts, one_run, counters)
     if len(served_by_run(one_run, counters)) > 1:

@@ -192,10 +192,8 @@ def _draw_bins(
 
 
 def _line(bins: pd.DataFrame, run: FaultyRun, column: str, values: Mapping[str, str]) -> go.Scatter:
-    """Return a column over time. Its hover label has `values` and the settings of the run."""
-    label = theme.hover(
-        run.name, setting_labels.hover_lines(run.row), {"Time": "%{x:.2f} s", **values}
-    )
+    """Return a column over time. Its hover label has `values`."""
+    label = theme.hover(run.name, {}, {"Time": "%{x:.2f} s", **values})
     return go.Scatter(
         x=bins["time_s"] - BIN_S / 2,
         y=bins[column],

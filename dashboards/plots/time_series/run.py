@@ -14,7 +14,6 @@ from numpy.typing import NDArray
 
 from dashboards.plots.builders import Axis
 from dashboards.plots.guides import guide
-from dashboards.plots.host_usage import NEAR_SHARE
 from dashboards.plots.time_series.event_marks import (
     event_markers,
     event_texts,
@@ -39,6 +38,9 @@ _LEGEND_PIXELS = 22
 """Height of the legend above a panel."""
 
 _MBIT_PER_BYTE = 8e-6
+
+_NEAR_SHARE = 0.4
+"""A host's capacity is drawn if some host uses at least this share of it."""
 
 _HEADROOM = 1.18
 """The end of a linear axis, relative to the highest value of its panel."""
@@ -279,7 +281,7 @@ def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: fl
         theme.add_placeholder_text(figure, panel.placeholder, row, column)
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
     highest = float(np.nanmax(values))
-    if highest >= NEAR_SHARE * panel.capacity:
+    if highest >= _NEAR_SHARE * panel.capacity:
         name = f"limit: {theme.format_si(panel.capacity)}"
         limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)

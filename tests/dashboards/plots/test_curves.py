@@ -62,12 +62,13 @@ def test_long_values_are_shortened_but_stay_distinct() -> None:
     ]
 
 
-def test_a_hover_label_shows_every_number_of_its_point() -> None:
+def test_a_hover_label_has_four_lines() -> None:
     point = aggregate_repeats(runs_of(("jpaxos",), clients=(4_000,)))
     point["throughput_rps"] = 1_234_567.0
     text = hover_text("JPaxos", point.iloc[0].to_dict())
-    for fact in ("Clients: 4,000", "M requests/s", "Latency p99.9:", "Repeats: 3"):
+    for fact in ("4,000 clients", "1.23 M requests/s", "p99"):
         assert fact in text
+    assert len(text.split("<br>")) == 4
 
 
 def test_a_table_without_rows_has_no_curves() -> None:
@@ -82,11 +83,11 @@ def test_curves_over_another_setting_are_named_by_their_clients() -> None:
     assert [list(series.rows["replicas"]) for series in curves] == [[3, 5], [3, 5]]
 
 
-def test_a_hover_label_shows_the_computed_limit_if_there_is_one() -> None:
+def test_a_hover_label_shows_the_plotted_measure() -> None:
     (point,) = aggregate_repeats(runs_of(("jpaxos",), clients=(10,))).to_dict("records")
-    assert "limit" not in hover_text("JPaxos", point)
-    limited = point | {"capacity_rps": 70_400.0, "bottleneck": "CPU of the leader"}
-    assert "Computed limit: 70.4 k requests/s (CPU of the leader)" in hover_text("", limited)
+    point["latency_ms_p95"] = 777.0
+    assert "777" not in hover_text("JPaxos", point)
+    assert "777" in hover_text("JPaxos", point, measure="latency_ms_p95")
 
 
 @pytest.fixture
@@ -134,7 +135,7 @@ def test_the_axis_ends_above_the_highest_error_bar(grouped: pd.DataFrame) -> Non
 def test_a_hover_label_names_the_protocol_and_the_group(grouped: pd.DataFrame) -> None:
     broken = grouped.assign(group=grouped["group"] + "<br>votes to all")
     trace = next(grouped_bars(broken, "throughput_rps"))
-    assert trace.hovertext[0].startswith("<b>JPaxos, n = 5, votes to all</b>")
+    assert trace.hovertext[0].startswith("<b>JPaxos, n = 5, votes to all")
 
 
 def offered_points(*rows: tuple[float, float], duration_s: float = 100.0) -> pd.DataFrame:

@@ -57,8 +57,9 @@ def test_each_line_and_bar_can_be_traced_to_its_settings(
         usage_of_hosts(runs, counters_of(runs), view),
         runs_with_faults(runs, timeline, latency, events, view),
     ):
-        assert with_data(figure)
-        for trace in with_data(figure):
+        marks = [each for each in with_data(figure) if getattr(each, "mode", "") != "text"]
+        assert marks
+        for trace in marks:
             text = text_around(figure, trace.xaxis)
             for key, values in AXES.items():
                 named = {value for value in values if phrase(key, value, ["null"]) in text}

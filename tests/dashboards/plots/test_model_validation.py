@@ -117,13 +117,6 @@ def test_a_bar_refers_to_the_row_of_its_point() -> None:
         assert points.loc[list(bars.customdata), "throughput_rps"].tolist() == list(bars.y)
 
 
-def test_hover_labels_show_changed_settings() -> None:
-    figure = capacity_and_throughput(aggregate_repeats(runs()).assign(window=77))
-    pointed = [trace for trace in figure.data if trace.hoverinfo == "text"]
-    assert pointed
-    assert all("window: 77" in text for trace in pointed for text in trace.hovertext)
-
-
 SHARES = (0.0, 0.1, 0.4)
 RATES = {
     "jpaxos": {share: {3: 70e3, 7: 69e3} for share in SHARES},
@@ -207,10 +200,3 @@ def test_drawing_splits_does_not_change_the_table(points: pd.DataFrame) -> None:
 def test_a_mark_refers_to_the_row_of_its_point(points: pd.DataFrame) -> None:
     for line in calibration(points).data[2:]:
         assert points.loc[list(line.customdata), "throughput_rps"].tolist() == list(line.y)
-
-
-def test_hover_labels_of_splits_show_changed_settings(points: pd.DataFrame) -> None:
-    figure = calibration(points.assign(window=77))
-    pointed = [trace for trace in figure.data if trace.hoverinfo == "text"]
-    assert pointed
-    assert all("window: 77" in text for trace in pointed for text in trace.hovertext)

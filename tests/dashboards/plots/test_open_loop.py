@@ -47,7 +47,7 @@ def test_overloaded_points_are_hollow_and_explained_in_the_legend(points: pd.Dat
     assert [trace.name for trace in figure.data if trace.showlegend is not False] == [
         *("JPaxos", "S-Paxos", "overloaded"),
     ]
-    assert figure.data[0].hovertext[2].startswith("<b>JPaxos, overloaded</b>")
+    assert figure.data[0].hovertext[2].startswith("<b>JPaxos, overloaded")
     assert ": 50%" in figure.data[0].hovertext[2]
 
 

@@ -61,14 +61,14 @@ def test_every_mark_with_a_hover_label_refers_to_its_row(
     for trace in pointed:
         clients = points.loc[list(trace.customdata), "clients"]
         labels = zip(clients, trace.hovertext, strict=True)
-        assert all(f"Clients: {count:,}<br>" in text for count, text in labels)
+        assert all(f", {count:,} client" in text for count, text in labels)
     assert {name for trace in pointed for name in trace.customdata} == {*points.index}
 
 
 @pytest.mark.parametrize("plot", LINES)
-def test_hover_labels_show_changed_settings(plot: theme.Plot[...], points: pd.DataFrame) -> None:
+def test_hover_labels_are_short(plot: theme.Plot[...], points: pd.DataFrame) -> None:
     pointed = [trace for trace in plot(points.assign(window=77)).data if trace.hoverinfo == "text"]
-    assert all("window: 77" in text for trace in pointed for text in trace.hovertext)
+    assert all(text.count("<br>") < 5 for trace in pointed for text in trace.hovertext)
 
 
 @pytest.mark.parametrize("plot", FIGURES)
@@ -86,4 +86,4 @@ def test_curves_of_one_protocol_have_their_own_panels(plot: theme.Plot[...]) -> 
     figure = plot(aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5))))
     titles = {panel["xaxis"]: panel["title"] for panel in figure.layout.meta["panels"]}
     for trace in figure.select_traces({"hoverinfo": "text"}):
-        assert all(f"Hosts: {titles[trace.xaxis][0]}" in text for text in trace.hovertext)
+        assert all(f"{titles[trace.xaxis][0]} hosts" in text for text in trace.hovertext)

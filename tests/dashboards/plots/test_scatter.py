@@ -57,8 +57,8 @@ def test_folders_are_shortened_to_the_last_part_if_it_is_unique() -> None:
     }  # fmt: skip
 
 
-def test_settings_are_escaped_in_hover_labels() -> None:
-    points = points_of(clients=(1,)).assign(case="<b>bold</b>")
+def test_names_are_escaped_in_hover_labels() -> None:
+    points = points_of(clients=(1,)).head(1).assign(protocol="<b>bold</b>")
     for line in scatter_plot(points, X, Y).data:
         assert "&lt;b&gt;bold" in line.hovertext[0]
         assert "<b>bold" not in line.hovertext[0]

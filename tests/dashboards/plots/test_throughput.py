@@ -77,11 +77,11 @@ def test_no_limit_is_drawn_for_hosts_without_limits(points: pd.DataFrame) -> Non
     assert [trace.name for trace in lines_of(none)] == ["JPaxos", "S-Paxos"]
 
 
-def test_hover_labels_show_the_bottleneck(points: pd.DataFrame) -> None:
+def test_hover_labels_name_the_cluster_size(points: pd.DataFrame) -> None:
     trace, *_ = lines_of(points)
     for text, count in zip(trace.hovertext, (3, 5, 7), strict=True):
-        assert f"Hosts: {count}" in text
-        assert "(CPU of the leader)" in text
+        assert f"{count} hosts" in text
+        assert len(text.split("<br>")) == 4
 
 
 def test_each_protocol_has_a_line_over_the_measured_replicas() -> None:
@@ -124,13 +124,6 @@ def test_each_protocol_has_a_line_over_the_request_sizes(points_by_size: pd.Data
     data = with_data(throughput_by_request_size(points_by_size))
     assert [trace.name for trace in data] == ["JPaxos", "S-Paxos"]
     assert [list(trace.x) for trace in data] == [list(SIZES)] * 2
-
-
-def test_hover_labels_show_the_data_rate_of_requests(points_by_size: pd.DataFrame) -> None:
-    small, middle, large = throughput_by_request_size(points_by_size).data[0].hovertext
-    assert ": 16.0 Mbit/s" in small
-    assert ": 819 Mbit/s" in middle
-    assert "Request size: 8,192 bytes" in large
 
 
 def test_throughput_is_drawn_over_the_clients() -> None:

@@ -106,5 +106,5 @@ def test_sockets_are_solid_ray_calls_dashed_and_the_null_actor_dotted(
 
 def test_a_hover_label_shows_all_measures(costs: pd.DataFrame) -> None:
     [first, *_] = transport_costs(costs).data
-    for title in ("Clients", "Throughput", "Latency p50", "µs/message", "Repeats: 3"):
+    for title in ("client", "Throughput", "Latency", "µs/message"):
         assert title in first.hovertext[0]

@@ -100,7 +100,7 @@ def test_each_colour_scale_ends_at_the_best_value_of_its_protocol(
 
 def test_hover_labels_show_the_settings_of_their_cell(points: pd.DataFrame) -> None:
     text = throughput_by_batch_and_window(points).data[1].hovertext[1][2]
-    assert text.startswith("<b>S-Paxos</b>")
+    assert text.startswith("<b>S-Paxos")
     assert "(open batches per host): 16" in text
     assert "Disseminated batch size (bytes): 65,507" in text
 
@@ -220,3 +220,9 @@ def test_many_bars_of_reads_and_writes_get_the_whole_width() -> None:
     one = one.assign(**{f"{k}_ms_p50{e}": 1.0 for k in ("read", "write") for e in ENDS})
     points = pd.concat([one.assign(window=each) for each in range(1, 7)], ignore_index=True)
     assert list(reads_and_writes(points).layout.meta["shape"]) == [2, 1]
+
+
+def test_a_trials_hover_label_names_its_tuned_settings() -> None:
+    runs = runs_of(("jpaxos",), clients=(10, 100), repeats=1).assign(window=[7777, 8888])
+    (markers,) = best_settings(aggregate_repeats(runs)).select_traces({"hoverinfo": "text"})
+    assert ["7,777" in text for text in markers.hovertext] == [True, False]

@@ -10,6 +10,7 @@ from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.plots import headline
 from dashboards.plots.distribution import latency_distribution
+from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import suite_report
 from experiments.results.storage import store
@@ -35,7 +36,7 @@ def test_a_report_names_the_figures_that_failed_and_has_the_others(root: Path) -
     failures = [line for line in html.splitlines() if REASON in line]
     assert len(failures) == 1
     assert headline.throughput.title in failures[0]
-    assert f"<h2>{headline.host_usage.title}</h2>" in html
+    assert f"<h2>{usage_of_hosts.title}</h2>" in html
 
 
 def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None:
@@ -44,6 +45,6 @@ def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None
     assert list(graphs(first)) == ["latency"]
     assert f'"{headline.throughput.title}"' in texts(first)
     one = run.layout(results, f"folder=before&run={store.runs(root / 'before')['run_id'][0]}")
-    assert list(graphs(one)) == ["over-time", "hosts"]
+    assert list(graphs(one)) == ["over-time", "breakdown", "hosts"]
     assert f'"{latency_distribution.title}"' in texts(one)
     assert REASON in texts(runs_page.layout(results, "folders=before"))

@@ -115,9 +115,10 @@ def test_usage_follows_from_the_load_and_the_costs(tmp_path: Path) -> None:
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, clients=5, **costs)
     runs = store.runs(folder).set_index("protocol")
     rate = runs["throughput_rps"]["jpaxos"]
+    figure = usage_of_hosts(store.runs(folder), store.counters(folder), scale="absolute")
     used = {
         (trace.xaxis, host.removesuffix("</b>")[-10:]): value
-        for trace in lines(usage_of_hosts, folder)
+        for trace in figure.select_traces({"type": "bar"})
         for host, value in zip(trace.y, trace.x, strict=True)
         if "JPaxos" in host
     }

@@ -90,7 +90,7 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
         return suite_report.render_folder(Path(folder)).replace(plotly_script.text(), "")
 
 
-FURTHER_TITLES = ["Load on each host", "Latency against throughput", "Resource usage of each host"]
+FURTHER_TITLES = ["Latency vs. throughput", "Load per host"]
 RECORDS = [
     WARNINGS_HEADING,
     "All runs",

@@ -149,15 +149,16 @@ def texts_in(figure: go.Figure) -> Iterator[str]:
 
 
 def figures(one: str, other: str) -> Iterator[go.Figure]:
-    """Yield figures with two names as cases, as a protocol and a file, and as regions."""
+    """Yield figures with two names as cases, as protocols, and as regions."""
     runs = pd.concat([runs_of(clients=(10,), repeats=1).assign(case=name) for name in (one, other)])
     points = aggregate_repeats(runs.reset_index(drop=True))
     yield throughput_by_clients(points.assign(protocol=points["protocol"].replace("spaxos", one)))
     yield ablation(points)
     workloads = points["case"].map({one: "ycsb-a", other: "ycsb-b"})
     yield throughput_by_workload(points.assign(workload=workloads))
-    faulty = results_with_faults("2 kill host leader", protocols=("jpaxos",))
-    yield runs_with_faults(faulty.runs.assign(protocol=one, kv_trace=other), *faulty[1:])
+    faulty = results_with_faults("2 kill host leader")
+    protocols = faulty.runs["protocol"].map({"jpaxos": one, "spaxos": other})
+    yield runs_with_faults(faulty.runs.assign(protocol=protocols), *faulty[1:])
     measures = [f"latency_ms_{key}{end}" for key in ("p50", "p99") for end in ("", "_low", "_high")]
     regions = pd.DataFrame({"region": [one, other], "protocol": "jpaxos", "replicas": 3, "run": ""})
     yield latency_by_region(regions.assign(repeats=1, **dict.fromkeys(measures, 1.0)))

@@ -1,6 +1,6 @@
 import pytest
 
-from dashboards.style.setting_labels import hover_lines, label, non_default_settings
+from dashboards.style.setting_labels import label, non_default_settings
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
 
@@ -22,12 +22,6 @@ def test_an_unknown_profile_is_listed_unchanged() -> None:
         "profile": "gone",
         "window": "3",
     }
-
-
-def test_a_hover_label_has_two_settings_per_line() -> None:
-    lines = hover_lines(point(profile="ethernet-100mbit", request_bytes=64, window=3))
-    assert len(lines) == 2
-    assert "window: 3" in "; ".join(f"{key}: {value}" for key, value in lines.items())
 
 
 @pytest.mark.parametrize(

@@ -12,13 +12,13 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import results
-from dashboards.app.pages.result_figures import further
+from dashboards.app.pages.result_cards import below_table
+from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots import headline
 from experiments.analysis.rules import RULES
 from experiments.results.storage.store import RUNS_FILE
 from experiments.suite import Suite
-from tests.dashboards.app.browsing import Site, click_a_point, open_site
+from tests.dashboards.app.browsing import Site, open_site
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, legend_of, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
@@ -31,13 +31,6 @@ def traces(figures: dict[str, go.Figure]) -> dict[str, Any]:
     """Return what figures draw, without the names of rows. These differ in a page's code."""
     drawn = {name: each.update_traces(customdata=None) for name, each in figures.items()}
     return {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}
-
-
-@pytest.mark.long
-def test_a_marker_opens_its_runs(site: Site) -> None:
-    page = site.open("/")
-    expect(page.get_by_text(headline.host_usage.title)).to_be_visible()
-    click_a_point(page, page.locator(".ag-row-selected"))
 
 
 def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:
@@ -89,7 +82,10 @@ def test_the_code_of_each_figure_draws_the_same_markers(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     index = ResultIndex(root)
-    page = [results.layout(index, "folder=before&percentile=p95"), *further(index, "before")]
+    page = [
+        results.layout(index, "folder=before&percentile=p95"),
+        *below_table(index, Choices("before")),
+    ]
     assert "p95" in legend_of(graphs(page)["latency"])
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
 
@@ -145,7 +141,7 @@ def test_a_damaged_table_removes_only_its_own_figures(root: Path, tmp_path: Path
         table.write_bytes(b"half a fi")
     index = ResultIndex(tmp_path)
     assert list(graphs(results.layout(index, ""))) == ["throughput", "latency"]
-    assert "cannot be read" in texts(further(index, "one"))
+    assert "cannot be read" in texts(below_table(index, Choices("one")))
 
 
 def test_the_warnings_that_an_advice_covers_exist() -> None:

@@ -59,7 +59,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     """The bottleneck comes before the numbers. CPU without a model is not shown as 0."""
     shown = page(root, "before", some_run(root / "before", "spaxos"))
     drawn = graphs(shown)
-    assert list(drawn) == ["over-time", "hosts", "service", "distribution"]
+    assert list(drawn) == ["over-time", "breakdown", "hosts", "service", "distribution"]
     assert drawn_by_code(shown, monkeypatch) == drawn
     text = texts(shown)
     assert "below its peak" in text

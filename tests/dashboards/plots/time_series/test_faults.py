@@ -143,14 +143,12 @@ def test_faults_are_labelled_first_if_there_is_little_space() -> None:
     assert len(placed) < len(crowd)
 
 
-def test_marks_refer_to_their_run_and_lines_show_changed_settings() -> None:
+def test_marks_refer_to_their_run() -> None:
     tables = results_with_faults(KILL)
-    runs = tables.runs.assign(window=77).set_axis(tables.runs["run_id"].tolist())
+    runs = tables.runs.set_axis(tables.runs["run_id"].tolist())
     figure = runs_with_faults(*tables._replace(runs=runs))
     of_rows = [{*trace.customdata} for trace in with_data(figure)]
     assert of_rows == [{"jpaxos-3-1000-0-0"}] * 4 + [{"spaxos-3-1000-0-0"}] * 4
-    lines = [trace for trace in with_data(figure) if trace.mode != "markers"]
-    assert all("window: 77" in line.hovertemplate for line in lines)
 
 
 def test_a_run_without_any_reply_is_drawn() -> None:

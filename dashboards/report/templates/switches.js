@@ -1,9 +1,9 @@
-// Replaces the figure of the latency when the reader chooses another percentile.
+// Replaces a figure when the reader toggles its switch.
 addEventListener("change", ({ target }) => {
     const figure = target.dataset.figure;
     if (figure) {
         const { data, layout } = JSON.parse(figure);
-        const drawing = target.closest(".pair > *").querySelector(".js-plotly-plot");
+        const drawing = target.closest(".switch").parentElement.querySelector(".js-plotly-plot");
         globalThis.Plotly.react(drawing, data, layout);
     }
 });

@@ -1,0 +1,164 @@
+"""The side panel of the page "Results", which shows one point.
+
+The link parameter `point` holds the id of the point, or of one of its runs. `results.js` sets it
+when the reader clicks a marker or a table row, and puts the new query into the store `point-query`.
+"""
+
+import math
+from collections.abc import Iterator
+from typing import Any
+
+import dash_mantine_components as dmc
+import pandas as pd
+from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
+from dash.exceptions import PreventUpdate
+
+from dashboards.app.components import link, note, tile, warnings_alert
+from dashboards.app.pages import result_cards
+from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages.run import run_link
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from dashboards.findings.illustrations import Illustration
+from dashboards.plots.breakdown import has_breakdown, latency_breakdown
+from dashboards.plots.distribution import latency_cdf
+from dashboards.plots.host_usage import usage_of_hosts
+from dashboards.report import cards
+from dashboards.style import theme
+from dashboards.style.setting_labels import non_default_settings, point_name, repeat_name
+from experiments.analysis.result_checks import at_percentile
+from experiments.overview.numbers import cell_text, measure_heading
+from experiments.overview.setting_words import phrase
+from experiments.overview.study import Study
+from experiments.overview.window_words import window_sizes
+from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.comparison.cells import Cell
+from experiments.results.comparison.question import MEDIAN
+from experiments.results.comparison.variation import LOADS
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.results.rows import Point, cell, points_in, runs_in
+from experiments.suite.definition import PERCENTILES
+
+_COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
+_IN_POINT_NAME = ("replicas", *LOADS)
+
+
+def layout(results: ResultIndex, choices: Choices) -> list[Any]:
+    """Return the panel. It is open if the link names a point of the chosen folder."""
+    shown = content(results, choices)
+    title, children = shown or ("", [])
+    drawer = dmc.Drawer(
+        children,
+        id="point-panel",
+        title=title,
+        opened=shown is not None,
+        position="right",
+        zIndex=150,  # Above the header, and below the dialog with a figure's code.
+        size="min(100%, 50rem)",
+        overlayProps={"backgroundOpacity": 0.2},
+        closeButtonProps={"aria-label": "Close"},
+        classNames={"content": "point-panel"},
+    )
+    return [drawer, dcc.Store(id="point-query")]
+
+
+def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | None:
+    """Return the panel's title and body, or None if the chosen point does not exist."""
+    study = results.study(choices.folder)
+    point_of_run = dict(zip(study.runs["run_id"], study.runs["point"], strict=True))
+    point_id = point_of_run.get(choices.point, choices.point)
+    if point_id not in study.points.index:
+        return None
+    (point,) = points_in(study.points.loc[[point_id]])
+    runs = study.runs[study.runs["point"] == point_id]
+    percentile = PERCENTILES[choices.percentile or study.percentile]
+    warnings = at_percentile(study.warnings[study.warnings["point"] == point_id], percentile)
+    own = Study(runs, study.folder)
+    drawn = results.cached(
+        ("point", point_id),
+        [choices.folder],
+        lambda: [cards.draw(each, own) for each in _illustrations(own.points)],
+    )
+    settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
+    facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
+    return title_of(study, point), [
+        html.Div(list(_tiles(point, percentile)), className="tiles"),
+        html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
+        *_folded_warnings(warnings),
+        *(result_cards.component(each, own, choices.switches, is_in_panel=True) for each in drawn),
+        note(f"Changed settings: {', '.join(settings)}") if settings else None,
+    ]
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Open the panel for a clicked marker, fill it, and update the link when it closes."""
+    app.clientside_callback(
+        ClientsideFunction("results", "openMarker"),
+        Input({"graph": ALL}, "clickData"),
+        prevent_initial_call=True,
+    )
+    app.clientside_callback(
+        ClientsideFunction("results", "forgetPoint"), Input("point-panel", "opened")
+    )
+
+    @app.callback(
+        Output("point-panel", "title"),
+        Output("point-panel", "children"),
+        Input("point-query", "data"),
+        prevent_initial_call=True,
+    )
+    def show_point(query: str | None) -> tuple[str, list[Any]]:
+        if query is None:
+            raise PreventUpdate
+        choices = Choices.parse(query)
+        shown = content(results, choices) if choices.folder in results.readable() else None
+        return shown or ("Point not found", [note("The comparison table has no such point.")])
+
+
+def title_of(study: Study, point: Point) -> str:
+    """Name a point by its protocol, hosts and load, and every other setting that varies."""
+    question = study.table().question
+    varied = [*question.contender.companions, *question.varied]
+    keys = [key for key in varied if key not in _IN_POINT_NAME]
+    settings = [phrase(key, cell(point, key), [point["service"]]) for key in keys]
+    return ", ".join([point_name(point), *settings])
+
+
+def _tiles(point: Point, percentile: str) -> Iterator[Any]:
+    measures = [THROUGHPUT, MEDIAN, percentile, *([WAIT] if point["faults"] else [])]
+    measures += [cost for cost in _COSTS if math.isfinite(cell(point, cost))]
+    for measure in dict.fromkeys(measures):
+        number = Cell.of(point, measure)
+        unit = "" if number.estimate.is_overloaded else MEASURES[measure].unit
+        yield tile(measure_heading(measure), [cell_text(number), html.Small(f" {unit}")])
+
+
+def _facts(point: Point) -> Iterator[tuple[str, Any]]:
+    if point["limited_by"]:
+        yield "Limited by", limit_name(point)
+    if math.isfinite(point["capacity_rps"]):
+        capacity = theme.format_si(point["capacity_rps"], "requests/s")
+        yield "Computed limit", f"{capacity} ({point['bottleneck']})"
+    if sizes := window_sizes(point):
+        yield "Windows", sizes
+
+
+def _folded_warnings(warnings: pd.DataFrame) -> Iterator[Any]:
+    """Yield the warnings, folded if they are only notes."""
+    if alert := warnings_alert(warnings):
+        is_serious = bool((warnings["severity"] != "note").any())
+        yield alert if is_serious else html.Details([html.Summary("Notes"), alert])
+
+
+def _illustrations(points: pd.DataFrame) -> Iterator[Illustration]:
+    if has_breakdown(points):
+        yield Illustration(latency_breakdown, {"by_host": True})
+    yield Illustration(latency_cdf)
+    yield Illustration(usage_of_hosts)
+
+
+def _run_links(folder: str, point_id: str, runs: pd.DataFrame) -> Iterator[Any]:
+    for run in runs_in(runs.sort_values("repeat")):
+        yield link(repeat_name(run["repeat"]), run_link(folder, run["run_id"]), loads=True)
+    state = RunsState(folders=(folder,), ticked=(point_id,))
+    yield link("show among all runs", f"/runs{state.to_query()}", loads=True)

@@ -1,0 +1,95 @@
+"""Draws the cards below the comparison table, for reports and the dashboard.
+
+A card holds one figure per position of its switch, so switching needs no server.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import plotly.graph_objects as go
+
+from dashboards.findings.illustrations import CARDS, Illustration
+from dashboards.plots.breakdown import REQUESTS, latency_breakdown
+from dashboards.plots.distribution import latency_cdf
+from dashboards.plots.failures import Failure
+from dashboards.plots.grid import facts_of
+from dashboards.plots.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
+from dashboards.plots.latency import latency_by_throughput
+from dashboards.report import first_screen
+from dashboards.style import theme
+from experiments.overview.study import Study
+
+_TRIMMED_PIXELS = 70
+"""Brings a single row of line charts down to the first screen's height."""
+
+
+class Switch(NamedTuple):
+    """A figure option that readers can toggle."""
+
+    option: str
+    label: str
+    positions: Mapping[str, str]
+    """The label of each value, the default first."""
+
+
+SWITCHES: Mapping[theme.Plot[...], Switch] = {
+    latency_breakdown: Switch("requests", "Requests in the breakdown", REQUESTS),
+    usage_of_hosts: Switch(
+        "scale", "Scale of the host load", {UTILIZATION: "Utilization", PER_REQUEST: "Per request"}
+    ),
+}
+
+
+class Face(NamedTuple):
+    """What a card shows in one switch position."""
+
+    illustration: Illustration
+    figure: go.Figure
+
+
+class Card(NamedTuple):
+    """A plot with its faces by switch position. Without a switch, the only position is ""."""
+
+    plot: theme.Plot[...]
+    faces: Mapping[str, Face]
+
+    @property
+    def switch(self) -> Switch | None:
+        """The card's switch, if it has one."""
+        return SWITCHES.get(self.plot)
+
+    @property
+    def figure(self) -> go.Figure:
+        """The figure in the default position."""
+        return next(iter(self.faces.values())).figure
+
+
+def draw(illustration: Illustration, study: Study) -> Card | Failure:
+    """Draw all faces of a card in the first screen's style."""
+    variants = {"": illustration}
+    if switch := SWITCHES.get(illustration.plot):
+        variants = {
+            value: illustration.with_options(**{switch.option: value}) for value in switch.positions
+        }
+    faces = {}
+    for position, variant in variants.items():
+        figure = variant.draw(study)
+        if isinstance(figure, Failure):
+            return figure
+        _restyle(figure, illustration.plot)
+        faces[position] = Face(variant, figure)
+    return Card(illustration.plot, faces)
+
+
+def _restyle(figure: go.Figure, plot: theme.Plot[...]) -> None:
+    if plot not in (*CARDS, latency_cdf):  # Other figures arrange their own legends and margins.
+        first_screen.restyle_texts(figure)
+        return
+    first_screen.restyle(figure)
+    figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # See stacked_panels.js.
+    figure.update_yaxes(showline=False, ticks="", ticklabelstandoff=6)
+    if plot in (latency_by_throughput, latency_cdf):
+        figure.update_xaxes(showgrid=False)
+        rows, _ = facts_of(figure)["shape"]
+        if rows == 1:
+            figure.layout.height -= _TRIMMED_PIXELS

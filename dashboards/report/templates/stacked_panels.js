@@ -1,0 +1,74 @@
+// Stacks a card's panels in one column on a phone, where they do not fit side by side.
+// This runs after Plotly's script. It reads the `meta` that dashboards/plots/grid.py records.
+
+(() => {
+    const PHONE_WIDTH_PX = 700;
+    const PANEL_HEIGHT_MAX_PX = 200; // Panels of bars keep their height.
+    const AXIS_PX = 52;
+    const LINE_PX = 17;
+    const LEGEND_LINE_PX = 19;
+    const NOTE_LINE = /\S.{0,46}(?=\s|$)|\S+/g;
+
+    const keyOf = (axis) => axis.replace(/^[xy]/, "$&axis");
+
+    function stacked(traces, wide) {
+        if (innerWidth >= PHONE_WIDTH_PX || !wide?.meta?.is_stackable) {
+            return wide;
+        }
+        const layout = structuredClone(wide);
+        const { panels } = layout.meta;
+        const annotations = layout.annotations ?? [];
+        const headings = annotations.filter((each) => each.xref === "paper" && each.name !== "notes");
+        const gapPx = AXIS_PX + LINE_PX * Math.max(0, ...headings.map((each) => lines(each).length));
+        const panelPx = panelHeight(wide);
+        const innerPx = panels.length * (panelPx + gapPx) - gapPx;
+        panels.forEach((panel, index) => {
+            const top = 1 - (index * (panelPx + gapPx)) / innerPx;
+            place(layout[keyOf(panel.xaxis)], [0, 1], panel.x_title);
+            place(layout[keyOf(panel.yaxis)], [Math.max(0, top - panelPx / innerPx), top], panel.y_title);
+            if (panel.title) {
+                Object.assign(headings.shift(), { x: 0.5, y: top });
+            }
+        });
+        const notes = annotations.find((each) => each.name === "notes");
+        layout.margin.t += notes ? LINE_PX * rewrap(notes) : 0;
+        // Plotly wraps a legend to the panels' width, which the names of bars reduce.
+        const entries = traces.filter((each) => each.showlegend !== false).length;
+        const legendPx = LEGEND_LINE_PX * (1 + entries / (wide.yaxis.type === "category" ? 1 : 2));
+        layout.margin.b = AXIS_PX + legendPx;
+        layout.height = layout.margin.t + innerPx + layout.margin.b;
+        layout.legend = { ...layout.legend, xref: "container", maxheight: legendPx };
+        layout.dragmode = false; // A swipe scrolls the page.
+        layout.meta.is_stackable = false;
+        return layout;
+    }
+
+    function panelHeight({ yaxis, height, margin }) {
+        const heightPx = (yaxis.domain[1] - yaxis.domain[0]) * (height - margin.t - margin.b);
+        return yaxis.type === "category" ? heightPx : Math.min(heightPx, PANEL_HEIGHT_MAX_PX);
+    }
+
+    // Move an axis, and restore the labels that it shared with a neighbour.
+    function place(axis, domain, text) {
+        Object.assign(axis, { domain, showticklabels: true, tickfont: { size: 11 }, title: { ...axis.title, text } });
+    }
+
+    const lines = (annotation) => annotation.text.split("<br>");
+
+    // Break the notes into short lines at the right edge. Return the number of added lines.
+    function rewrap(notes) {
+        const long = lines(notes);
+        const short = long.flatMap((line) => line.match(NOTE_LINE));
+        Object.assign(notes, { text: short.join("<br>"), x: 1, xanchor: "right", xshift: 0, align: "right" });
+        return short.length - long.length;
+    }
+
+    // Reports pass the layout as an argument, and Dash passes a whole figure.
+    for (const name of ["newPlot", "react"]) {
+        const draw = globalThis.Plotly[name];
+        globalThis.Plotly[name] = (element, data, layout, ...rest) =>
+            data?.layout
+                ? draw(element, { ...data, layout: stacked(data.data, data.layout) })
+                : draw(element, data, stacked(data, layout), ...rest);
+    }
+})();

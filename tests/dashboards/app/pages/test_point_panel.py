@@ -1,0 +1,82 @@
+"""The side panel of the page "Results"."""
+
+import re
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect
+
+from dashboards.app.pages import point_panel
+from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages.run import run_link
+from dashboards.app.result_index import ResultIndex
+from experiments.analysis.result_checks import group_by_rule
+from tests.dashboards.app.browsing import Site, click_a_point
+from tests.dashboards.app.pages.test_results import traces
+from tests.support.figure_faults import figure_faults
+from tests.support.page_content import drawn_by_code, graphs, links, texts
+
+pytestmark = pytest.mark.slow
+
+HAS_POINT = re.compile("point=")
+
+
+def test_the_keyboard_opens_and_closes_the_panel_and_its_link_restores_it(site: Site) -> None:
+    page = site.open("/", folder="before")
+    name = "S-Paxos, 3 hosts, 100 clients"
+    button, panel = page.get_by_role("button", name=name), page.get_by_role("dialog", name=name)
+    button.press("Enter")
+    expect(panel.locator(".js-plotly-plot")).to_have_count(3)
+    address = page.url
+    page.keyboard.press("Escape")
+    expect(page).not_to_have_url(HAS_POINT)
+    expect(button).to_be_focused()
+    page.goto(address)
+    expect(panel.locator(".js-plotly-plot")).to_have_count(3)
+
+
+@pytest.mark.long
+def test_a_marker_opens_the_panel_again_after_it_was_closed(site: Site) -> None:
+    page = site.open("/")
+    panel = page.get_by_role("dialog", name="JPaxos, 3 hosts, 10 clients")
+    expect(page.locator("#further-figures .js-plotly-plot")).to_have_count(3)
+    for _ in range(2):
+        click_a_point(page, page.get_by_role("dialog"))
+        panel.get_by_role("button", name="Close").click()
+        expect(panel).to_be_hidden()
+
+
+@pytest.mark.long
+def test_a_row_opens_a_panel_that_fits_a_phone_and_back_closes_it(site: Site) -> None:
+    site.page.set_viewport_size({"width": 390, "height": 844})
+    page = site.open("/", folder="before")
+    page.locator(".comparison td.protocol").last.click()
+    expect(page.locator(".stackable .legend")).to_have_count(6)
+    boxes = page.locator("html, .stackable, [role=dialog]")
+    assert boxes.evaluate_all("all => all.every(box => box.scrollWidth <= box.clientWidth)")
+    assert figure_faults(page) == []
+    page.go_back()
+    expect(page.get_by_role("dialog")).to_be_hidden()
+    expect(page.locator(".comparison")).to_be_visible()
+
+
+@pytest.mark.long
+def test_the_panel_has_only_its_points_runs_warnings_and_figures(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    index = ResultIndex(root)
+    study = index.study("before")
+    run = study.runs.query("protocol == 'spaxos' and clients == 10").iloc[0]
+    panel = point_panel.layout(index, Choices("before", point=run["point"]))
+    assert [run_link("before", run["run_id"])] in links(panel).values()
+    warnings = group_by_rule(study.shown(study.warnings.query("run_id == @run.run_id")))
+    assert warnings
+    assert all(each.words in texts(panel) for each in warnings)
+    assert [each.layout.meta["run_ids"] for each in graphs(panel).values()] == [[run["run_id"]]] * 3
+    assert traces(drawn_by_code(panel, monkeypatch)) == traces(graphs(panel))
+    assert texts(point_panel.layout(index, Choices("before", point=run["run_id"]))) == texts(panel)
+
+
+def test_a_link_to_an_unknown_point_leaves_the_panel_closed(root: Path) -> None:
+    drawer, _ = point_panel.layout(ResultIndex(root), Choices("before", point="gone"))
+    assert not drawer.opened

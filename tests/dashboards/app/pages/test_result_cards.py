@@ -1,0 +1,74 @@
+"""The cards below the table, in the dashboard and in reports."""
+
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from playwright.sync_api import Browser, expect
+
+from dashboards.app.pages import point_panel, result_cards, results
+from dashboards.app.pages.result_choices import Choices
+from dashboards.app.result_index import ResultIndex
+from dashboards.findings.illustrations import CARDS
+from dashboards.report.suite_report import render_folder
+from tests import released
+from tests.dashboards.app.browsing import Site
+from tests.support.figure_faults import figure_faults
+from tests.support.page_content import graphs, texts, values
+
+pytestmark = pytest.mark.slow
+
+
+def test_the_figure_its_export_and_the_link_follow_a_switch(site: Site) -> None:
+    page = site.open("/", folder="before", requests="slowest")
+    cards = page.locator("#further-figures .card")
+    expect(cards.locator(".gtitle")).to_have_text([plot.title for plot in CARDS])
+    expect(cards.nth(1).locator(".xtitle")).to_contain_text("1%")
+    cards.last.get_by_text("Per request").click()
+    expect(cards.last.locator(".xtitle")).to_contain_text("/request")
+    assert page.url.endswith("requests=slowest&scale=per_request")
+    cards.last.get_by_role("button", name="Export").click()
+    with page.expect_download() as download:
+        page.get_by_role("menuitem", name="Data (CSV)").click()
+    sent_bytes = pd.read_csv(download.value.path())["Outbound (bytes/request)"].max()
+    jpaxos = site.results.runs(["before"]).query("protocol == 'jpaxos' and clients == 100")
+    assert sent_bytes == pytest.approx(jpaxos["bytes_per_request_leader_host"].item())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("width_px", [1440, 390])
+def test_a_report_has_the_same_cards_and_switches(
+    browser: Browser, root: Path, width_px: int
+) -> None:
+    with browser.new_page(viewport={"width": width_px, "height": 900}) as page:
+        page.set_content(render_folder(root / "before"))
+        cards = page.locator("section.further")
+        expect(cards.locator("h2")).to_have_text([plot.title for plot in CARDS])
+        for index, position, unit in ((1, "Slowest 1%", "1%"), (2, "Per request", "/request")):
+            cards.nth(index).get_by_text(position, exact=True).click()
+            expect(cards.nth(index).locator(".xtitle")).to_contain_text(unit)
+        assert figure_faults(page) == []
+
+
+@pytest.mark.sampled(every=3)
+@pytest.mark.parametrize(
+    "measure", ["bytes_per_request", "messages_per_request_leader_host", "phase_ms_dissemination"]
+)
+def test_the_first_figure_plots_the_compared_cost(root: Path, measure: str) -> None:
+    index = ResultIndex(root)
+    page = results.layout(index, f"folder=before&measure={measure}")
+    assert values(page)["Compare"] == measure
+    lines = graphs(page)["request-cost"].select_traces({"hoverinfo": "text"})
+    drawn = {point: y for line in lines for point, y in zip(line.customdata, line.y, strict=True)}
+    assert drawn == index.points(["before"])[measure].to_dict()
+
+
+@pytest.mark.long
+def test_older_results_leave_the_breakdown_out() -> None:
+    index = ResultIndex(Path(released.__file__).parent)
+    folder = "results-format-2"
+    choices = Choices(folder, point=index.study(folder).points.index[0])
+    page = [*result_cards.below_table(index, choices), *point_panel.layout(index, choices)]
+    assert {"usage-of-hosts", "point-usage-of-hosts"} <= graphs(page).keys()
+    assert "breakdown" not in texts(page)
+    assert "cannot be drawn" not in texts(page)
