@@ -1,11 +1,15 @@
 # Every goal sets up what it needs: a virtual environment in .venv with the pinned dependencies.
 
-# Preferably the Python of the distribution: pyenv builds it without optimizations, so that requests take a third longer.
-# There is no Ray yet for Python 3.15.
-PYTHON ?= $(shell for each in /usr/bin/python3 python3; do \
-	$$each -c 'import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2> /dev/null && break; \
-	done; echo $$each)
 BIN := .venv/bin
+CHECK_PYTHON := docs/start/check_python.py
+# Keep the Python of an existing .venv. Otherwise prefer the distribution's: pyenv builds Python without optimizations, so
+# requests take a third longer. If none is supported, the last one reports why.
+ifndef PYTHON
+PYTHON := $(shell for each in "$(realpath $(BIN)/python)" /usr/bin/python3 python3 python3.14 python3.13 python3.12 python3.11 python3; do \
+	"$$each" $(CHECK_PYTHON) 2> /dev/null && break; done; echo $$each)
+endif
+PYTHON_OBSTACLE = $(shell reason=$$($(PYTHON) $(CHECK_PYTHON) 2>&1) || echo "$$reason")
+REQUIRE_PYTHON = $(if $(PYTHON_OBSTACLE),$(error $(PYTHON_OBSTACLE)))
 # Without a fresh environment, Sphinx would report a broken link only once.
 SPHINX := $(BIN)/sphinx-build --conf-dir docs --quiet --fail-on-warning --fresh-env
 FAST_TESTS := --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser or slow)"
@@ -20,7 +24,7 @@ export PYTHONDONTWRITEBYTECODE =
 test test-long: export PATH := $(PATH):$(abspath $(BIN))
 
 .PHONY: demo test test-long before-tests test-fast test-versions test-oldest test-newest coverage
-.PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean
+.PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
@@ -148,10 +152,19 @@ clean: ## Remove the virtual environment and what the tools left
 
 # What runs need, and with `ready` also the tools of development.
 .venv/runs .venv/ready: pyproject.toml constraints.txt
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-		{ echo "paxoscope needs Python 3.11 or newer; $$($(PYTHON) --version 2>&1) found. Try make PYTHON=python3.12"; exit 1; }
+	$(REQUIRE_PYTHON)
 	$(PYTHON) -m venv .venv
 	$(BIN)/python docs/start/install.py '.$(if $(filter .venv/ready,$@),[dev])'
 	@# Compile what a run imports. All packages would take a minute.
 	@$(BIN)/python -c 'import experiments.cli.run, experiments.runner.on_ray.ray_backend, dashboards.report.suite_report'
 	@touch .venv/runs $@
+
+installation_of = $(shell $(1) -c 'import os, sys; print(os.path.realpath(sys.base_prefix), sys.version_info[:2])' 2> /dev/null)
+ifneq ($(call installation_of,$(PYTHON)),$(call installation_of,$(BIN)/python))
+# The interpreter has changed, and venv would keep its links to the old one.
+.venv/runs .venv/ready: clear-venv
+endif
+
+clear-venv:
+	$(REQUIRE_PYTHON)
+	@rm -rf .venv

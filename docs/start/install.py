@@ -27,7 +27,8 @@ _VARIABLES = {
 
 _WITHOUT_EFFECT = (
     "break-system-packages", "cache-dir", "default-timeout", "disable-pip-version-check",
-    "no-cache-dir", "progress-bar", "require-virtualenv", "retries", "root-user-action", "timeout",
+    "no-cache-dir", "progress-bar", "quiet", "require-virtualenv", "retries", "root-user-action",
+    "timeout",
 )  # fmt: skip
 """Settings of pip that do not change what is installed, or from where."""
 
@@ -37,7 +38,10 @@ _SECTIONS = ("global", "install", ":env:")
 
 def main(requirement: str) -> int:
     """Install a requirement, such as ".", so that it can be edited. Return the exit code."""
-    listed = subprocess.run([*_PIP, "config", "list"], capture_output=True, text=True, check=False)  # noqa: S603 - fixed.
+    audible = {**os.environ, "PIP_QUIET": "0"}  # A quiet pip would list no settings.
+    listed = subprocess.run(  # noqa: S603 - fixed.
+        [*_PIP, "config", "list"], env=audible, capture_output=True, text=True, check=False
+    )
     variables = for_uv(pip_settings(listed.stdout)) if listed.returncode == 0 else None
     if variables is not None and _install_with_uv(requirement, variables):
         return 0

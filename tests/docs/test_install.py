@@ -1,5 +1,11 @@
 """uv installs from where pip would, or pip installs."""
 
+import os
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+
 from docs.start import install
 
 LISTING = """\
@@ -33,3 +39,24 @@ def test_pip_installs_if_uv_fails(monkeypatch) -> None:
     monkeypatch.setattr(install.subprocess, "call", call)
     assert install.main(".") == 0
     assert (commands[-1][2], commands[-1][-1]) == ("pip", ".")
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("source", ["file", "variable"])
+def test_a_quiet_pip_still_passes_its_index_to_uv(tmp_path: Path, source: str) -> None:
+    config = "[install]\nindex-url = https://private.example\n"
+    environment = {"XDG_CONFIG_HOME": str(tmp_path), "XDG_CONFIG_DIRS": str(tmp_path)}
+    if source == "file":
+        config += "[global]\nquiet = 2\n"
+    else:
+        environment["PIP_QUIET"] = "1"
+    (tmp_path / "pip").mkdir()
+    (tmp_path / "pip/pip.conf").write_text(config)
+    told = {}
+    with (
+        patch.dict(os.environ, environment, clear=True),
+        patch.object(install, "_install_with_uv", lambda _, variables: told.update(variables)),
+        patch.object(install, "_pip_install"),
+    ):
+        install.main(".")
+    assert told["UV_DEFAULT_INDEX"] == "https://private.example"
