@@ -299,12 +299,22 @@ def raise_limit_of_open_files() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
 
 
+def skipping_unreadable_process() -> suppress:
+    """Return a context that ends quietly if psutil cannot read a process.
+
+    The process may have ended, or belong to another user. On macOS, that can raise SystemError.
+    """
+    import psutil  # noqa: PLC0415 - browsers lack it.
+
+    return suppress(psutil.Error, SystemError)
+
+
 def has_stopped(process: int) -> bool:
     """Return whether all threads of a process are suspended, or it has ended."""
     if not is_linux():
         import psutil  # noqa: PLC0415 - browsers lack it.
 
-        with suppress(psutil.NoSuchProcess):
+        with skipping_unreadable_process():
             return psutil.Process(process).status() in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE)
         return True
     try:

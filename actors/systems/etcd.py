@@ -77,7 +77,7 @@ def command(deployment: Deployment, host: Host) -> list[str]:
     """Return the command that starts a member. It syncs its log only with crash_model = full."""
     config = deployment.config
     options = deployment.options
-    peers = {peer.number: f"http://{peer.ip}:{peer.peer_port}" for peer in deployment.hosts}
+    peers = {peer.number: _url(peer.ip, peer.peer_port) for peer in deployment.hosts}
     # ETCD_CONFIG_FILE would replace all flags, and a proxy would get the traffic between members.
     hidden_variables = [name for name in os.environ if _HIDDEN_VARIABLES.fullmatch(name)]
     return [
@@ -88,8 +88,8 @@ def command(deployment: Deployment, host: Host) -> list[str]:
         "--data-dir=data",
         f"--listen-peer-urls={peers[host.number]}",
         f"--initial-advertise-peer-urls={peers[host.number]}",
-        f"--listen-client-urls=http://{host.ip}:{host.client_port}",
-        f"--advertise-client-urls=http://{host.ip}:{host.client_port}",
+        f"--listen-client-urls={_url(host.ip, host.client_port)}",
+        f"--advertise-client-urls={_url(host.ip, host.client_port)}",
         f"--initial-cluster={','.join(f'host-{number}={url}' for number, url in peers.items())}",
         f"--heartbeat-interval={_heartbeat_ms(config)}",
         f"--election-timeout={config.suspect_timeout_ms:.0f}",
@@ -178,6 +178,10 @@ def _grpc_method(ip: str, port: int, method: str) -> Any:
     return _channel(ip, port).unary_unary(f"/etcdserverpb.{method}")
 
 
+def _url(ip: str, port: int) -> str:
+    return f"http://[{ip}]:{port}" if ":" in ip else f"http://{ip}:{port}"
+
+
 @cache
 def _channel(ip: str, port: int) -> Any:
     options = {
@@ -187,7 +191,8 @@ def _channel(ip: str, port: int) -> Any:
         "grpc.max_reconnect_backoff_ms": 100,
         "grpc.max_receive_message_length": -1,
     }
-    return _grpc().aio.insecure_channel(f"ipv4:{ip}:{port}", list(options.items()))
+    target = f"ipv6:[{ip}]:{port}" if ":" in ip else f"ipv4:{ip}:{port}"
+    return _grpc().aio.insecure_channel(target, list(options.items()))
 
 
 def _grpc() -> Any:

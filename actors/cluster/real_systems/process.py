@@ -17,6 +17,7 @@ from pathlib import Path
 
 import psutil
 
+from actors.operating_system import skipping_unreadable_process
 from actors.systems.system import SPARE_PORTS, Host
 from actors.transport.ports import declared_ports, no_free_port, shuffled
 
@@ -92,7 +93,7 @@ class HostProcess:
         """Measure the processes that this one has started, too. The search takes milliseconds."""
         if self.members:
             root = self.members[0]
-            with suppress(psutil.Error):
+            with skipping_unreadable_process():
                 self.members = [root, *root.children(recursive=True)]
 
     def signal(self, number: signal.Signals) -> None:
@@ -145,7 +146,7 @@ class HostProcess:
     def cpu_s(self) -> float:
         """Return the CPU time so far, including that of processes that were killed."""
         for member in self.members:
-            with suppress(psutil.Error):
+            with skipping_unreadable_process():
                 times = member.cpu_times()
                 self._cpu_s[member] = max(self._cpu_s.get(member, 0.0), times.user + times.system)
         return sum(self._cpu_s.values())
@@ -154,7 +155,7 @@ class HostProcess:
         """Return the resident memory."""
         size = 0
         for member in self.members:
-            with suppress(psutil.Error):
+            with skipping_unreadable_process():
                 size += member.memory_info().rss
         return size
 
@@ -173,8 +174,9 @@ def _reserve_ports(ip: str, count: int) -> list[socket.socket]:
 
 def _bind_all(ip: str, ports: range) -> list[socket.socket]:
     """Return a bound socket for each port. If one is taken, close all and raise OSError."""
+    family = socket.AF_INET6 if ":" in ip else socket.AF_INET
     with ExitStack() as on_error:
-        sockets = [on_error.enter_context(socket.socket()) for _ in ports]
+        sockets = [on_error.enter_context(socket.socket(family)) for _ in ports]
         for unbound, port in zip(sockets, ports, strict=True):
             unbound.bind((ip, port))
         on_error.pop_all()

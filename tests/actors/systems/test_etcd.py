@@ -2,6 +2,7 @@
 
 import asyncio
 import shutil
+import socket
 import time
 from contextlib import nullcontext, suppress
 from pathlib import Path
@@ -111,3 +112,23 @@ async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch
     finally:
         process.remove()
     assert replies == replies_of_a_dictionary(operations)
+
+
+@needs_etcd
+@pytest.mark.slow
+@in_event_loop
+async def test_etcd_serves_clients_over_ipv6() -> None:
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        pytest.skip("this machine has no IPv6")
+    process = HostProcess(0, "::1")
+    config = WorkloadConfig(heartbeat_interval_ms=10, suspect_timeout_ms=100)
+    deployment = Deployment([process.host], config, etcd.Options())
+    try:
+        process.start(etcd.command(deployment, process.host))
+        client = await connect_to_leader(deployment, process.host)
+        await client.perform(Operation("put", b"key", b"value"))
+        assert await client.perform(Operation("get", b"key")) == b"value"
+    finally:
+        process.remove()
