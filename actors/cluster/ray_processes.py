@@ -3,12 +3,11 @@
 They are no other programs that disturb a run: Ray's services, idle actors, and those of a duet.
 """
 
-from contextlib import suppress
-
 import psutil
 import ray
 
 from actors.cluster import ray_client
+from actors.operating_system import skipping_unreadable_process
 
 
 def cpu_by_process_s() -> dict[int, float]:
@@ -17,13 +16,16 @@ def cpu_by_process_s() -> dict[int, float]:
         return {}
     # Each service has the folder of the session among its arguments. Workers are their children.
     session = ray.get_runtime_context().get_session_name()
-    processes = {each.pid: each.info for each in psutil.process_iter(["ppid", "cmdline"])}
-    services = {
-        pid for pid, info in processes.items() if session in " ".join(info["cmdline"] or ())
-    }
+    parents = {}
+    services = set()
+    for process in psutil.process_iter():
+        with skipping_unreadable_process():
+            parents[process] = process.ppid()
+            if session in " ".join(process.cmdline()):
+                services.add(process.pid)
     used_s = {}
-    for pid, info in processes.items():
-        if pid in services or info["ppid"] in services:
-            with suppress(psutil.Error):
-                used_s[pid] = sum(psutil.Process(pid).cpu_times()[:2])
+    for process, parent in parents.items():
+        if process.pid in services or parent in services:
+            with skipping_unreadable_process():
+                used_s[process.pid] = sum(process.cpu_times()[:2])
     return used_s

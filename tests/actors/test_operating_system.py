@@ -18,6 +18,8 @@ from actors import operating_system
 from actors.cluster.inventory import this_node
 from experiments.results.storage import store
 from experiments.results.storage.environment import ROOT
+from tests.support.command import Command
+from tests.support.on_ray import TIMEOUT_S
 from tests.support.safety import assert_safe
 
 LINUX_ONLY = re.compile(
@@ -163,13 +165,15 @@ def test_a_shell_finds_its_output_without_proc(tmp_path: Path) -> None:
 # --- Commands -----------------------------------------------------------------------------------
 
 
+WITHOUT_LINUX = {"PYTHONPATH": f"{ROOT}/tests/support/without_linux{os.pathsep}{ROOT}"}
+
+
 def without_linux(folder: Path, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
     """Run a command of Paxoscope. Neither it nor its children have what only Linux has."""
-    path = os.pathsep.join(map(str, (ROOT / "tests" / "support" / "without_linux", ROOT)))
     done = subprocess.run(
         [sys.executable, "-m", "experiments", *command.split()],
         cwd=folder,
-        env=os.environ | {"PYTHONPATH": path, "WITHOUT_LINUX_LOG": str(folder / "processes")},
+        env=os.environ | WITHOUT_LINUX | {"WITHOUT_LINUX_LOG": str(folder / "processes")},
         capture_output=True,
         text=True,
         check=False,
@@ -212,6 +216,38 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
     assert runs.loc["all", "outcome"] == "ok"
     assert runs.loc["all", "completed"] > 0
     assert "cores_per_host" in runs.loc["pinned", "outcome"]
+
+
+WITH_REAPER = """
+import runpy
+import ray._private.utils
+ray._private.utils.detect_fate_sharing_support = lambda: False
+runpy.run_module("experiments", run_name="__main__")
+"""
+
+
+@pytest.mark.ray
+@pytest.mark.long
+@pytest.mark.parametrize("end", [signal.SIGINT, signal.SIGKILL])
+def test_a_sweep_under_make_ends_with_its_ray_without_linux(tmp_path: Path, end: int) -> None:
+    """As on macOS, Ray starts its reaper, and the command does not lead its process group."""
+    (tmp_path / "s.toml").write_text(f"repeats = 50\n{SUITE}replicas = 1\nduration_s = 1\n")
+    parent = "sh", "-c", 'trap : INT; "$@"; exit $?', "make", sys.executable, "-uc", WITH_REAPER
+    command = Command("run", "s.toml", program=parent, folder=tmp_path, environment=WITHOUT_LINUX)
+    try:
+        command.read_until("[")
+        _, driver, *of_ray = command.family()
+        assert any("reaper" in " ".join(child.cmdline()) for child in driver.children())
+        if end == signal.SIGINT:
+            command.press_ctrl_c()
+        else:
+            driver.kill()
+        assert command.ended().code == 128 + end
+    finally:
+        command.kill()
+    _, left = psutil.wait_procs(of_ray, TIMEOUT_S)
+    assert [process for process in left if process.status() != psutil.STATUS_ZOMBIE] == []
+    assert set(store.runs(tmp_path / "results/s")["outcome"]) == {"ok"}
 
 
 @pytest.mark.slow

@@ -19,6 +19,8 @@ from pathlib import Path
 
 import psutil
 
+from actors.operating_system import skipping_unreadable_process
+
 LOCAL = "local"
 AUTO = "auto"
 """Lets Ray find the cluster. It looks at RAY_ADDRESS first."""
@@ -88,13 +90,14 @@ def _launched_cluster() -> str | None:
     cluster_file = os.path.expanduser(LAUNCHER_FILE)
     if not os.path.isfile(cluster_file):
         return None
-    for process in psutil.process_iter(["cmdline"]):
-        options = _parse_options(process.info["cmdline"] or [])
-        is_autoscaler = "--autoscaling-config" in options and "--gcs-address" in options
-        if not is_autoscaler:
-            continue
-        if _path_for(process, options["--autoscaling-config"]) == Path(cluster_file):
-            return options["--gcs-address"]
+    for process in psutil.process_iter():
+        with skipping_unreadable_process():
+            options = _parse_options(process.cmdline())
+            is_autoscaler = "--autoscaling-config" in options and "--gcs-address" in options
+            if not is_autoscaler:
+                continue
+            if _path_for(process, options["--autoscaling-config"]) == Path(cluster_file):
+                return options["--gcs-address"]
     return None
 
 
@@ -102,10 +105,7 @@ def _path_for(process: psutil.Process, path: str) -> Path | None:
     """Return what a path means to a process, whose `~` may not be ours; None if that is unknown."""
     if not path.startswith("~/"):
         return Path(path)
-    try:
-        home = process.environ().get("HOME")
-    except psutil.Error:  # It belongs to another user, or has ended.
-        return None
+    home = process.environ().get("HOME")
     return Path(home, path.removeprefix("~/")) if home else None
 
 

@@ -17,6 +17,7 @@ from ray.job_config import JobConfig
 
 _CONSTANTS = "ray._private.ray_constants"
 _NODE = "ray._private.node:Node"
+_SERVICES = "ray._private.services"
 _UTILS = "ray._private.utils"
 
 _MISSING_API_ERRORS = (ImportError, AttributeError, TypeError)
@@ -48,6 +49,10 @@ def lean_local_ray(undo: ExitStack) -> None:
     with suppress(*_MISSING_API_ERRORS):
         original = _import_by_name(f"{_UTILS}:set_kill_on_parent_death_linux")
         _patch(undo, _UTILS, original.__name__, partial(_end_with_parent, original))
+    with suppress(*_MISSING_API_ERRORS):
+        start_reaper = _import_by_name(f"{_SERVICES}:start_reaper")
+        popen = _import_by_name(f"{_SERVICES}:ConsolePopen")
+        _patch(undo, _SERVICES, "start_reaper", partial(_start_reaper, start_reaper, popen, undo))
     if has_token() is False:
         # Ray would write a new token into the home directory, which a container may not have.
         os.environ["RAY_AUTH_TOKEN"] = secrets.token_hex(32)
@@ -63,6 +68,22 @@ def _end_with_parent(original: Callable[[], None]) -> None:
     original()
 
 
+def _start_reaper(
+    original: Callable[..., Any], popen: Callable[..., Any], undo: ExitStack, **options: Any
+) -> Any:
+    """Start Ray's reaper in a new process group, which Ray's later processes join.
+
+    On macOS, the reaper kills its process group when the driver dies. Ray would move the driver
+    into that group too. Under `make`, the terminal's Ctrl-C would then no longer reach the driver.
+    """
+    with ExitStack() as starting:
+        _patch(starting, "os", "setpgrp", _do_nothing)
+        _patch(starting, _SERVICES, "ConsolePopen", partial(popen, process_group=0))
+        reaper = original(**options)
+    _patch(undo, _SERVICES, "ConsolePopen", partial(popen, process_group=reaper.process.pid))
+    return reaper
+
+
 def job_config(code_folder: str) -> JobConfig:
     """Return the configuration of a job whose actors and tasks import the code in a folder."""
     # By default Ray searches the current folder first, where anything may lie. It leaves that out
@@ -75,9 +96,7 @@ def job_config(code_folder: str) -> JobConfig:
 def find_cluster() -> str | None:
     """Return the address that "auto" stands for, or None if only `ray.init` can tell."""
     with suppress(*_MISSING_API_ERRORS):
-        return str(
-            _import_by_name("ray._private.services:get_ray_address_from_environment")("auto", None)
-        )
+        return str(_import_by_name(f"{_SERVICES}:get_ray_address_from_environment")("auto", None))
     return None
 
 

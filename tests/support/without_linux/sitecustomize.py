@@ -50,6 +50,12 @@ def _cpu_times(*arguments, _real=psutil.cpu_times, **options):
     return _CpuTimes(*times[:4]) if _is_our_call() else times
 
 
+def _cmdline(process, _real=psutil.Process.cmdline):
+    if process.pid == 1:  # As for a protected process on macOS.
+        raise SystemError("proc_cmdline returned a result with an exception set")
+    return _real(process)
+
+
 for _name in (
     "sched_getaffinity", "sched_setaffinity", "fdatasync", "posix_fallocate", "posix_fadvise",
     "pidfd_open", "pipe2", "memfd_create", "eventfd", "O_DIRECT", "O_TMPFILE",
@@ -59,6 +65,7 @@ if hasattr(os, "process_cpu_count"):  # As without `sched_getaffinity`.
     os.process_cpu_count = os.cpu_count
 del psutil.Process.cpu_affinity, psutil.Process.io_counters, psutil.Process.rlimit
 os.stat, psutil.cpu_times = _stat, _cpu_times
+psutil.Process.cmdline = _cmdline
 sys.addaudithook(_audit)
 
 if _log := os.environ.get("WITHOUT_LINUX_LOG"):
