@@ -6,7 +6,7 @@ CHECK_PYTHON := docs/start/check_python.py
 # requests take a third longer. If none is supported, the last one reports why.
 ifndef PYTHON
 PYTHON := $(shell for each in "$(realpath $(BIN)/python)" /usr/bin/python3 python3 python3.14 python3.13 python3.12 python3.11 python3; do \
-	"$$each" $(CHECK_PYTHON) 2> /dev/null && break; done; echo $$each)
+	"$$each" $(CHECK_PYTHON) 2> /dev/null && break; done; echo "'$$each'")
 endif
 PYTHON_OBSTACLE = $(shell reason=$$($(PYTHON) $(CHECK_PYTHON) 2>&1) || echo "$$reason")
 REQUIRE_PYTHON = $(if $(PYTHON_OBSTACLE),$(error $(PYTHON_OBSTACLE)))
@@ -167,4 +167,5 @@ endif
 
 clear-venv:
 	$(REQUIRE_PYTHON)
+	@[ ! -d .venv ] || echo "Rebuilding .venv, because it has another Python than "$(PYTHON)
 	@rm -rf .venv

@@ -37,6 +37,11 @@ class NodeSelector(NamedTuple):
             for key, operator, value in self.conditions
         )
 
+    def excluding(self, node_ids: Iterable[str]) -> Self:
+        """Return a selector that matches the same nodes, except for these."""
+        others = (("ray.io/node-id", "!=", node_id) for node_id in node_ids)
+        return self._replace(conditions=(*self.conditions, *others))
+
     def for_ray(self) -> dict[str, str]:
         """Return this selector as a label selector of Ray, which has one condition for each key."""
         excluded: defaultdict[str, list[str]] = defaultdict(list)

@@ -1,6 +1,5 @@
 """Asks Ray nodes for their hardware. Ray itself knows only logical CPUs, which may be threads."""
 
-import asyncio
 from collections.abc import Mapping
 
 import ray
@@ -8,9 +7,9 @@ from ray.exceptions import RayError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors.cluster.code_version import OTHER_CODE_ADVICE
+from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
-from actors.cluster.ray_nodes import RayNode
 from actors.runtime.host_meter import Interface, host_cores
 
 TIMEOUT_S = 120.0
@@ -20,14 +19,14 @@ _described: dict[str, Node] = {}
 """By the id of a node, which Ray never gives to another."""
 
 
-async def describe(nodes: Mapping[str, RayNode], timeout_s: float = TIMEOUT_S) -> dict[str, Node]:
+def describe(nodes: Mapping[str, RayNode], timeout_s: float = TIMEOUT_S) -> dict[str, Node]:
     """Return the hardware of nodes by their ids. Each is asked only once. Raise ClusterError."""
     unknown = [node_id for node_id in nodes if node_id not in _described]
     places = [NodeAffinitySchedulingStrategy(node_id, soft=False) for node_id in unknown]
     task = ray.remote(_this_ray_node)
     calls = [task.options(scheduling_strategy=place, num_cpus=0).remote() for place in places]
     try:
-        answers: list[Node] = await asyncio.to_thread(ray.get, calls, timeout=timeout_s)
+        answers: list[Node] = ray.get(calls, timeout=timeout_s)
     except RayError as error:
         reason = str(error).strip().rpartition("\n")[2]
         advice = f"see `ray status`, and {OTHER_CODE_ADVICE}"

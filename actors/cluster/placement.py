@@ -18,16 +18,15 @@ import ray
 from ray.util.placement_group import PlacementGroup, placement_group, remove_placement_group
 
 from actors.cluster import node_survey, ray_nodes
+from actors.cluster.demand import Demand, Fit, Nodes, describe_shortage, matching_nodes
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import client_nodes
-from actors.cluster.node_selector import NodeSelector, format_selectors
+from actors.cluster.node_selector import NodeSelector
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId
 
 Spread = Literal["spread", "strict_spread"]
 Group = Literal["hosts", "client_actors"]
-Nodes = dict[str, ray_nodes.RayNode]
-"""Ray nodes by their ids."""
 
 PLACE_TIMEOUT_S = 60.0
 """How long to wait for CPUs that others use."""
@@ -57,10 +56,23 @@ class PlacementConfig(NamedTuple):
     host_selectors: Sequence[NodeSelector] = (NodeSelector(),)
     """One for all hosts, or one for each."""
     client_selector: NodeSelector = NodeSelector()
+    fit_min: Fit = Fit.NONE
+    """The run fails rather than start with a worse placement."""
 
     def of_hosts(self, replicas: int) -> list[NodeSelector]:
         """Return the selector of each host."""
         return [self.host_selectors[host % len(self.host_selectors)] for host in range(replicas)]
+
+    def demand(self, config: WorkloadConfig, runs: int = 1) -> Demand:
+        """Return what a run needs, or the `runs` of a duet, whose hosts never share a node."""
+        return Demand(
+            hosts=tuple(self.of_hosts(config.replicas) * runs),
+            clients=self.client_selector,
+            client_actors=config.client_actors * runs,
+            is_strict=self.spread == "strict_spread" or runs > 1,
+            is_modelled=config.is_limited,
+            is_pinned=bool(config.cores_per_host),
+        )
 
 
 DEFAULT_PLACEMENT = PlacementConfig()
@@ -71,7 +83,8 @@ class PlacementGroups:
 
     def __init__(self, config: WorkloadConfig, placement: PlacementConfig) -> None:
         self._config = config
-        self._placement = placement
+        self._demand = placement.demand(config)
+        self._fit_min = placement.fit_min
         self._bundle: dict[str, float] = BUNDLE
         self._groups: dict[Group, PlacementGroup] = {}
         self._nodes: dict[Group, dict[int, str]] = {}
@@ -86,7 +99,7 @@ class PlacementGroups:
                 while not await self._try_reserve():
                     self.release()
         except TimeoutError:
-            needed = self._config.replicas + self._config.client_actors
+            needed = len(self._demand.actors)
             free = ray.available_resources().get("CPU", 0)
             reason = f"after {PLACE_TIMEOUT_S:g} s the cluster has {free:g} CPUs free"
             raise ClusterError(f"hosts and clients need {needed} CPUs; {reason}") from None
@@ -123,7 +136,10 @@ class PlacementGroups:
 
     async def _try_reserve(self) -> bool:
         """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
-        nodes = self._choose_bundle(await ray_nodes.reachable_nodes())
+        nodes = await ray_nodes.reachable_nodes()
+        if self._demand.fit(nodes) < self._fit_min:
+            raise ClusterError("a node was lost before the run started")
+        nodes = self._choose_bundle(nodes)
         return await self._reserve_hosts(nodes) and await self._reserve_clients(nodes)
 
     def _choose_bundle(self, nodes: Nodes) -> Nodes:
@@ -131,9 +147,9 @@ class PlacementGroups:
 
         Return the nodes with their `cpus` converted to the number of such bundles that fit on them.
         """
-        hosts = self._placement.of_hosts(self._config.replicas)
-        clients = [self._placement.client_selector] * self._config.client_actors
-        if not self._config.is_limited or not _describe_shortage(hosts + clients, nodes, "CPUs"):
+        if not self._demand.is_modelled or not describe_shortage(
+            self._demand.actors, nodes, "CPUs"
+        ):
             self._bundle = BUNDLE
             return nodes
         self._bundle = {"CPU": 1 / MODELLED_ACTORS_PER_CPU}
@@ -144,29 +160,31 @@ class PlacementGroups:
 
     async def _reserve_hosts(self, nodes: Nodes) -> bool:
         """Reserve a bundle for each host, on a node of its own if there are enough."""
-        selectors = self._placement.of_hosts(self._config.replicas)
-        if missing_cpus := _describe_shortage(selectors, nodes, "CPUs"):
+        selectors = self._demand.hosts
+        if missing_cpus := describe_shortage(selectors, nodes, "CPUs"):
             raise ClusterError(f"hosts need {missing_cpus}")
-        missing_nodes = _describe_shortage(selectors, nodes, "nodes")
-        if missing_nodes and self._placement.spread == "strict_spread":
+        missing_nodes = describe_shortage(selectors, nodes, "nodes")
+        if missing_nodes and self._demand.is_strict:
             raise ClusterError(f"strict_spread needs {missing_nodes}")
         strategy = "SPREAD" if missing_nodes else "STRICT_SPREAD"
-        choices = [_matching_nodes(nodes, selector) for selector in selectors]
+        choices = [matching_nodes(nodes, selector) for selector in selectors]
         return await self._reserve("hosts", choices, strategy, RETRY_S)
 
     async def _reserve_clients(self, nodes: Nodes) -> bool:
         """Reserve a bundle for each client actor, on nodes without hosts if there are enough."""
-        clients = self._config.client_actors
-        selector = self._placement.client_selector
+        clients = self._demand.client_actors
+        selector = self._demand.clients
         hosts_on = Counter(self._nodes["hosts"].values())
         free = {
             node_id: node._replace(cpus=node.cpus - hosts_on[node_id])
             for node_id, node in nodes.items()
             if node.cpus > hosts_on[node_id]
         }
-        if shortage := _describe_shortage([selector] * clients, free, "CPUs"):
+        if shortage := describe_shortage([selector] * clients, free, "CPUs"):
             raise ClusterError(f"client actors need {shortage}")
-        allowed = _matching_nodes(free, selector)
+        allowed = matching_nodes(free, selector)
+        if self._fit_min is Fit.ALL_APART and not (allowed := allowed.difference(hosts_on)):
+            raise ClusterError("the node of the clients was lost before the run started")
         spare_cores = await self._spare_cores({name: nodes[name] for name in allowed}, hosts_on)
         preferred = client_nodes(spare_cores, hosts_on, clients)
         if preferred and preferred != allowed:
@@ -181,7 +199,7 @@ class PlacementGroups:
         per_host = self._config.cores_per_host
         if not per_host or len(nodes) == 1:  # With one node, there is no choice.
             return {name: node.cpus - hosts_on[name] for name, node in nodes.items()}
-        described = await node_survey.describe(nodes, PLACE_TIMEOUT_S / 2)
+        described = await asyncio.to_thread(node_survey.describe, nodes, PLACE_TIMEOUT_S / 2)
         return {name: node.cores - per_host * hosts_on[name] for name, node in described.items()}
 
     async def _reserve(
@@ -207,33 +225,3 @@ class PlacementGroups:
 
 def _group_of(address: NodeId) -> Group:
     return "client_actors" if address.role == "client_actor" else "hosts"
-
-
-def _matching_nodes(nodes: Nodes, *selectors: NodeSelector) -> frozenset[str]:
-    """Return the ids of the nodes that match any of the selectors."""
-    return frozenset(
-        node_id
-        for node_id, node in nodes.items()
-        if any(selector.matches(node.labels) for selector in selectors)
-    )
-
-
-def _describe_shortage(
-    selectors: Sequence[NodeSelector], nodes: Nodes, unit: Literal["CPUs", "nodes"]
-) -> str:
-    """Return what the cluster lacks to give each actor a CPU, or a node; "" if it lacks nothing.
-
-    `selectors` has the selector of each actor.
-    """
-    actors_by_selector = Counter(selectors)
-    demands = [([selector], count) for selector, count in actors_by_selector.items()]
-    # Selectors may match the same nodes, so all actors must also fit together.
-    demands.append((list(actors_by_selector), len(selectors)))
-    for some_selectors, needed in demands:
-        node_ids = _matching_nodes(nodes, *some_selectors)
-        available = sum(nodes[name].cpus for name in node_ids) if unit == "CPUs" else len(node_ids)
-        if available < needed:
-            excludes_nodes = len(node_ids) < len(nodes)
-            where = f" with {format_selectors(some_selectors)}" if excludes_nodes else ""
-            return f"{needed} {unit}{where}, the cluster has {available}"
-    return ""

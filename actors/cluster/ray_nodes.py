@@ -9,12 +9,14 @@ import asyncio
 import socket
 import time
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 import ray
 
 from actors.cluster import cluster_status, ray_client
+from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector
 
@@ -28,13 +30,6 @@ CHECKS_FAILED_MAX = 5
 
 CHECK_AGAIN_S = 0.5
 """How soon `is_ray_gone` repeats a failed check."""
-
-
-class RayNode(NamedTuple):
-    """A Ray node: its labels, and the number of actors with a CPU each that fit on it."""
-
-    labels: Mapping[str, str]
-    cpus: int
 
 
 def usable_nodes() -> dict[str, RayNode]:
@@ -62,13 +57,19 @@ def ports(selector: NodeSelector) -> dict[str, tuple[str, int]]:
 
 
 async def reachable_nodes() -> dict[str, RayNode]:
+    """Return the `answering_nodes` without blocking the event loop."""
+    return await asyncio.to_thread(answering_nodes)
+
+
+def answering_nodes() -> dict[str, RayNode]:
     """Return the usable nodes that answer, by id.
 
     We ask them ourselves, because Ray notices a lost node late: after a minute if its link is down.
     If none answers, this process is outside of the cluster's network, and all are returned.
     """
     usable = _usable_records()
-    answered = await asyncio.gather(*(asyncio.to_thread(_is_reachable, node) for node in usable))
+    with ThreadPoolExecutor() as threads:
+        answered = list(threads.map(_is_reachable, usable))
     reachable = [node for node, has_answered in zip(usable, answered, strict=True) if has_answered]
     return _nodes_by_id(reachable or usable)
 

@@ -42,7 +42,7 @@ from experiments.overview.tags import rule_name
 from experiments.reproduction.figures import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
 from experiments.reproduction.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts import peak_table
-from experiments.reproduction.real_hosts.stored import hardware_of, summarise
+from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.reproduction.real_hosts.words import hardware_in_words
 from experiments.results.estimates import points
@@ -175,7 +175,7 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
         figures=_main_figures(folder, figures, side, other),
         tables=tables,
         outdated=_outdated_note(side.scores),
-        hardware=hardware_in_words(hardware) if hardware else [],
+        hardware=hardware_in_words(hardware, runs_by_suite(folder)) if hardware else [],
         warnings=summaries,
     )
 

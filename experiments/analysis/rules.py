@@ -635,7 +635,8 @@ _ABOUT_COMPARABILITY = {
         finds=lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
         words="{runs} had only {nodes} of the {nodes_max} Ray nodes that other runs had, so their "
         "results are not comparable",
-        remedy="Restart the lost nodes, and run the suite again.",
+        remedy="Add the missing nodes, and run the suite again. If the hosts are modelled or "
+        "always shared nodes, use another --out folder.",
         settings=(
             AdvisedSetting(
                 "placement",

@@ -16,7 +16,7 @@ from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.disturbance import disturbance_of
 from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.measure import Plan
-from experiments.reproduction.real_hosts.stored import summarise
+from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
 from experiments.results.word_lists import listed
 from experiments.runner.progress.machine_pace import least_slowness
@@ -50,7 +50,9 @@ def measure(
     _print_peaks(summarise(plan.folder).points, console)
     if disturbance := disturbance_of(plan.folder):
         console.print(Text(f"{disturbance}\n", "yellow"))
-    console.print(Text(" ".join(hardware_in_words(plan.hardware)) + "\n"))
+    console.print(
+        Text(" ".join(hardware_in_words(plan.hardware, runs_by_suite(plan.folder))) + "\n")
+    )
     show_reproduction(ended, console)
     return 0 if ended.has_succeeded else EXIT_FAILED
 
@@ -58,7 +60,8 @@ def measure(
 def _print_plan(plan: Plan, console: Terminal) -> None:
     runs = counted(sum(map(len, plan.missing.values())), "run")
     duration = format_duration(plan.total_s)
-    hosts = hosts_in_words(plan.hardware)
+    hosts_run = max(run.config.replicas for missing in plan.missing.values() for run in missing)
+    hosts = hosts_in_words(plan.hardware, hosts_run)
     console.print(Text(f"This measures {hosts}: {runs}, about {duration}.", "bold"), soft_wrap=True)
     table = titled_table("", "what", "hosts", *numbers("runs", "time"))
     for name, missing in plan.missing.items():

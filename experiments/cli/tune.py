@@ -54,7 +54,8 @@ def run(
         suite.name, folder, console, address=address, parallel=runs_per_round, lists_runs=False
     )
     with command, ResultsWriter(folder, suite) as results:
-        command.drive(TuningPlan(searches, results, partial(_print_trial, console)), results)
+        new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
+        command.drive_until_placed_alike(new_plan, results)
     console.print(_best_settings_table(searches, p99_ms))
     write_report(folder)
     return 0 if all(search.best for search in searches) else EXIT_FAILED

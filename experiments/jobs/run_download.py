@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from experiments.errors import InputError
+from experiments.results.placements import superseded_ids
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage import store
 from experiments.results.storage.journal import JOURNAL_FILE
@@ -55,6 +56,7 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
         (Path(temporary_folder) / store.RUNS_FILE).write_bytes(table)
         remote_runs = store.all_runs(temporary_folder)
         already_here = finished_runs(remote_runs["run_id"], results)
+        already_here -= superseded_ids(results.table(), remote_runs)
         missing = remote_runs[~remote_runs["run_id"].isin(already_here)]
         copied_runs = 0
         size_bytes = len(table)

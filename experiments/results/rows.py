@@ -130,6 +130,7 @@ class Run(RunOrPoint):
     cpu_cores_busiest_client_actor: float
     linearizability_checked: float
     machines: float
+    clients_apart: float
     clock_error_ms: float
     background_cpu_share: float
     batch_loss_share: float

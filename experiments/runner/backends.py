@@ -13,6 +13,7 @@ from actors.systems import registry
 from actors.transport.ports import declared_ports
 from experiments.errors import InputError
 from experiments.runner.on_ray.address_line import AddressLine
+from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import find_cluster, warn_of_idle_nodes
 from experiments.runner.simulated.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
@@ -20,12 +21,13 @@ from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec
 
 
-def backends_for(
+def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
     runs: Sequence[RunSpec],
     address: str | None,
     telemetry: LiveMetrics | None = None,
     at_once: int | None = None,
     address_line: AddressLine | None = None,
+    floor: PlacementFloor | None = None,
 ) -> list[tuple[Backend, list[RunSpec]]]:
     """Return the backends that `runs` need, in order, each with its runs.
 
@@ -33,6 +35,7 @@ def backends_for(
     receives metrics of live runs, and `address_line` the addresses of their nodes. At most
     `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster, or
     more CPUs than the Ray that the program is connected to has or can add with an autoscaler.
+    Live runs are placed no worse than `floor` allows.
     """
     check_runs(runs, address)
     cluster = find_cluster(address)
@@ -48,7 +51,7 @@ def backends_for(
         from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
 
         check_own_ray(cluster, _cpus_needed(live))
-        backends.append((RayBackend(cluster, telemetry, address_line), live))
+        backends.append((RayBackend(cluster, telemetry, address_line, floor), live))
     return backends
 
 

@@ -1,9 +1,13 @@
 """Builds the plan of a suite from its stored runs, so that finished runs are not repeated."""
 
 import logging
+import math
 from collections.abc import Iterable, Iterator, Sequence
 
+import pandas as pd
+
 from actors.systems import registry
+from experiments.results.placements import misplaced_ids, placed_runs, point_numbers
 from experiments.results.rows import Run
 from experiments.results.storage.store import ResultsWriter, StoredRuns
 from experiments.results.storage.tables import OK
@@ -16,7 +20,7 @@ _log = logging.getLogger(__name__)
 
 
 def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
-    """Return the plan for all runs of a suite that are missing or have failed."""
+    """Return the plan for all runs of a suite that are missing, failed or misplaced."""
     if suite.peak:
         return StagedPlan(suite, _search_and_measure(suite, results))
     return first_stage(suite, results)
@@ -25,13 +29,15 @@ def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
 def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
     """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
     if suite.peak:
-        succeeded = {run_id: row for run_id, row in stored.rows().items() if row["outcome"] == OK}
+        succeeded = {
+            run_id: row for run_id, row in stored.well_placed_rows().items() if row["outcome"] == OK
+        }
         searches = PeakPlan(suite, succeeded)
         searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
         return searches
     runs = expand(suite)
     ids = stored_ids(runs, stored)
-    finished = finished_runs(ids.values(), stored)
+    finished = finished_runs(ids.values(), stored) - misplaced_ids(placed_runs_of(suite, stored))
     unfinished = [run for run in runs if ids[run.run_id] not in finished]
     if suite.precision:
         return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
@@ -45,6 +51,18 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
     found = at_peaks(suite, results)
     copy_trials(found, first_stage(found, results).ready(), results)
     yield first_stage(found, results)
+
+
+def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
+    """Return the `placed_runs` at a suite's points. For a search, any point may be a trial."""
+    if max(stored.node_counts().values(), default=0) <= 1:  # Spares simulations the whole table.
+        return pd.DataFrame()
+    placed = placed_runs(stored.table())
+    if placed.empty or suite.peak or suite.p99_ms_max < math.inf:
+        return placed
+    points = point_numbers(placed)
+    is_of_suite = placed["run_id"].isin(stored_ids(expand(suite), stored).values())
+    return placed[points.isin(points[is_of_suite])]
 
 
 def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:

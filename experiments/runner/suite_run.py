@@ -7,7 +7,7 @@ call resumes an interrupted suite.
 
 import shlex
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
 from itertools import chain
@@ -18,6 +18,7 @@ import pandas as pd
 from rich.text import Text
 
 from actors.runtime.cores import available_cores
+from experiments.results.placements import MISPLACED, misplaced_ids
 from experiments.results.rows import Run
 from experiments.results.storage import progress_file, store
 from experiments.results.storage.store import RUNS_FILE, ResultsWriter
@@ -26,6 +27,7 @@ from experiments.runner import backends
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
+from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.open_backends import OpenBackends
 from experiments.runner.plan import Forecast, Plan
@@ -35,7 +37,7 @@ from experiments.runner.progress.progress_display import ProgressDisplay, warn_o
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Corrections
 from experiments.runner.search.peak_search import PeakPlan
-from experiments.runner.suite_plan import first_stage, plan_of, rows_of
+from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of
 from experiments.runner.sweep import Backend, drive
 from experiments.signals import with_hint
 from experiments.suite import RunSpec, Suite, expand
@@ -144,6 +146,7 @@ class Command:
         self._address = find_cluster(address) or address
         self._is_on_cluster = find_cluster(address) is not None
         self._address_line = AddressLine(console)
+        self._floor = PlacementFloor()
         self._parallel = parallel
         self._resume_with = resume_with or this_command()
         self._planned: dict[Path, list[Forecast]] = {}
@@ -185,12 +188,13 @@ class Command:
     def run(self, suite: Suite, folder: Path, observers: Sequence[SweepObserver] = ()) -> Finished:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
         with ResultsWriter(folder, suite) as results:
-            plan = plan_of(suite, results)
-            self.drive(plan, results, observers)
+            plan = self.drive_until_placed_alike(
+                partial(plan_of, suite, results), results, observers
+            )
             all_runs = expand(plan.suite)
             rows = rows_of(all_runs, results)
             # If the user's files have changed meanwhile, no stored run matches.
-            lacks_trials = suite.peak and PeakPlan(suite, results.rows()).ready()
+            lacks_trials = suite.peak and PeakPlan(suite, results.well_placed_rows()).ready()
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
             return Finished(plan.suite, folder, results.table(), rows, is_complete)
@@ -199,6 +203,7 @@ class Command:
         self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver] = ()
     ) -> None:
         """Run a plan to its end, on the backends that its runs name."""
+        self._floor.note_runs(placed_runs_of(plan.suite, results))
         grid = plan.ready() if plan.is_fixed else None
         observers = [self._monitor, self._progress, self._display, *observers]
         with with_hint(partial(_resume_hint, plan.suite, results, self._resume_with, grid)):
@@ -211,13 +216,37 @@ class Command:
                 self._backends.close()
         self._planned.pop(results.folder, None)
 
+    def drive_until_placed_alike(
+        self,
+        new_plan: Callable[[], Plan],
+        results: ResultsWriter,
+        observers: Sequence[SweepObserver] = (),
+    ) -> Plan:
+        """Drive a plan, and a new one if a growing cluster has left early runs misplaced."""
+        plan = new_plan()
+        suite = plan.suite
+        repeated = misplaced_ids(placed_runs_of(suite, results))
+        while True:
+            self.drive(plan, results, observers)
+            misplaced = misplaced_ids(placed_runs_of(suite, results))
+            if misplaced <= repeated:
+                return plan
+            repeated |= misplaced
+            plan = new_plan()
+            self._console.print_progress("Nodes have joined. Repeating the runs that shared nodes.")
+
     def _prepare(
         self, plan: Plan, folder: Path, ready: list[RunSpec]
     ) -> tuple[Backend, list[RunSpec]]:
         """Show a plan's progress. Return the first backend that its ready runs need, with those."""
         self._show(plan, folder)
         (backend, runs), *_ = backends.backends_for(
-            ready, self._address, self._monitor.telemetry, self._parallel, self._address_line
+            ready,
+            self._address,
+            self._monitor.telemetry,
+            self._parallel,
+            self._address_line,
+            self._floor,
         )
         return self._backends.use(backend, runs), runs
 
@@ -261,6 +290,7 @@ def _resume_hint(
     outcomes = results.outcomes()
     if outcomes and not (results.folder / RUNS_FILE).is_file():  # Someone has removed them.
         return f"no run is saved; start again with: {command}"
+    outcomes |= dict.fromkeys(misplaced_ids(placed_runs_of(suite, results)), MISPLACED)
     if runs is None:  # The total is not known in advance.
         saved = sum(outcome == OK for outcome in outcomes.values())
         return f"{saved} runs are saved; resume with: {command}"

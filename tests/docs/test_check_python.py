@@ -59,7 +59,7 @@ def test_the_environment_is_rebuilt_only_for_another_interpreter(checkout: Path)
     assert make(checkout, "--question", f"PYTHON={sys.executable}").returncode == 0
     (checkout / "python3.15").replace(checkout / ".venv/bin/python")
     steps = make(checkout, "--dry-run", f"PYTHON={sys.executable}").stdout.splitlines()
-    assert steps[:2] == ["rm -rf .venv", f"{sys.executable} -m venv .venv"]
+    assert steps[1:3] == ["rm -rf .venv", f"{sys.executable} -m venv .venv"]
 
 
 @pytest.mark.parametrize(("machine", "is_refused"), [("x86_64", True), ("arm64", False)])

@@ -141,7 +141,8 @@ def test_ctrl_c_disconnects_from_ray_even_if_tasks_cannot_be_cancelled(
     monkeypatch.setattr(ray, "cancel", fail)
     monkeypatch.setattr(ray, "shutdown", lambda: left.append("Ray"))
     monkeypatch.setattr(ray_pool, "_count_cores", lambda: 1)
-    monkeypatch.setattr(ray_pool.autoscaler, "wait_for_nodes", lambda *_: None)
+    monkeypatch.setattr(ray_pool.NodeLease, "acquire", lambda *_: {})
+    monkeypatch.setattr(ray_pool.ray_nodes, "is_ray_gone", lambda: False)
     monkeypatch.setattr(ray_connection, "_connect", lambda *_: None)
     with pytest.raises(KeyboardInterrupt):
         press_ctrl_c()

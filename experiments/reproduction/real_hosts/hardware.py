@@ -81,11 +81,6 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         """Return the number of processes that the clients of so many hosts need."""
         return math.ceil(self.host_cores * client_cores(hosts))
 
-    def are_apart(self, hosts: int) -> bool:
-        """Return whether so many hosts have nodes of their own, even with all their clients."""
-        fitting = self.client_actors_apart or math.inf
-        return hosts <= self.hosts_apart_max and self.client_actors(hosts) <= fitting
-
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
         spare = ["machines", "cores", "client_actors_apart"]

@@ -19,7 +19,12 @@ from experiments.errors import InputError
 from experiments.reproduction import figures, of_real_hosts
 from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
 from experiments.reproduction.real_hosts import suites
-from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
+from experiments.reproduction.real_hosts.hardware import (
+    HOST_COUNTS,
+    TEST_BED_MBIT_S,
+    Hardware,
+    Setup,
+)
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
 from experiments.reproduction.real_hosts.survey import find_hardware
 from experiments.reproduction.selection import wanted_figures
@@ -93,10 +98,12 @@ def plan_measurement(
     name = name_of(figures.ON_REAL_HOSTS, quick=quick)
     folder = out or Path("results") / name
     earlier = hardware_of(folder)
-    hardware = earlier if earlier and is_on_own_test_bed() else find_hardware(address)
+    hosts = earlier.hosts_max if earlier else max(HOST_COUNTS)
+    hardware = earlier if earlier and is_on_own_test_bed() else find_hardware(address, hosts)
     if earlier and (differences := earlier.differences(hardware)):
         fields = listed(f"{name} = {getattr(earlier, name)}" for name in differences)
-        raise InputError(f"{folder}: was measured on other hardware, with {fields}; choose --out")
+        advice = "restore any lost nodes, or choose --out"
+        raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
     hardware = earlier or hardware
     options = {"quick": quick, "evaluation": figures.ON_REAL_HOSTS}
     # An earlier release has stored fewer fields.

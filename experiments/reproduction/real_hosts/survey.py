@@ -1,10 +1,10 @@
 """Finds the hardware for a measurement: the given cluster, or else what this machine allows."""
 # ruff: noqa: PLC0415 # Ray is slow to import, and only a cluster needs it.
 
-import asyncio
 from collections.abc import Iterable, Sequence
 
 from actors import operating_system
+from actors.cluster.demand import Demand
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
 from actors.cluster.node_selector import NodeSelector
@@ -20,31 +20,36 @@ from experiments.testbed import cgroups, network
 _CORES_MIN = hardware.cores_needed(min(HOST_COUNTS))
 
 
-def find_hardware(address: str | None) -> Hardware:
+def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardware:
     """Return the hardware of the cluster that `find_cluster` finds, or else of this machine.
 
+    An autoscaler is asked for the nodes of `hosts` hosts and their clients.
     Raise InputError, which says what is needed, if three hosts and their clients do not fit.
     """
     cluster = find_cluster(address)
     if cluster is None:
         return _hardware_of_this_machine()
-    return _hardware_of_cluster(nodes_of_cluster(cluster))
+    return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
 
 
-def nodes_of_cluster(cluster: str) -> list[Node]:
-    """Return the nodes of a cluster, once those that it starts have joined. Raise RunFailed."""
-    from actors.cluster import autoscaler, node_survey, ray_nodes
+def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
+    """Scale a cluster up for `hosts` hosts if possible, and return its nodes. Raise RunFailed."""
+    from actors.cluster import node_survey
+    from actors.cluster.autoscaler import NodeLease
     from experiments.runner.on_ray.ray_connection import RayConnection
 
-    with RayConnection(cluster):
-        autoscaler.wait_for_nodes(())
-        listed = asyncio.run(ray_nodes.reachable_nodes())
-        try:
-            nodes = asyncio.run(node_survey.describe(listed))
-        except ClusterError as error:
-            raise RunFailed(str(error)) from error
     for_hosts = NodeSelector.parse(RunConfig().host_labels)
     for_clients = NodeSelector.parse(RunConfig().client_labels)
+    demand = Demand((for_hosts,) * hosts, for_clients, hardware.client_cores(hosts), is_pinned=True)
+    lease = NodeLease()
+    with RayConnection(cluster):
+        try:
+            listed = lease.acquire(demand)
+            nodes = node_survey.describe(listed)
+        except ClusterError as error:
+            raise RunFailed(str(error)) from error
+        finally:
+            lease.release()
     return [
         node._replace(
             takes_hosts=for_hosts.matches(listed[node_id].labels),

@@ -1,24 +1,41 @@
 """Describes the hardware of a measurement, for the terminal, the report and the dashboard."""
 
+from collections.abc import Mapping
+
+import pandas as pd
+
 from actors.plugins.spelling import counted
 from experiments.reproduction.place import place_of_hardware
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
+from experiments.results.estimates.points import is_valid
+from experiments.results.placements import are_hosts_apart
 from experiments.results.word_lists import listed
 
 
-def hosts_in_words(hardware: Hardware) -> str:
-    """Return the hosts in a few words, such as "up to 7 hosts on 12 machines"."""
-    return f"up to {hardware.hosts_max} hosts {place_of_hardware(hardware)}"
+def hosts_in_words(hardware: Hardware, hosts_run: int = 0) -> str:
+    """Return the hosts in a few words, such as "up to 7 hosts on 12 machines".
+
+    `hosts_run` is the largest run's host count. A test bed fits more hosts if links are the limit.
+    """
+    hosts = f"up to {hardware.hosts_max} hosts"
+    if hosts_run > hardware.hosts_max:
+        hosts += f" ({hosts_run} with large requests)"
+    return f"{hosts} {place_of_hardware(hardware)}"
 
 
-def hardware_in_words(hardware: Hardware) -> list[str]:
+def hardware_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
     """Return what a reader must know about the hosts of a measurement, a sentence for each fact."""
-    cores = counted(hardware.cores, "physical core")
+    # The kernel's release is like 6.6.87.2-microsoft-standard-WSL2.
+    systems = {system.lower() for runs in runs_by_suite.values() for system in runs["os"]}
+    is_on_wsl = hardware.machines == 1 and any("microsoft" in system for system in systems)
+    cores = counted(hardware.cores, "virtual core" if is_on_wsl else "physical core")
+    hosts_run = max((runs["replicas"].max() for runs in runs_by_suite.values()), default=0)
     client_actors = counted(hardware.client_actors(hardware.hosts_max), "process", "processes")
     return [
-        f"Measured with {hosts_in_words(hardware)}, with {cores} in all "
+        f"Measured with {hosts_in_words(hardware, hosts_run)}, with {cores} in all "
         f"({listed(hardware.cpu_models)}).",
-        _cpu_in_words(hardware),
+        _cpu_in_words(hardware, is_on_wsl=is_on_wsl),
+        *_placement_in_words(hardware, runs_by_suite),
         _links_in_words(hardware),
         "The clients of a process share one connection to each host, and those of the peaks run in "
         f"{client_actors}. For the peaks and the curves with small requests, each request has a "
@@ -26,7 +43,9 @@ def hardware_in_words(hardware: Hardware) -> list[str]:
     ]
 
 
-def _cpu_in_words(hardware: Hardware) -> str:
+def _cpu_in_words(hardware: Hardware, *, is_on_wsl: bool) -> str:
+    if is_on_wsl and not hardware.has_quota:
+        return "Each host runs on a virtual core of WSL2, which Windows may move or share."
     if not hardware.has_quota:
         return "Each host is pinned to a core, which it shares with no other host and no client."
     sentence = "The kernel gives each host its quota of CPU time, on cores that others use, too."
@@ -46,11 +65,24 @@ def _links_in_words(hardware: Hardware) -> str:
     if not hardware.hosts_apart_max:
         return "Hosts share their nodes with clients or with each other, so they have no own links."
     speed = "no speed" if hardware.link_mbit_s is None else f"{hardware.link_mbit_s:,g} Mbit/s"
-    sentence = f"The links of the nodes report {speed}."
-    sharing = [hosts for hosts in hardware.host_counts if not hardware.are_apart(hosts)]
-    if not sharing:
-        return f"Each host has a node of its own. {sentence}"
-    return (
-        f"With large requests, each host has a node of its own. {sentence} With small ones, "
-        f"{sharing[0]} or more hosts share nodes with clients or with each other."
-    )
+    return f"The links of the nodes report {speed}."
+
+
+def _placement_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
+    """Say where the runs had their hosts. A cluster may have changed since its survey."""
+    if hardware.setup is not Setup.CLUSTER or not hardware.hosts_apart_max:
+        return []
+    valid = {name: runs[is_valid(runs)] for name, runs in runs_by_suite.items()}
+    sharing = []
+    for name, runs in valid.items():
+        shared = runs[~are_hosts_apart(runs) | (runs["clients_apart"] == 0)]
+        if len(shared):
+            hosts = listed(map(str, sorted(set(shared["replicas"]))))
+            sharing.append(f"{counted(len(shared), 'run')} of {name} ({hosts} hosts)")
+    if sharing:
+        return [f"Hosts shared nodes with clients or with each other in {listed(sharing)}."]
+    if not any(map(len, valid.values())):
+        return []
+    if any(runs["clients_apart"].hasnans for runs in valid.values()):  # From earlier releases.
+        return ["No two hosts shared a node."]
+    return ["Each host had a dedicated node in every run."]

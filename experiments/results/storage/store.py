@@ -10,6 +10,7 @@
     events/<run_id>.parquet      faults that took effect, and their consequences
     phases/<run_id>.parquet      latency breakdown by serving host; older runs have no such file
     unsafe/<run_id>/             of an unsafe run: its history, and the logs of real hosts
+    replaced/<run_id>/           the row and tables of a misplaced run that was repeated
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
     progress.json                the progress of a sweep; a stale one belongs to a killed sweep
@@ -45,6 +46,7 @@ from experiments.results.estimates.points import is_valid, varying
 from experiments.results.measures import DIAGNOSTICS, MEASURES
 from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.phases import PHASE_COLUMNS
+from experiments.results.placements import invalidate_misplaced, misplaced_ids, placed_runs
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage import journal, presentations, table_files
 from experiments.results.storage.atomic_files import make_folder, replace_file, replace_files
@@ -75,6 +77,7 @@ RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
 REPORT_FILE = "report.html"
 EVIDENCE_FOLDER = "unsafe"
+REPLACED_FOLDER = "replaced"
 HISTORY_FILE = "history.edn"
 LOG_FILE = "host-{}.log"
 
@@ -139,6 +142,7 @@ ADDED_COLUMNS = {
     **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
     "replicas_behind": "",
     "machines": math.nan,
+    "clients_apart": math.nan,
     "precision": 0.0,
     "revision": 0,
 }
@@ -192,7 +196,10 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
     - In the simulator, the seed determines everything. So of valid runs with equal settings, only
       the last one counts.
     - A search for the peak throughput tries many settings. `found_by_searches` drops these steps.
+
+    A misplaced repeat stays, but counts as failed.
     """
+    table = invalidate_misplaced(table)
     if table["tuned"].any():  # This column names the settings that a search has chosen.
         table = found_by_searches(table)
     length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
@@ -472,14 +479,27 @@ class StoredRuns:
         """Return the row of each run that has one, by run_id."""
         return {run["run_id"]: run for run in runs_in(self.table())}
 
+    def well_placed_rows(self) -> dict[str, Run]:
+        """Return the `rows` without those that are misplaced among all runs of the folder."""
+        table = self.table()
+        misplaced = set() if table.empty else misplaced_ids(placed_runs(table))
+        return {run["run_id"]: run for run in runs_in(table) if run["run_id"] not in misplaced}
+
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
+        return self._column("outcome")
+
+    def node_counts(self) -> dict[str, int]:
+        """Return on how many Ray nodes the hosts of each run were, by run_id."""
+        return self._column("nodes")
+
+    def _column(self, key: str) -> dict[str, Any]:
         if not self._merged_table.num_rows:
             return {}
         run_ids = self._merged_table["run_id"].to_pylist()
-        outcomes = self._merged_table["outcome"].to_pylist()
-        recent = {run_id: row["outcome"] for run_id, row in self._journal_rows.items()}
-        return dict(zip(run_ids, outcomes, strict=True)) | recent
+        values = self._merged_table[key].to_pylist()
+        recent = {run_id: row[key] for run_id, row in self._journal_rows.items()}
+        return dict(zip(run_ids, values, strict=True)) | recent
 
     def damaged(self, run_ids: Iterable[str]) -> dict[str, Path]:
         """Return for each of these runs that has a damaged or missing table the path of one.
@@ -582,6 +602,7 @@ class ResultsWriter(StoredRuns):
     def copy_run(self, run: Run, files: Mapping[str, bytes]) -> None:
         """Write the file of each of a run's `TABLES`, then its row, as `save_run` does."""
         paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
+        self._keep_if_misplaced(run, paths)
         replace_files(paths, self.folder)
         row: Row = {**run, "checksums": checksums(files)}
         # The journal may grow to an eighth of the table beyond `SMALL`. So a larger table is
@@ -592,6 +613,21 @@ class ResultsWriter(StoredRuns):
             self._journal_rows[row["run_id"]] = row
         else:
             self._merge([row])
+
+    def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
+        """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""
+        run_id = successor["run_id"]
+        existing = [path for path in paths if path.is_file()]
+        if not existing or not self.node_counts().get(run_id):  # New, failed or simulated.
+            return
+        table = self.table()
+        with_successor = pd.concat([table, pd.DataFrame([successor])], ignore_index=True)
+        if run_id in misplaced_ids(placed_runs(with_successor)):
+            folder = self.folder / REPLACED_FOLDER / run_id
+            make_folder(folder)
+            replace_file(folder / "run.parquet", encode(arrow(table[table["run_id"] == run_id])))
+            for path in existing:
+                replace_file(folder / f"{path.parent.name}.parquet", path.read_bytes())
 
     def _merge(self, rows: Collection[Row]) -> None:
         """Rewrite runs.parquet with the rows of the journal and `rows`, and empty the journal."""

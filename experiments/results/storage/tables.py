@@ -99,6 +99,8 @@ class RunResult(NamedTuple):
     """The files that an unsafe run keeps, by their names."""
     clock_error_ms: float = math.nan
     """The error bound of the split between the two network phases; nan without a breakdown."""
+    clients_apart: float = math.nan
+    """1 if each host had a dedicated Ray node without clients, else 0; nan for modelled hosts."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""

@@ -6,9 +6,9 @@ from itertools import zip_longest
 
 from msgspec.structs import replace
 
+from actors.cluster.demand import RayNode
 from actors.cluster.node_selector import NodeSelector
 from actors.cluster.placement import PlacementConfig
-from actors.cluster.ray_nodes import RayNode
 from experiments.errors import RunFailed
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig

@@ -6,20 +6,20 @@ Actors are kept from one run to the next, in a pool.
 
 import asyncio
 import logging
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Self
 
 import msgspec
 
-from actors.cluster import autoscaler, ray_nodes
+from actors.cluster import ray_nodes
 from actors.cluster.actor_lifecycle import ACTOR_CLASSES
 from actors.cluster.actor_pool import ActorPool
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_agent import NodeAgents
-from actors.cluster.node_selector import NodeSelector, parse_for_hosts
+from actors.cluster.node_selector import NodeSelector
 from actors.cluster.null_actor import NULL_ACTORS
 from actors.cluster.placement import PlacementConfig
 from actors.cluster.real_systems.system_cluster import SystemCluster
@@ -37,14 +37,16 @@ from experiments.results.metrics.steady_window import SteadyWindow
 from experiments.results.storage.tables import OK, RunResult, to_tables
 from experiments.runner.events import Ended, Retrying, RunEvent, Started
 from experiments.runner.on_ray.address_line import AddressLine
-from experiments.runner.on_ray.duet_partners import apart, duets_of
+from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.runner.on_ray.machine_speed import (
     has_missed_peak,
     has_stood_still,
     invalidate_if_late,
 )
-from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.sweep import carry_out, carry_out_together
+from experiments.runner.on_ray.placement_floor import PlacementFloor
+from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
+from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
+from experiments.runner.sweep import carry_out_together
 from experiments.signals import run_async
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
@@ -54,6 +56,9 @@ from experiments.testbed.slow_nodes import set_node_speeds
 DOUBLINGS_MAX = 5
 """How often a run is repeated because of the machine's speed, usually with twice the dilation."""
 
+NODE_LOSSES_MAX = 3
+"""How often a run is repeated because it lost a node. The run itself may be the cause."""
+
 _log = logging.getLogger(__name__)
 
 
@@ -61,7 +66,7 @@ class RayBackend:
     """Carries out runs on the Ray cluster at `address`, or on a local Ray of its own.
 
     `telemetry` receives live metrics of its runs. Backends that share an `address_line` print the
-    addresses of a cluster only once.
+    addresses of a cluster only once. Backends that share a `floor` keep each other's placement.
     """
 
     def __init__(
@@ -69,6 +74,7 @@ class RayBackend:
         address: str | None = None,
         telemetry: LiveMetrics | None = None,
         address_line: AddressLine | None = None,
+        floor: PlacementFloor | None = None,
     ) -> None:
         self._connection = RayConnection(address)
         self._is_cluster = address is not None
@@ -78,6 +84,7 @@ class RayBackend:
         """By the selectors of hosts. Each is measured once, so that repeats get equal windows."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
+        self._nodes = SweepNodes(floor or PlacementFloor())
         self._agents = NodeAgents()
         self._pool = ActorPool()
 
@@ -88,20 +95,23 @@ class RayBackend:
     def __exit__(self, *_: object) -> None:
         with ExitStack() as cleanup:  # If Ctrl-C interrupts one step, the others still run.
             cleanup.callback(self._connection.__exit__)
+            cleanup.callback(self._nodes.release)
             cleanup.callback(self._agents.shut_down)
             self._pool.shut_down()
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out runs one at a time, since each needs the machines for itself.
 
-        Only those of a duet run together. Any other run is repeated:
+        Only those of a duet run together. A run or duet that loses a node is repeated once the node
+        is replaced. A single run is also repeated:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
         - with twice the dilation, once, if the machine kept the hosts from their peak;
         - with the same dilation, if the machine stood still;
         - once on a new local Ray, if that died.
 
-        Raises ConnectionFailed if the new Ray dies too, or if a Ray dies that was not started here.
+        Raises ConnectionFailed if the new Ray dies too, if a Ray dies that was not started here,
+        or if a lost node is not replaced.
         """
         paired = []
         for run in runs:
@@ -110,15 +120,28 @@ class RayBackend:
             else:
                 yield from self._run_until_valid(run)
         for duet in duets_of(paired):
-            yield from self._run_duet(duet)
+            ended = yield from self._run_despite_node_loss(duet)
+            yield from ended
 
-    def _run_duet(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
-        """Carry out runs at the same time, and yield their events. If one fails, all do."""
-        runs = list(map(self._prepare, runs))
-        yield from map(Started, runs)
-        configs = {run.run_id: run.config for run in runs}
-        results = carry_out_together(partial(self._run_together, configs), len(runs))
-        yield from map(Ended, runs, results)
+    def _run_despite_node_loss(
+        self, runs: Sequence[RunSpec]
+    ) -> Generator[RunEvent, None, list[Ended]]:
+        """Carry out a run or a duet, again after each lost node. If one run fails, all do."""
+        losses = 0
+        while True:
+            runs = self._prepare(runs)
+            yield from map(Started, runs)
+            configs = {run.run_id: run.config for run in runs}
+            results = carry_out_together(partial(self._run_together, configs), len(runs))
+            has_verdict = any(result.safety for result in results)
+            is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
+            if is_final or not self._nodes.should_repeat([*configs.values()]):
+                clients_apart = self._nodes.clients_apart([*configs.values()])
+                results = [result._replace(clients_apart=clients_apart) for result in results]
+                return list(map(Ended, runs, results))
+            losses += 1
+            for run in runs:
+                yield Retrying(run, "a Ray node was lost; repeating the run")
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
         """Carry out a run, repeat it as `run_all` describes, and yield its events."""
@@ -126,9 +149,7 @@ class RayBackend:
         has_ray_died = False
         has_repeated_for_peak = False
         while True:
-            run = self._prepare(run)
-            yield Started(run)
-            measured = carry_out(partial(self.run, run.config, run.run_id))
+            ((run, measured),) = yield from self._run_despite_node_loss([run])
 
             if measured.outcome != OK and ray_nodes.is_ray_gone():
                 if has_ray_died:
@@ -160,19 +181,23 @@ class RayBackend:
             run = run._replace(config=msgspec.structs.replace(run.config, dilation=next_dilation))
         yield Ended(run, measured)
 
-    def _prepare(self, run: RunSpec) -> RunSpec:
-        """Make Ray and the nodes ready for a run, and return it with its planned windows."""
+    def _prepare(self, runs: Sequence[RunSpec]) -> list[RunSpec]:
+        """Make Ray and the nodes ready for a run or a duet, and plan its windows."""
         if ray_nodes.is_ray_gone():  # It may have died between two runs.
             self._restart_ray()
-        self._prepare_nodes(run.config)
-        return run._replace(config=self._with_planned_windows(run.config))
+        with noticing_lost_head():
+            if self._nodes.has_draining_node():
+                # Idle actors would keep it alive, and it counts towards `max_workers`.
+                self._pool.shut_down()
+                self._agents.shut_down()
+            self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
+            self._print_addresses(runs[0].config)
+            return [run._replace(config=self._with_planned_windows(run.config)) for run in runs]
 
-    def _prepare_nodes(self, config: RunConfig) -> None:
-        """Wait for the nodes of a run, and say which addresses those of a cluster have."""
-        placement = placement_of(config)
-        hosts = placement.of_hosts(config.replicas)
-        autoscaler.wait_for_nodes(hosts)
+    def _print_addresses(self, config: RunConfig) -> None:
         if self._is_cluster:
+            placement = placement_of(config)
+            hosts = placement.of_hosts(config.replicas)
             of_clients = ray_nodes.ip_addresses([placement.client_selector])
             self._address_line.print(ray_nodes.ip_addresses(hosts), of_clients)
 
@@ -192,7 +217,7 @@ class RayBackend:
         self._connection.renew()
 
     def run(self, config: RunConfig, run_id: str = "", /) -> RunResult:
-        """Carry out one run; raises RunFailed. The logs of its actors contain `run_id`."""
+        """Carry out one run outside a sweep; raises RunFailed. Its actors log `run_id`."""
         (result,) = self._run_together({run_id: config})
         return result
 
@@ -205,8 +230,9 @@ class RayBackend:
                 own_files = digest_own_files(config)
             self._pool.prepare(config.workload_config(), own_files)
         try:
-            return run_async(self._measure_all(configs))
-        except (ClusterError, FaultError) as error:
+            with noticing_lost_head():
+                return run_async(self._measure_all(configs))
+        except (ClusterError, ConnectionFailed, FaultError) as error:
             raise RunFailed(str(error)) from error
 
     def _warn_of_shared_nodes(self, hosts: int, nodes: int) -> None:
@@ -224,7 +250,9 @@ class RayBackend:
     async def _measure_all(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
         start = asyncio.Barrier(len(configs))
         windows = [SteadyWindow.of(config) for config in configs.values()]
-        runs = zip(configs.items(), _placements([*configs.values()]), windows, strict=True)
+        runs = zip(
+            configs.items(), self._nodes.placements([*configs.values()]), windows, strict=True
+        )
         measuring = [
             asyncio.ensure_future(self._measure(config, run_id, placement, window, start))
             for (run_id, config), placement, window in runs
@@ -279,17 +307,3 @@ class RayBackend:
                 load_store_first=True,
             )
             return await cluster.measurements()
-
-
-def _placements(configs: Sequence[RunConfig]) -> list[PlacementConfig]:
-    """Return the nodes of runs that take place together. Raise RunFailed."""
-    first, *partners = configs
-    if not partners:
-        return [placement_of(first)]
-    return apart(placement_of(first), first.replicas, len(configs), ray_nodes.usable_nodes())
-
-
-def placement_of(config: RunConfig) -> PlacementConfig:
-    """Return the nodes that a run asks for."""
-    hosts = parse_for_hosts(config.host_labels)
-    return PlacementConfig(config.placement, hosts, NodeSelector.parse(config.client_labels))

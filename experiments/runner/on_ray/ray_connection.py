@@ -17,8 +17,8 @@ import socket
 import tempfile
 import threading
 import warnings
-from collections.abc import Callable, Collection
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Collection, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Self
 
 import grpc  # type: ignore[import-untyped] # No type information is published for it.
@@ -27,7 +27,7 @@ import ray
 from ray.exceptions import AuthenticationError
 
 from actors import operating_system
-from actors.cluster import cluster_status
+from actors.cluster import cluster_status, ray_nodes
 from actors.protocols.types import format_error
 from experiments.errors import ConnectionFailed, InputError, RunFailed
 from experiments.results.storage import environment
@@ -104,9 +104,14 @@ class RayConnection:
         in_one_line = " ".join(str(error).split()).removesuffix(".")
         return f"cannot connect to {where}: {in_one_line}"
 
+    @property
+    def is_own(self) -> bool:
+        """Whether this connection has started a local Ray."""
+        return self._address is None and self._is_open
+
     def renew(self) -> None:
         """Replace a local Ray that has died by a new one; raises ConnectionFailed if that fails."""
-        if self._address is not None or not self._is_open:
+        if not self.is_own:
             raise ConnectionFailed("Ray has stopped answering")
         self.__exit__()
         try:
@@ -123,6 +128,17 @@ class RayConnection:
         # A signal in the middle of it could leave processes of Ray behind for a minute.
         with signals_deferred(), self._undo:
             ray.shutdown()
+
+
+@contextmanager
+def noticing_lost_head() -> Iterator[None]:
+    """Raise ConnectionFailed in place of whatever a block raises after Ray is gone."""
+    try:
+        yield
+    except Exception as error:  # A disconnected Ray client also raises plain `Exception`.
+        if ray_nodes.is_ray_gone():
+            raise ConnectionFailed("Ray has stopped answering") from error
+        raise
 
 
 def check_own_ray(address: str | None, needed: int) -> None:
@@ -178,6 +194,10 @@ def _quiet_options(undo: ExitStack) -> dict[str, Any]:
     log = logging.getLogger("ray")
     undo.callback(log.setLevel, log.level)
     log.setLevel(logging.ERROR)  # Even before `ray.init`, it lists other clusters.
+    # This logger has a level of its own, and would announce each reconnect of a Ray client.
+    client_log = logging.getLogger("ray.util.client.logsclient")
+    undo.callback(setattr, client_log, "disabled", client_log.disabled)
+    client_log.disabled = True
     ray_internals.quiet_driver(undo)
     return {
         "log_to_driver": False,

@@ -25,11 +25,13 @@ _MISSING_API_ERRORS = (ImportError, AttributeError, TypeError)
 
 
 def quiet_driver(undo: ExitStack) -> None:
-    """Keep Ray from printing, from uploading the current folder and from handling SIGTERM."""
+    """Keep Ray from printing, uploading the current folder, auto-starting and handling SIGTERM."""
     # Ray prints a line when an actor dies, and has no public setting against that.
     _patch(undo, "ray._private.worker", "_worker_logs_enabled", False)
     # Under `uv run` Ray would upload the current folder and run the code in it.
     _patch(undo, _CONSTANTS, "RAY_ENABLE_UV_RUN_RUNTIME_ENV", False)
+    # After a Ray client has lost its head, the next call would start a new Ray on this machine.
+    _patch(undo, "ray._private.auto_init_hook", "enable_auto_connect", False)
     # Ray's handler of SIGTERM would end this process in the middle of `ray.init`.
     _patch(undo, _UTILS, "set_sigterm_handler", _do_nothing)
 

@@ -11,14 +11,16 @@ import ray
 from ray.exceptions import RayError, RayTaskError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
-from actors.cluster import autoscaler, ray_nodes
+from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason
+from actors.cluster.autoscaler import NodeLease
 from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
+from actors.cluster.demand import Demand
 from actors.cluster.node_selector import NodeSelector
 from actors.operating_system import allowed_cores, machine_id
 from actors.runtime.cores import CpuQuota, cpu_quota
 from experiments.errors import ConnectionFailed, RunFailed, WorkerLost
-from experiments.runner.on_ray.ray_connection import RayConnection
+from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -36,29 +38,33 @@ class RayWorkerPool:
     def __init__(self, address: str | None) -> None:
         self._connection = RayConnection(address)
         self._running: set[Any] = set()  # Ray types its references as Any.
+        self._opened = ExitStack()
         self.count = 0  # Until the cluster is known.
 
     def __enter__(self) -> Self:
         with ExitStack() as opening:
             opening.enter_context(self._connection)
-            autoscaler.wait_for_nodes([NodeSelector()])  # Tasks need one node, and use all.
+            lease = NodeLease()
+            opening.callback(lease.release)
+            lease.acquire(Demand(hosts=(NodeSelector(),)))  # Tasks need one node, and use all.
             self.count = _count_cores()
             if not self.count:
                 raise RunFailed("the Ray cluster has no CPUs for tasks")
-            opening.pop_all()
+            self._opened = opening.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
-        try:
+        with self._opened:
+            if self._running and ray_nodes.is_ray_gone():
+                return
             for call in self._running:
-                with suppress(RayError, RuntimeError):  # Ray may be gone, and the task with it.
+                with suppress(RayError, RuntimeError):  # Ray may end meanwhile.
                     ray.cancel(call, force=True)
-        finally:
-            self._connection.__exit__()
 
     def submit(self, work: Callable[[T], R], item: T) -> Any:
         """Start `work(item)` as a task; Ray does not repeat a task that is lost."""
-        call = _as_task(work).remote(item)
+        with noticing_lost_head():
+            call = _as_task(work).remote(item)
         self._running.add(call)
         return call
 
@@ -67,17 +73,18 @@ class RayWorkerPool:
 
         Raises ConnectionFailed if Ray is gone.
         """
-        ended, _ = ray.wait(list(calls), timeout=CHECK_AFTER_S)
+        with noticing_lost_head():
+            ended, _ = ray.wait(list(calls), timeout=CHECK_AFTER_S)
         if not ended:
             _check_ray()
         for call in ended:
             self._running.remove(call)
             try:
-                result = ray.get(call)
+                with noticing_lost_head():
+                    result = ray.get(call)
             except RayTaskError as error:
                 result = error.cause
             except RayError as error:
-                _check_ray()
                 result = WorkerLost(f"its Ray task was lost: {failure_reason(error)}")
             yield call, result
 

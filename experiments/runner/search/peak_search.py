@@ -206,7 +206,7 @@ def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
     """Return the suite at the peaks of its stored trials. A suite without `peak` is unchanged."""
     if not suite.peak:
         return suite
-    return PeakPlan(suite, results.rows()).suite_at_peaks()
+    return PeakPlan(suite, results.well_placed_rows()).suite_at_peaks()
 
 
 def _repeats_a_trial(run: RunSpec) -> bool:

@@ -121,6 +121,7 @@ class TuningPlan(StagedPlan):
         for index, search in enumerate(self._searches):
             suite = search.suite
             sampler = _Sampler(suite)
+            search.trials.clear()  # An earlier plan may have left misplaced ones.
             while size := min(search.round_size, self._unchosen[index]):
                 self._unchosen[index] -= size
                 choices = [sampler.choose() for _ in range(size)]

@@ -1,105 +1,128 @@
 """A sweep asks the autoscaler for nodes, and waits for those that it is starting."""
 
-from collections.abc import Iterator
-from types import SimpleNamespace
-from typing import Any
+from collections import Counter
 
 import pytest
 from ray.core.generated.autoscaler_pb2 import AutoscalingState
 
-from actors.cluster import autoscaler, cluster_status, ray_nodes
-from actors.cluster.cluster_status import AutoscalerReport
+from actors.cluster import autoscaler, cluster_status, node_survey
+from actors.cluster.autoscaler import NodeLease
+from actors.cluster.demand import Demand, Fit
 from actors.cluster.node_selector import NodeSelector
-from actors.cluster.ray_nodes import RayNode
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.runner.on_ray.sweep_nodes import placement_of
+from experiments.suite.run_config import RunConfig
+from tests.experiments.reproduction.real_hosts.made_up import machines
+from tests.support.cloud import ROUND_S, START_S, Cloud, Group
 
-ROUND_S = 5
-START_S = 100
-THREE_HOSTS = [NodeSelector()] * 3
+ONE_NODE = Demand(hosts=(NodeSelector(),))
 
 
-class Cloud:
-    """A cluster with an autoscaler, in virtual time. It ignores a demand that exceeds its limit."""
-
-    def __init__(self) -> None:
-        self.now_s = 0.0
-        self.nodes_max = 3
-        self.joins_at_s = [0.0]
-        """When each node joins. The head is there."""
-        self.demands: list[int] = []
-        self.is_reporting = True
-
-    def sleep(self, seconds: float) -> None:
-        self.now_s += seconds
-        if self.now_s % ROUND_S == 0:
-            wanted = max((size for size in self.demands if size <= self.nodes_max), default=0)
-            self.joins_at_s += [self.now_s + START_S] * (wanted - len(self.joins_at_s))
-
-    def nodes(self) -> dict[str, RayNode]:
-        joined = [at_s for at_s in self.joins_at_s if at_s <= self.now_s]
-        return {f"n{number}": RayNode({}, 2) for number in range(len(joined))}
-
-    def report(self) -> AutoscalerReport:
-        round_id = self.now_s // ROUND_S if self.is_reporting else None
-        return AutoscalerReport(round_id, len(self.joins_at_s) - len(self.nodes()))
-
-    def request(self, bundles: list[Any], strategy: str, **_: Any) -> int:
-        assert strategy == "STRICT_SPREAD"
-        self.demands.append(len(bundles))
-        return len(bundles)
+def demand(runs: int = 1, **settings: int) -> Demand:
+    config = RunConfig(**{"client_actors": 1, **settings})
+    return placement_of(config).demand(config, runs)
 
 
 @pytest.fixture
-def cloud(monkeypatch: pytest.MonkeyPatch) -> Iterator[Cloud]:
-    fake = Cloud()
-    clock = SimpleNamespace(monotonic=lambda: fake.now_s, sleep=fake.sleep)
-    monkeypatch.setattr(autoscaler, "time", clock)
-    monkeypatch.setattr(autoscaler, "_finished_waits", set())
-    monkeypatch.setattr(autoscaler, "placement_group", fake.request)
-    monkeypatch.setattr(autoscaler, "remove_placement_group", fake.demands.remove)
-    monkeypatch.setattr(ray_nodes, "usable_nodes", fake.nodes)
-    monkeypatch.setattr(cluster_status, "autoscaler_report", fake.report)
-    yield fake
-    assert fake.demands == []
+def cloud(monkeypatch: pytest.MonkeyPatch) -> Cloud:
+    return Cloud(monkeypatch)
 
 
-def test_even_a_sweep_for_one_node_waits_for_the_workers_of_ray_up(cloud: Cloud) -> None:
-    cloud.joins_at_s += [40, 70]
-    autoscaler.wait_for_nodes([NodeSelector()])
+def test_even_a_sweep_for_one_node_waits_for_the_workers_of_ray_up_once(cloud: Cloud) -> None:
+    for delay_s in (0, 40, 70):
+        cloud.launch(delay_s=delay_s)
+    NodeLease().acquire(ONE_NODE)
     assert len(cloud.nodes()) == 3
-
-
-@pytest.mark.parametrize(("nodes_max", "nodes"), [(1, 1), (2, 2), (3, 3), (9, 3)])
-def test_each_host_gets_a_node_as_far_as_the_autoscaler_may_go(
-    cloud: Cloud, nodes_max: int, nodes: int
-) -> None:
-    cloud.nodes_max = nodes_max
-    autoscaler.wait_for_nodes(THREE_HOSTS)
-    assert len(cloud.nodes()) == nodes
     waited_s = cloud.now_s
-    autoscaler.wait_for_nodes(THREE_HOSTS)
-    assert cloud.now_s == waited_s, "later runs do not wait again"
+    NodeLease().acquire(ONE_NODE)
+    assert cloud.now_s == waited_s
+
+
+@pytest.mark.parametrize(
+    ("groups", "wanted", "started"),
+    [
+        ({"any": Group(1)}, demand(), {"any": 4}),
+        ({"any": Group(1)}, demand(client_actors=4), {"any": 7}),
+        ({"any": Group(4)}, demand(client_actors=4), {"any": 4}),
+        ({"any": Group(4)}, demand(runs=2), {"any": 7}),
+        ({"any": Group(4, nodes_max=2)}, demand(), {"any": 2}),
+        ({"host": Group(4), "client_actor": Group(8)}, demand(), {"host": 3, "client_actor": 1}),
+        (
+            {"host": Group(4, nodes_max=2), "client_actor": Group(1)},
+            demand(client_actors=2),
+            {"host": 2, "client_actor": 2},
+        ),
+    ],
+)
+def test_hosts_and_clients_get_nodes_from_zero_up_to_max_workers(
+    cloud: Cloud, groups: dict[str, Group], wanted: Demand, started: dict[str, int]
+) -> None:
+    cloud.groups = groups
+    lease = NodeLease()
+    lease.acquire(wanted)
+    assert Counter(node.labels["paxoscope"] for node in cloud.nodes().values()) == started
+    assert wanted.fit(cloud.nodes()) > Fit.NONE
+    assert cloud.held() == cloud.nodes().keys()
+    waited_s = cloud.now_s
+    lease.acquire(wanted)
+    assert cloud.now_s == waited_s, "the next run does not wait again"
+    lease.release()
+    assert cloud.placement_groups == []
+
+
+def test_pinned_clients_get_physical_cores(cloud: Cloud, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A node has 4 threads on 2 cores."""
+    monkeypatch.setattr(
+        node_survey, "describe", lambda nodes: dict.fromkeys(nodes, *machines(1, 2))
+    )
+    NodeLease().acquire(demand(client_actors=4, cores_per_host=1))
+    assert len(cloud.nodes()) == 3 + 2
+
+
+def test_only_the_nodes_of_the_largest_run_so_far_are_held(cloud: Cloud) -> None:
+    for _ in range(9):
+        cloud.launch()
+    lease = NodeLease()
+    for replicas in (3, 5, 3):
+        lease.acquire(demand(replicas=replicas))
+    assert len(cloud.held()) == 5 + 1
 
 
 def test_a_lost_node_is_replaced_before_the_next_run(cloud: Cloud) -> None:
-    autoscaler.wait_for_nodes(THREE_HOSTS)
-    cloud.joins_at_s.pop()
-    autoscaler.wait_for_nodes(THREE_HOSTS)
-    assert len(cloud.nodes()) == 3
+    lease = NodeLease()
+    lease.acquire(demand())
+    cloud.lose_node()
+    lease.acquire(demand())
+    assert len(cloud.nodes()) == 4
+    assert cloud.held() == cloud.nodes().keys()
+
+
+@pytest.mark.parametrize(
+    ("nodes", "after_s"), [(0, 0), (2, autoscaler.BACKOFF_FACTOR * 2 * START_S)]
+)
+def test_a_shortage_ends_when_capacity_returns(cloud: Cloud, nodes: int, after_s: float) -> None:
+    lease = NodeLease()
+    cloud.groups = {"any": Group(4, nodes_max=nodes)}
+    lease.acquire(demand())
+    cloud.groups = {"any": Group(4)}
+    cloud.sleep(after_s)
+    lease.acquire(demand())
+    assert len(cloud.nodes()) == 4
 
 
 def test_a_node_that_never_joins_is_given_up(
     cloud: Cloud, caplog: pytest.LogCaptureFixture
 ) -> None:
-    cloud.joins_at_s.append(1e9)
-    autoscaler.wait_for_nodes([NodeSelector()])
+    cloud.launch()
+    cloud.launch(delay_s=1e9)
+    NodeLease().acquire(ONE_NODE)
     assert cloud.now_s == pytest.approx(autoscaler.PENDING_S_MAX, abs=ROUND_S)
     assert "ray status" in caplog.messages[-1]
 
 
 def test_an_autoscaler_that_never_reports_is_given_up(cloud: Cloud) -> None:
     cloud.is_reporting = False
-    autoscaler.wait_for_nodes(THREE_HOSTS)
+    NodeLease().acquire(demand())
     assert cloud.now_s == pytest.approx(autoscaler.SILENCE_S_MAX, abs=ROUND_S)
 
 

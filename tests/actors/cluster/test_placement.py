@@ -9,10 +9,10 @@ import pytest
 from actors.cluster import placement as place_module
 from actors.cluster import ray_nodes as nodes_module
 from actors.cluster.cluster import Cluster
+from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig, PlacementGroups
-from actors.cluster.ray_nodes import RayNode
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from experiments.runner.on_ray.ray_backend import RayBackend

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from actors.cluster import cluster_status, ray_nodes
+from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import parse_for_hosts
 
@@ -40,7 +41,7 @@ def test_silent_nodes_are_left_out_unless_all_are_silent(monkeypatch: pytest.Mon
             ray_nodes, "_is_reachable", lambda node, it=answering: node["NodeID"] == it
         )
         assert asyncio.run(ray_nodes.reachable_nodes()) == dict.fromkeys(
-            found, ray_nodes.RayNode({"a": "b"}, 2)
+            found, RayNode({"a": "b"}, 2)
         )
 
 

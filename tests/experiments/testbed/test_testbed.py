@@ -49,6 +49,14 @@ protocol = ["jpaxos", "spaxos"]
 LIGHT = "arrival_rate_rps=100"
 """A setting for runs that need a load, but not its measurement."""
 
+IMPATIENT = """
+import runpy
+from experiments.runner.on_ray import sweep_nodes
+sweep_nodes.REPLACEMENT_S = 2
+runpy.run_module("experiments", run_name="__main__")
+"""
+"""`paxoscope`, with a short wait for the replacement of a lost node."""
+
 
 class Sweep:
     """The command `paxoscope run` on a test bed, with the suite `BIG` and overrides."""
@@ -60,13 +68,13 @@ class Sweep:
         self.command = Command(
             *("run", str(suite), "--address", "auto", "--out", str(self.out), "--no-report"),
             *(word for override in overrides for word in ("--set", override)),
-            program=bed.command([sys.executable, "-m", "experiments"]),
+            program=bed.command([sys.executable, "-uc", IMPATIENT]),
             environment=bed.environment(),
         )
 
     def rows(self) -> pd.DataFrame:
         """Wait for the end of the sweep; return its runs in their order, by protocol."""
-        ended = self.command.ended()
+        ended = self.ended = self.command.ended()
         assert "Traceback" not in ended.out + ended.err, ended.err
         return store.runs(self.out).set_index("protocol")
 
@@ -258,13 +266,13 @@ def test_a_sweep_continues_on_the_remaining_nodes(bed: Testbed, tmp_path: Path) 
 
 @pytest.mark.long
 def test_a_run_continues_without_a_node_that_its_faults_kill(bed: Testbed, tmp_path: Path) -> None:
-    """The next run begins before Ray notices, and has no node for its third host."""
+    """The next run would have no node for its third host, so the sweep stops."""
     before = bed.network.processes("host-2")
     hosts = "host_labels=node=host-0; node=host-1; node=host-2"
     faults = "faults=1 kill node 2"
     with _sweep(bed, tmp_path, "protocol=jpaxos", "repeats=2", LIGHT, faults, hosts) as sweep:
         rows = sweep.rows()
-    first, second = rows.iloc[0], rows.iloc[1]
+    (first,) = rows.to_dict("records")
     assert_safe(first["safety"])
     assert (first["outcome"], first["nodes"]) == ("ok", 3)
     assert first["throughput_rps"] > 0
@@ -274,7 +282,31 @@ def test_a_run_continues_without_a_node_that_its_faults_kill(bed: Testbed, tmp_p
     ]
     assert before
     assert bed.network.processes("host-2") == set()
-    assert second["outcome"] == "hosts need 1 CPUs with node=host-2, the cluster has 0"
+    assert sweep.ended.code == 1
+
+
+@pytest.mark.long
+def test_a_sweep_stops_without_a_lost_node_and_resumes_with_it(
+    bed: Testbed, tmp_path: Path
+) -> None:
+    settings = "placement=spread", "protocol=jpaxos", "repeats=2", LIGHT
+    with _sweep(bed, tmp_path, *settings) as sweep:
+        sweep.command.read_until("[1/2]")
+        bed.network.kill("host-2")
+        assert sweep.rows()["nodes"].to_list() == [3]
+    assert sweep.ended.code == 1
+    assert "resume with" in sweep.ended.err
+    bed.start_ray(["host-2"], beds.RESTARTS)
+    with _sweep(bed, tmp_path, *settings) as sweep:
+        assert sweep.rows()[["nodes", "clients_apart"]].to_numpy().tolist() == [[3, 1]] * 2
+
+
+@pytest.mark.long
+def test_a_duet_keeps_its_clients_off_the_nodes_of_its_hosts(bed: Testbed, tmp_path: Path) -> None:
+    settings = "pairing=duet", "replicas=1", "client_actors=1", "client_labels=node!=head"
+    with _sweep(bed, tmp_path, *settings, "clients=2") as sweep:
+        assert sweep.rows()[["outcome", "clients_apart"]].to_numpy().tolist() == [["ok", 1]] * 2
+    assert store.counters(sweep.out)["has_clients"].max() == 0
 
 
 @pytest.mark.long

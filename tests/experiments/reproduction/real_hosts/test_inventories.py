@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 import pytest
 
 from actors.cluster import node_survey
+from actors.cluster.demand import RayNode
 from actors.cluster.inventory import Node
 from actors.cluster.pinning import CorePool, cores_for
 from actors.cluster.placement import PlacementGroups
-from actors.cluster.ray_nodes import RayNode
 from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId
 from experiments.reproduction.real_hosts import hardware, suites
-from experiments.runner.on_ray.ray_backend import placement_of
+from experiments.runner.on_ray.sweep_nodes import placement_of
 from experiments.suite.run_config import RunConfig
 from tests.actors.cluster.test_placement import Group, Scheduler
 from tests.support.virtual_clock import run_in_virtual_time
@@ -75,7 +75,7 @@ class SpreadingScheduler(Scheduler):
             for name, box in self._boxes.items()
         }
 
-    async def _describe(self, nodes: Mapping[str, RayNode], _timeout_s: float) -> dict[str, Node]:
+    def _describe(self, nodes: Mapping[str, RayNode], _timeout_s: float) -> dict[str, Node]:
         return {name: self._boxes[name].node for name in nodes}
 
     def _make(self, bundles: list[object], **options: Any) -> Group:
@@ -97,6 +97,13 @@ def _places(config: RunConfig, boxes: Mapping[str, Box]) -> dict[NodeId, tuple[B
     return places
 
 
+def _are_apart(found: hardware.Hardware, hosts: int) -> bool:
+    """Return whether the plan has dedicated nodes for these hosts and all their clients."""
+    return (
+        hosts <= found.hosts_apart_max and found.client_actors(hosts) <= found.client_actors_apart
+    )
+
+
 @pytest.mark.parametrize("inventory", INVENTORIES)
 def test_each_run_gets_what_the_plan_says(monkeypatch: pytest.MonkeyPatch, inventory: str) -> None:
     boxes = {f"n{number:02}": box for number, box in enumerate(INVENTORIES[inventory])}
@@ -113,7 +120,7 @@ def test_each_run_gets_what_the_plan_says(monkeypatch: pytest.MonkeyPatch, inven
             assert len(host_cores) == config.replicas
             assert len(client_cores - host_cores) >= config.client_actors
             assert all(cores.isdisjoint(box.node.unlike_core_ids) for box, cores in hosts)
-            if name == suites.LINKS or found.are_apart(found.hosts_max):
+            if name == suites.LINKS or _are_apart(found, found.hosts_max):
                 actors_on = Counter(box for box, _ in hosts + clients)
                 assert {actors_on[box] for box, _ in hosts} == {1}
 
@@ -122,7 +129,7 @@ def test_four_small_instances_measure_their_links_but_share_nodes_for_small_requ
     nodes = [box.node for box in _machines(4, 2, threads=2)]
     found = hardware.on_nodes(nodes, hardware.Setup.CLUSTER)
     assert suites.LINKS in suites.suites_for(found, quick=True)
-    assert not found.are_apart(3)
+    assert not _are_apart(found, 3)
 
 
 def test_a_test_bed_has_only_equal_cores() -> None:

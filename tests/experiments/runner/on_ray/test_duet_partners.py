@@ -1,7 +1,7 @@
 import pytest
 
+from actors.cluster.demand import RayNode
 from actors.cluster.placement import DEFAULT_PLACEMENT
-from actors.cluster.ray_nodes import RayNode
 from experiments.errors import InputError, RunFailed
 from experiments.runner.on_ray.duet_partners import apart, duets_of
 from experiments.suite import Suite, expand, load_suite

@@ -14,7 +14,7 @@ import pytest
 import ray
 from numpy.typing import NDArray
 
-from actors.cluster import autoscaler, ray_nodes
+from actors.cluster import cluster_status, ray_nodes
 from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
@@ -358,6 +358,9 @@ class Machine:
         counters = late.tables["counters"].assign(samples=1, sampled_late_s=0.005)
         return late._replace(tables={**late.tables, "counters": counters})
 
+    def _run_together(self, configs: dict[str, RunConfig]) -> list[RunResult]:
+        return [self.run(config, run_id) for run_id, config in configs.items()]
+
     def renew(self) -> None:
         if not self._is_own:
             raise ConnectionFailed("Ray has stopped answering")
@@ -368,11 +371,12 @@ class Machine:
     ) -> Recorder:
         """Run the missing runs of a suite."""
         backend, recorder = RayBackend(), Recorder()
-        monkeypatch.setattr(backend, "run", self.run)
+        monkeypatch.setattr(backend, "_run_together", self._run_together)
         monkeypatch.setattr(backend._connection, "renew", self.renew)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: self.is_ray_there)
         monkeypatch.setattr(ray_nodes, "CHECK_AGAIN_S", 0.0)
-        monkeypatch.setattr(autoscaler, "wait_for_nodes", lambda _: None)
+        monkeypatch.setattr(cluster_status, "autoscaler_report", lambda: None)
+        monkeypatch.setattr(ray_nodes, "answering_nodes", dict)
         with ResultsWriter(folder, suite) as writer:
             runs = pending_runs(suite, writer)
             run_all(suite, runs, backend=backend, results=writer, observers=[recorder])

@@ -1,0 +1,48 @@
+"""Remembers how well a command's runs could be placed, so that later runs are placed no worse."""
+
+from collections.abc import Iterable
+
+import pandas as pd
+
+from actors.cluster.demand import Demand, Fit, Nodes
+from experiments.results.placements import CLIENT_SETTINGS, HOST_SETTINGS, are_hosts_apart
+from experiments.results.rows import runs_in
+from experiments.suite.run_config import RunConfig, config_of
+
+
+class PlacementFloor:
+    """The node sets that a command has seen, and the placements of the runs that it resumes."""
+
+    def __init__(self) -> None:
+        self._node_sets: dict[frozenset[str], Nodes] = {}
+        self._stored: set[tuple[RunConfig, bool]] = set()
+        """Stored runs with a node per host, and whether their clients were apart."""
+
+    def note_nodes(self, nodes: Nodes) -> None:
+        """Record the nodes that were available to a run."""
+        self._node_sets[frozenset(nodes)] = nodes
+
+    def note_runs(self, placed: pd.DataFrame) -> None:
+        """Record the `placed_runs` from which a sweep resumes."""
+        if not placed.empty:
+            apart = placed[are_hosts_apart(placed)]
+            for run in runs_in(apart.drop_duplicates([*CLIENT_SETTINGS, "clients_apart"])):
+                self._stored.add((config_of(run), run["clients_apart"] == 1))
+
+    def fit_min(self, config: RunConfig, demand: Demand) -> Fit:
+        """Return the worst acceptable fit of a run."""
+        fit = max(map(demand.fit, self._node_sets.values()), default=Fit.NONE)
+        if demand.is_modelled:  # The model supplies its links and cores, on any nodes.
+            return min(fit, Fit.SHARED)
+        for stored, were_clients_apart in self._stored:
+            if were_clients_apart and _covers(stored, config, CLIENT_SETTINGS):
+                return Fit.ALL_APART
+            if _covers(stored, config, HOST_SETTINGS):
+                fit = max(fit, Fit.HOSTS_APART)
+        return fit
+
+
+def _covers(stored: RunConfig, config: RunConfig, settings: Iterable[str]) -> bool:
+    """Return whether a stored run had the same labels and pairing, and no smaller counts."""
+    pairs = ((getattr(stored, key), getattr(config, key)) for key in settings)
+    return all(had == needs if isinstance(had, str) else had >= needs for had, needs in pairs)

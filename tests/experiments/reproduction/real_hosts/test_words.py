@@ -1,0 +1,52 @@
+"""A measurement claims only the placement and the cores that its runs had."""
+
+import math
+
+import pandas as pd
+import pytest
+
+from experiments.reproduction.real_hosts import hardware
+from experiments.reproduction.real_hosts.hardware import Hardware, Setup
+from experiments.reproduction.real_hosts.words import hardware_in_words
+from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster, machines
+
+RUN = {
+    "outcome": "ok",
+    "safety": "ok",
+    "os": "Linux",
+    "replicas": 3,
+    "nodes": 3,
+    "clients_apart": 1,
+}
+
+
+def described(found: Hardware, **second_run: object) -> str:
+    return " ".join(hardware_in_words(found, {"real_links": pd.DataFrame([RUN, RUN | second_run])}))
+
+
+@pytest.mark.parametrize(
+    ("run", "is_claimed"),
+    [
+        ({}, True),
+        ({"outcome": "failed", "nodes": 0}, True),
+        ({"nodes": 2}, False),
+        ({"clients_apart": 0}, False),
+        ({"clients_apart": math.nan}, False),
+    ],
+)
+def test_own_nodes_are_claimed_only_if_all_valid_runs_had_them(run: dict, is_claimed: bool) -> None:
+    assert ("dedicated node" in described(cluster(), **run)) == is_claimed
+
+
+@pytest.mark.parametrize("claim", ["pinned", "physical"])
+def test_exclusive_cores_are_not_claimed_on_wsl(claim: str) -> None:
+    laptop = hardware.on_nodes(machines(1, 16), Setup.PINNED_CORES)
+    assert claim in described(laptop)
+    assert claim not in described(laptop, os="Linux-6.6.87.2-microsoft-standard-WSL2-x86_64")
+
+
+def test_link_runs_with_more_hosts_are_counted() -> None:
+    bed = bed_on(2, slowness=10)
+    assert (bed.hosts_max, bed.hosts_apart_max) == (3, 7)
+    assert "7" not in described(bed)
+    assert "7" in described(bed, replicas=7)

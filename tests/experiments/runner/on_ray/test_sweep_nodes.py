@@ -1,0 +1,197 @@
+"""A cluster that changes during a sweep, or before it resumes, does not change its result."""
+
+import io
+from collections.abc import Callable
+from pathlib import Path
+
+import pandas as pd
+import pytest
+from msgspec.structs import replace
+
+from actors.cluster.demand import matching_nodes
+from experiments.errors import ConnectionFailed, RunFailed
+from experiments.jobs.run_download import download_runs
+from experiments.results.estimates.points import aggregate_repeats
+from experiments.results.storage import store
+from experiments.results.storage.tables import RunResult
+from experiments.runner.on_ray.placement_floor import PlacementFloor
+from experiments.runner.on_ray.ray_backend import NODE_LOSSES_MAX, RayBackend
+from experiments.runner.on_ray.ray_connection import RayConnection
+from experiments.runner.on_ray.sweep_nodes import REPLACEMENT_S, SweepNodes
+from experiments.runner.suite_run import run_suite
+from experiments.runner.sweep import missing_runs, run_all
+from experiments.suite import Suite, expand
+from experiments.suite.run_config import RunConfig
+from experiments.terminal import Terminal
+from tests.support.cloud import Cloud, Group
+from tests.support.fake_backend import FakeBackend, measured
+
+SUITE = Suite(name="s", repeats=2, base={"client_actors": 1, "warmup_s": 0.1, "duration_s": 0.5})
+
+
+class Lab(Cloud):
+    """A cluster without an autoscaler, on which runs end at once."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+        super().__init__(monkeypatch)
+        self.has_autoscaler = False
+        self.folder = folder
+        self.during_runs: list[Callable[[], object]] = []
+        monkeypatch.setattr(RayConnection, "__enter__", lambda connection: connection)
+        monkeypatch.setattr(RayBackend, "_run_together", self._run_together)
+
+    def sweep(self, suite: Suite = SUITE, *, new_nodes: int = 0) -> list[int]:
+        """Add nodes, run the missing runs, and return the node count of each run of the suite."""
+        for _ in range(new_nodes):
+            self.launch()
+        finished = run_suite(suite, self.folder, Terminal(file=io.StringIO()), address="local")
+        return finished.runs["nodes"].to_list()
+
+    def crash(self) -> None:
+        self.lose_node()
+        raise RunFailed("replica-0 died")
+
+    def _run_together(self, configs: dict[str, RunConfig]) -> list[RunResult]:
+        results = [on_nodes(config, len(self.nodes())) for config in configs.values()]
+        if self.during_runs:
+            self.during_runs.pop(0)()
+        return results
+
+
+def on_nodes(config: RunConfig, nodes: int) -> RunResult:
+    return measured(config)._replace(nodes=min(config.replicas, nodes))
+
+
+def store_runs(folder: Path, *nodes: int, suite: Suite = SUITE) -> None:
+    """Store runs on these node counts, as an earlier release did."""
+    counts = iter(nodes)
+    with (
+        store.ResultsWriter(folder, suite) as results,
+        FakeBackend(lambda config: on_nodes(config, next(counts))) as backend,
+    ):
+        run_all(suite, expand(suite), backend=backend, results=results)
+
+
+@pytest.fixture
+def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
+    return Lab(monkeypatch, tmp_path)
+
+
+@pytest.mark.parametrize("nodes", [3, 4], ids=["hosts would share", "clients would join a host"])
+@pytest.mark.sampled(every=2)
+def test_a_sweep_stops_until_its_lost_node_is_back(lab: Lab, nodes: int) -> None:
+    lab.during_runs = [lab.lose_node]
+    with pytest.raises(ConnectionFailed, match=r"1 of 2 .* resume with"):
+        lab.sweep(new_nodes=nodes)
+    assert lab.now_s == REPLACEMENT_S
+    with pytest.raises(ConnectionFailed, match="1 of 2"):
+        lab.sweep()
+    assert lab.sweep(new_nodes=1) == [3, 3]
+
+
+@pytest.mark.long
+def test_even_the_first_run_waits_for_a_replacement_and_is_repeated(lab: Lab) -> None:
+    lab.launch(delay_s=50)
+    lab.during_runs = [lab.crash]
+    assert lab.sweep(new_nodes=3) == [3, 3]
+    assert lab.now_s == 50
+
+
+@pytest.mark.long
+def test_a_duet_gets_its_nodes_from_the_autoscaler_again_and_releases_them(lab: Lab) -> None:
+    lab.has_autoscaler = True
+    lab.during_runs = [lab.crash]
+    axes = {"protocol": ["jpaxos", "spaxos"]}
+    duet = replace(SUITE, repeats=1, axes=axes, base=SUITE.base | {"pairing": "duet"})
+    assert lab.sweep(duet) == [3, 3]
+    assert (len(lab.nodes()), lab.placement_groups) == (7, [])
+
+
+@pytest.mark.long
+def test_a_run_that_keeps_losing_nodes_fails(lab: Lab) -> None:
+    lab.during_runs = [lab.crash] * (NODE_LOSSES_MAX + 1)
+    assert lab.sweep(new_nodes=9) == [0, 3]
+
+
+@pytest.mark.parametrize(("nodes", "settings"), [(2, {}), (3, {"network_delay_ms": 1.0})])
+@pytest.mark.sampled(every=2)
+def test_hosts_that_share_nodes_or_are_modelled_continue_on_the_rest(
+    lab: Lab, nodes: int, settings: dict
+) -> None:
+    lab.during_runs = [lab.lose_node]
+    suite = replace(SUITE, base=SUITE.base | settings)
+    assert lab.sweep(suite, new_nodes=nodes) == [nodes, nodes - 1]
+    assert set(store.runs(lab.folder)["outcome"]) == {"ok"}
+
+
+@pytest.mark.parametrize("precision", [0.0, 5.0])
+@pytest.mark.sampled(every=2)
+def test_runs_on_shared_nodes_are_repeated_if_the_cluster_grows(lab: Lab, precision: float) -> None:
+    lab.during_runs = [lab.launch]
+    assert set(lab.sweep(replace(SUITE, repeats=3, precision=precision), new_nodes=2)) == {3}
+
+
+def test_a_stored_misplaced_run_is_not_pooled_but_repeated_and_kept(lab: Lab) -> None:
+    store_runs(lab.folder, 3, 2)
+    assert aggregate_repeats(store.runs(lab.folder))["repeats"].to_list() == [1]
+    _, run_id = store.runs(lab.folder)["run_id"]
+    counters = (lab.folder / f"counters/{run_id}.parquet").read_bytes()
+    assert lab.sweep(new_nodes=4) == [3, 3]
+    (kept,) = (lab.folder / store.REPLACED_FOLDER).iterdir()
+    assert (kept / "counters.parquet").read_bytes() == counters
+    assert pd.read_parquet(kept / "run.parquet")["nodes"].to_list() == [2]
+
+
+@pytest.mark.long
+def test_a_whole_point_on_shared_nodes_is_repeated(lab: Lab) -> None:
+    suite = replace(SUITE, repeats=1, axes={"clients": [1, 2]})
+    store_runs(lab.folder, 3, 2, suite=suite)
+    assert lab.sweep(suite, new_nodes=3) == [3, 3]
+
+
+@pytest.mark.long
+def test_other_settings_in_the_folder_do_not_bind_a_sweep(lab: Lab) -> None:
+    store_runs(lab.folder, 3, 3)
+    assert lab.sweep(replace(SUITE, base=SUITE.base | {"clients": 7}), new_nodes=1) == [1, 1]
+
+
+@pytest.mark.long
+def test_a_download_replaces_a_misplaced_run(tmp_path: Path) -> None:
+    def read(name: str) -> bytes | None:
+        path = tmp_path / "job" / name
+        return path.read_bytes() if path.is_file() else None
+
+    store_runs(tmp_path / "job", 3, 3)
+    store_runs(tmp_path / "home", 3, 2)
+    assert download_runs(read, SUITE, tmp_path / "home").runs == 1
+    assert store.runs(tmp_path / "home")["nodes"].to_list() == [3, 3]
+
+
+@pytest.mark.long
+def test_a_run_beside_its_clients_is_repeated_once_they_have_a_node(lab: Lab) -> None:
+    lab.during_runs = [lab.launch]
+    lab.sweep(new_nodes=3)
+    assert store.runs(lab.folder)["clients_apart"].to_list() == [1, 1]
+    assert len(list((lab.folder / store.REPLACED_FOLDER).iterdir())) == 1
+
+
+@pytest.mark.long
+def test_a_peak_search_is_finished_on_the_grown_cluster(lab: Lab) -> None:
+    lab.during_runs = [lab.launch]
+    suite = replace(SUITE, repeats=1, peak=True, loads_below_peak=0)
+    assert set(lab.sweep(suite, new_nodes=2)) == {3}
+    assert set(store.runs(lab.folder)["nodes"]) == {3}
+    assert missing_runs(suite, lab.folder) == []
+
+
+@pytest.mark.parametrize("runs", [1, 2])
+def test_hosts_leave_the_only_large_node_to_the_clients(lab: Lab, runs: int) -> None:
+    lab.groups = {"large": Group(8), "small": Group(1)}
+    for group in ["large", *["small"] * 3 * runs]:
+        lab.launch(group)
+    configs = [RunConfig(client_actors=4)] * runs
+    nodes = SweepNodes(PlacementFloor())
+    nodes.prepare(configs, can_grow=False)
+    for placement in nodes.placements(configs):
+        assert "n0" not in matching_nodes(lab.nodes(), *placement.host_selectors)
+        assert "n0" in matching_nodes(lab.nodes(), placement.client_selector)
