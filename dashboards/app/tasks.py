@@ -8,7 +8,6 @@ on the page "New sweep" would accept that suite.
 """
 
 import json
-import math
 import os
 import shlex
 from functools import cache
@@ -23,7 +22,7 @@ from experiments.form import destination, origins, size
 from experiments.form.fields import NAME
 from experiments.form.review import ready_to_start, review
 from experiments.reproduction import figures
-from experiments.results.storage import store
+from experiments.results.storage import progress_file, store
 from experiments.results.storage.reproduction_files import OPTIONS_FILE
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.suite import Suite, load_suite, shipped_suites
@@ -60,7 +59,9 @@ def task_of_folder(name: object, root: Path) -> Task:
     if name in all_tasks() and not _has_other_suite(root / name):
         return all_tasks()[name]
     origin = origins.stored(root / name, name)
-    if math.isfinite(origin.suite.p99_ms_max):  # `run` would sweep the whole search space.
+    if progress_file.has_unfinished_tuning(
+        root / name
+    ):  # `run` would sweep the whole search space.
         raise InputError(f"{name}: holds a search; repeat `paxoscope tune` in a terminal")
     checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, RESERVED))
     if checked != origin.suite:  # The command reads the file, and not what was checked.

@@ -51,7 +51,7 @@ def run(
     searches = searches_of(suite, trials)
     runs_per_round = suite.runs_per_point * max(search.round_size for search in searches)
     command = Command(
-        suite.name, folder, console, address=address, parallel=runs_per_round, lists_runs=False
+        suite.name, folder, console, address=address, parallel=runs_per_round, is_tuning=True
     )
     with command, ResultsWriter(folder, suite) as results:
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))

@@ -120,8 +120,8 @@ class Command:
     Pass all suites to `plan`, and then each to `run`, while the command is entered. `name` is shown
     in the terminal and in the dashboard. `address` and `parallel` are as in `run_suite`.
     `resume_with` is the command line that the user is told to run after an interruption.
-    `time_factor` scales the first estimate of the time, if the caller knows better. `lists_runs`
-    prints a line for each run.
+    `time_factor` scales the first estimate of the time, if the caller knows better. `is_tuning`
+    omits the line per run, and keeps the dashboard from resuming the folder as a full sweep.
 
     The folder is marked as unfinished from the first run on, until the command is left without an
     error and without missing runs.
@@ -137,7 +137,7 @@ class Command:
         parallel: int | None = None,
         resume_with: str | None = None,
         time_factor: float = 1.0,
-        lists_runs: bool = True,
+        is_tuning: bool = False,
     ) -> None:
         self._name = name
         self._folder = folder
@@ -148,6 +148,7 @@ class Command:
         self._address_line = AddressLine(console)
         self._floor = PlacementFloor()
         self._parallel = parallel
+        self._is_tuning = is_tuning
         self._resume_with = resume_with or this_command()
         self._planned: dict[Path, list[Forecast]] = {}
         """The missing runs of the suites that have not begun, by folder."""
@@ -155,7 +156,7 @@ class Command:
             at_once=simulations_at_once(parallel, address),
             corrections=Corrections.of_this_machine(time_factor),
         )
-        self._display = ProgressDisplay(console, name, self._progress, lists_runs=lists_runs)
+        self._display = ProgressDisplay(console, name, self._progress, lists_runs=not is_tuning)
         self._monitor = ProgressWriter(folder, name, self._progress)
         self.has_run = False
         """Whether the command has started any run so far."""
@@ -259,7 +260,7 @@ class Command:
             self.has_run = True
             place = describe_place(self._address)
             self._console.print_progress(f"{self._name}: {self._progress.summary}, {place}")
-            progress_file.mark_unfinished(self._folder)
+            progress_file.mark_unfinished(self._folder, is_tuning=self._is_tuning)
             self._opened.enter_context(self._monitor)
             self._opened.enter_context(self._display)
         if begins_planned_suite:

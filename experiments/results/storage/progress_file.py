@@ -22,6 +22,9 @@ PROGRESS_FILE = "progress.json"
 
 UNFINISHED_FILE = ".unfinished"
 
+_TUNING_MARK = b"tune"
+"""The content of `UNFINISHED_FILE` for `paxoscope tune`. Other commands leave the file empty."""
+
 STALE_AFTER_S = 5.0
 """A sweep whose file is older than this was killed."""
 
@@ -120,10 +123,19 @@ class ProgressFile:
                 (self._folder / PROGRESS_FILE).unlink(missing_ok=True)
 
 
-def mark_unfinished(folder: Path) -> None:
+def mark_unfinished(folder: Path, *, is_tuning: bool = False) -> None:
     """Record that the command of a folder has runs to do. Errors are ignored."""
     with suppress(OSError):
-        replace_file(folder / UNFINISHED_FILE, b"")
+        replace_file(folder / UNFINISHED_FILE, _TUNING_MARK if is_tuning else b"")
+
+
+def has_unfinished_tuning(folder: Path) -> bool:
+    """Return whether `paxoscope tune` has marked a folder as unfinished."""
+    mark = folder / UNFINISHED_FILE
+    try:
+        return mark.is_file() and mark.read_bytes() == _TUNING_MARK
+    except OSError:
+        return False
 
 
 def mark_finished(folder: Path) -> None:

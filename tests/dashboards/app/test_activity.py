@@ -280,10 +280,14 @@ def test_results_are_preliminary_until_their_command_has_finished(
     assert "Preliminary" not in page_text(results, path)
 
 
-def test_a_stopped_tuning_is_not_resumed_as_a_full_sweep(results: ResultIndex) -> None:
-    store_stopped(results, "intro", "repeats=2")
+def test_a_stopped_sweep_with_a_latency_limit_can_be_resumed(results: ResultIndex) -> None:
+    store_stopped(results, "intro", "p99_ms_max=20")
     assert "Resume" in texts(live.status(results, [], "intro"))
-    store_stopped(results, "intro", "repeats=2", "p99_ms_max=20")
+
+
+def test_a_stopped_tuning_is_not_resumed_as_a_full_sweep(results: ResultIndex) -> None:
+    folder = store_stopped(results, "intro", "p99_ms_max=20")
+    progress_file.mark_unfinished(folder, is_tuning=True)
     assert "Resume" not in texts(live.status(results, [], "intro"))
 
 
