@@ -38,12 +38,12 @@ from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Corrections
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of
-from experiments.runner.sweep import Backend, drive
+from experiments.runner.sweep import Backend, drive, has_changed_files
 from experiments.signals import with_hint
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
-from experiments.suite.run_config import has_peak
+from experiments.suite.run_config import RunConfig, has_peak
 from experiments.terminal import Terminal
 
 
@@ -161,6 +161,8 @@ class Command:
         self.has_run = False
         """Whether the command has started any run so far."""
         self._is_complete = True
+        self._with_own_files: set[RunConfig] = set()
+        """The runs that must be repeated if the user's files change."""
         self._backends = OpenBackends(is_exclusive=self._is_on_cluster)
         self._opened = ExitStack()
 
@@ -216,6 +218,7 @@ class Command:
             if self._is_on_cluster:  # It is shared and may change, so each plan connects anew.
                 self._backends.close()
         self._planned.pop(results.folder, None)
+        self._is_complete &= not any(map(has_changed_files, self._with_own_files))
 
     def drive_until_placed_alike(
         self,
@@ -249,6 +252,7 @@ class Command:
             self._address_line,
             self._floor,
         )
+        self._with_own_files.update(run.config for run in runs if run.config.own_files)
         return self._backends.use(backend, runs), runs
 
     def _show(self, plan: Plan, folder: Path) -> None:

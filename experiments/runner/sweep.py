@@ -10,7 +10,7 @@ import logging
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -162,11 +162,18 @@ def drive(
                     observer.finished(run, row)
 
 
+def has_changed_files(config: RunConfig) -> bool:
+    """Return whether the user's files were edited or removed since `config` was created."""
+    try:
+        return digest_own_files(config) != config.own_files
+    except OSError:
+        return True
+
+
 def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:
     """Return the result of a run, or a failure if the user's files no longer match its id."""
-    with suppress(OSError):  # A file was removed, which is a change, too.
-        if digest_own_files(run.config) == run.config.own_files:
-            return measured
+    if not has_changed_files(run.config):
+        return measured
     reason = "your protocol, service or trace has changed since the sweep began; run it again"
     return RunResult.failed(reason)._replace(started_at=measured.started_at, wall_s=measured.wall_s)
 

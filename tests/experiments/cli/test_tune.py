@@ -177,6 +177,25 @@ def test_the_progress_file_counts_the_trials_of_all_searches(
     assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
 
 
+@pytest.mark.usefixtures("no_report")
+def test_a_tuning_stays_unfinished_if_a_trace_changes_midway(
+    tuning: Tuning, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    trace = tmp_path / "trace.csv"
+    trace.write_text("operation,key,size\nput,a,8\n")
+
+    def edit(config: RunConfig) -> RunResult:
+        trace.write_text("operation,key,size\nput,b,16\n")
+        return measured(config)
+
+    monkeypatch.setattr(f"{__name__}._behave", edit)
+    options = ("--p99-ms=10", "--trials=1", "--set=service=kv", f"--set=kv_trace={trace}")
+    assert "tried" in tuning.run(*options).output
+    assert progress_file.has_unfinished_tuning(tuning.out)
+    assert tuning.run(*options).exit_code == 0
+    assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
+
+
 def test_a_suite_with_several_backends_is_refused(tuning: Tuning) -> None:
     result = tuning.run(
         "--p99-ms", "10", "--set", "backend=[ray, simulation]", "--set", "network_delay_ms=1"
