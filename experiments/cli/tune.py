@@ -20,7 +20,7 @@ from experiments.results.storage.store import ResultsWriter
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import brief
 from experiments.runner.search.tuning import Search, Trial, TuningPlan, searches_of
-from experiments.runner.suite_run import Command
+from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.run_config import format_value
@@ -56,6 +56,8 @@ def run(
     with command, ResultsWriter(folder, suite) as results:
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
+        if not command.has_run:
+            print_nothing_to_run(console, suite, results.table())
     console.print(_best_settings_table(searches, p99_ms))
     write_report(folder)
     return 0 if all(search.best for search in searches) else EXIT_FAILED

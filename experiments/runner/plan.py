@@ -24,6 +24,8 @@ class Forecast(NamedTuple):
     """The mean number of further runs. They add to the expected time, but not to the run count."""
     may_grow: bool = False
     """Whether its result may raise the run count."""
+    may_be_stored: bool = False
+    """Whether it may turn out to be finished already, which lowers the run count."""
 
 
 class Plan(ABC):

@@ -109,9 +109,14 @@ def run_suite(
     ) as runner:
         finished = runner.run(suite, folder)
     if not runner.has_run:
-        console.print_progress(f"{suite.name}: all runs are finished")
-        warn_of_other_version(console, finished.runs)
+        print_nothing_to_run(console, suite, finished.runs)
     return finished
+
+
+def print_nothing_to_run(console: Terminal, suite: Suite, runs: pd.DataFrame) -> None:
+    """Say that all runs were already stored, and warn if another version measured them."""
+    console.print_progress(f"{suite.name}: all runs are finished")
+    warn_of_other_version(console, runs)
 
 
 class Command:

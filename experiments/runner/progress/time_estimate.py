@@ -154,6 +154,7 @@ class SweepProgress(SweepObserver):
         self.runs = 0
         """The number of runs that have ended or are expected."""
         self.may_grow = False
+        self._may_shrink = False
         self.ended = 0
         self.under_way: dict[str, RunSpec] = {}  # By run_id, in the order in which they started.
         self.clock_s = clock_s
@@ -171,9 +172,10 @@ class SweepProgress(SweepObserver):
         forecast = list(forecast)
         self.runs = self.ended + sum(entry.runs for entry in forecast)
         self.may_grow = any(entry.may_grow for entry in forecast)
+        self._may_shrink = any(entry.may_be_stored for entry in forecast)
         self._left_s.clear()
         self._simulator.pending_runs = self._ray.pending_runs = 0
-        for run, runs, likely_runs, _ in forecast:
+        for run, runs, likely_runs, *_ in forecast:
             if run.run_id not in self._pending:
                 self._pending[run.run_id] = _PendingRun.of(run.config)
             pending = self._pending[run.run_id]
@@ -232,7 +234,11 @@ class SweepProgress(SweepObserver):
     @property
     def summary(self) -> str:
         """The run count and the remaining time, such as "8 runs or more, about 20 s"."""
-        runs = counted(self.runs, "run") + (" or more" if self.may_grow else "")
+        runs = counted(self.runs, "run")
+        if self._may_shrink:
+            runs = f"roughly {runs}" if self.may_grow else f"at most {runs}"
+        elif self.may_grow:
+            runs += " or more"
         return f"{runs}, about {format_duration(self.remaining_s())}"
 
     def _backend_of(self, kind: Kind) -> _BackendState:

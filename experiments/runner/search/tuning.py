@@ -104,6 +104,7 @@ class TuningPlan(StagedPlan):
         super().__init__(searches[0].suite, self._rounds())
         self._searches = searches
         self._results = results
+        self._is_resumed = bool(results.outcomes())
         self._on_trial = on_trial
         self._unchosen = [search.trials_max for search in searches]
 
@@ -114,7 +115,9 @@ class TuningPlan(StagedPlan):
             suite = self._searches[index].suite
             middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
             sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
-            forecast += [Forecast(sample)] * (trials * suite.repeats)
+            forecast += [Forecast(sample, may_be_stored=self._is_resumed)] * (
+                trials * suite.repeats
+            )
         return forecast
 
     def _rounds(self) -> Iterator[Plan]:

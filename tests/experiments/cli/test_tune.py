@@ -196,6 +196,13 @@ def test_a_tuning_stays_unfinished_if_a_trace_changes_midway(
     assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
 
 
+@pytest.mark.usefixtures("no_report")
+def test_a_resumed_tuning_announces_an_upper_bound_on_its_runs(tuning: Tuning) -> None:
+    assert "small: 2 runs" in tuning.run("--p99-ms=10", "--trials=1").output
+    assert "all runs are finished" in tuning.run("--p99-ms=10", "--trials=1").output
+    assert "at most 3 runs" in tuning.run("--p99-ms=10", "--trials=2").output
+
+
 def test_a_suite_with_several_backends_is_refused(tuning: Tuning) -> None:
     result = tuning.run(
         "--p99-ms", "10", "--set", "backend=[ray, simulation]", "--set", "network_delay_ms=1"
