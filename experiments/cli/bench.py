@@ -28,7 +28,7 @@ from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.plan import GridPlan
 from experiments.runner.progress.progress_display import ProgressDisplay, brief
 from experiments.runner.progress.state import CommandProgress
-from experiments.runner.sweep import run_all
+from experiments.runner.sweep import drive
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table
@@ -54,13 +54,12 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
     console.print_progress(f"{suite.name}: {counted(len(runs), 'run')}, {describe_place(address)}")
     backend = RayBackend(find_cluster(address))
     progress = CommandProgress()
-    progress.follow(GridPlan(suite, runs))
+    plan = GridPlan(suite, runs)
+    progress.follow(plan)
     with TemporaryDirectory() as folder, ResultsWriter(Path(folder), suite) as results:
         try:
             with backend, ProgressDisplay(console, suite.name, progress) as display:
-                run_all(
-                    suite, runs, backend=backend, results=results, observers=[progress, display]
-                )
+                drive(plan, lambda ready: (backend, ready), results, [progress, display])
         finally:  # The JSON file gets the finished runs even after an interruption.
             rows = [
                 as_run({**row, **_memory_columns(row, results.folder)})

@@ -1,18 +1,29 @@
 """The progress state of a command, which both the terminal and the dashboard show."""
 
-from collections.abc import Iterable
+import time
+from collections.abc import Callable, Iterable
 
 from experiments.results.rows import Run
 from experiments.results.storage.tables import is_valid
 from experiments.runner.plan import Forecast, Plan
-from experiments.runner.progress.time_estimate import SweepProgress
+from experiments.runner.progress.time_estimate import Corrections, SweepProgress
 from experiments.suite import RunSpec
 
 
 class CommandProgress(SweepProgress):
     """Keeps the run count and the remaining time in step with the plan that it follows."""
 
-    failed = 0
+    def __init__(
+        self,
+        clock_s: Callable[[], float] = time.monotonic,
+        at_once: int = 1,
+        corrections: Corrections | None = None,
+    ) -> None:
+        super().__init__(clock_s, at_once, corrections)
+        self.failed = 0
+        self.plan: Plan  # Set by `follow`, which must precede the first run.
+        self.folder = "."
+        self._later: list[Forecast] = []
 
     def follow(self, plan: Plan, later: Iterable[Forecast] = (), folder: str = ".") -> None:
         """Track a plan and the work after it. `folder` is relative to the command's folder."""

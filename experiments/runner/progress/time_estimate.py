@@ -173,6 +173,9 @@ class SweepProgress(SweepObserver):
         self.runs = self.ended + sum(entry.runs for entry in forecast)
         self.may_grow = any(entry.may_grow for entry in forecast)
         self._may_shrink = any(entry.may_be_stored for entry in forecast)
+        expected_ids = {entry.run.run_id for entry in forecast}
+        for withdrawn_id in self._pending.keys() - expected_ids - self.under_way.keys():
+            del self._pending[withdrawn_id]
         self._left_s.clear()
         self._simulator.pending_runs = self._ray.pending_runs = 0
         for run, runs, likely_runs, *_ in forecast:
