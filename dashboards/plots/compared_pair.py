@@ -42,16 +42,6 @@ class Comparison(NamedTuple):
         """The throughput of the faster protocol divided by that of the slower one."""
         return self.contrast.times.value
 
-    @property
-    def is_equal(self) -> bool:
-        """Whether the throughputs differ too little to count."""
-        return self.contrast.verdict == "equal"
-
-    @property
-    def may_be_chance(self) -> bool:
-        """Whether the throughputs differ, but perhaps by noise."""
-        return self.contrast.verdict == "unclear"
-
 
 def largest_gain(table: ComparisonTable) -> Comparison | None:
     """Return the comparison with the largest clear gain, if any two protocols can be compared."""
