@@ -411,11 +411,11 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 
 @theme.plot(
     "Fastest protocol by region",
-    "Each label names the protocol with the lowest median latency in a region. Protocols tie, and "
-    f"the mark is grey, if they differ by less than {SAME_SHARE:.0%} or perhaps by noise. "
+    "Each label names the protocol with the lowest median latency in a region. A grey mark has "
+    f"no clear winner: the difference is below {SAME_SHARE:.0%} or inconclusive. "
     "Squares are regions with a host.",
-    caption="The protocol with the lowest median latency in each region with clients. Protocols "
-    f"tie if they differ by less than {SAME_SHARE:.0%} or perhaps by noise. Squares "
+    caption="The protocol with the lowest median latency in each region with clients. A grey "
+    f"mark has no clear winner: the difference is below {SAME_SHARE:.0%} or inconclusive. Squares "
     "mark regions with a host. {numbers}",
     suits=has_map,
 )
