@@ -1,19 +1,25 @@
-"""The figure that a reproduction leads with: both measured speedups, or else its main claim."""
+"""The figures that support claims: both measured speedups, the main claim, and request costs."""
 
 from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
 
 import plotly.graph_objects as go
 from msgspec.structs import replace
 
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
+from dashboards.plots.failures import Failure, attempt
 from dashboards.report.claim_table import Side
 from dashboards.style import theme
 from experiments.overview.numbers import TIMES
-from experiments.reproduction.claims import in_groups
+from experiments.reproduction.claims import find_claim, in_groups
 from experiments.reproduction.of_real_hosts import both_speedups
 from experiments.results.estimates.estimate import marked
+from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.storage.claim_evidence import Series
-from experiments.results.storage.reproduction_files import Score
+from experiments.results.storage.reproduction_files import Score, runs_of_suite
+from experiments.results.storage.store import RUNS_FILE
 
 _ROOM_FOR_LABELS = 1.12
 
@@ -74,3 +80,16 @@ def draw_main_claim(side: Side, other: Side | None) -> tuple[str, go.Figure] | N
     if evidence.kind == "lines":
         figure.data[1].line.color = theme.MUTED
     return title, figure
+
+
+def draw_cost(folder: Path, claim_id: str) -> go.Figure | Failure | None:
+    """Draw the `CostFigure` of a claim, if a reproduction has its data. Raises ResultsError."""
+    claim = find_claim(claim_id)
+    figure = claim.cost_figure if claim else None
+    if figure is None or not (folder / figure.suite / RUNS_FILE).exists():
+        return None
+    entry = CATALOGUE[figure.plot]
+    runs = runs_of_suite(folder / figure.suite)
+    if not (is_valid(runs).any() and entry.suits(aggregate_repeats(runs))):
+        return None
+    return attempt(entry.plot, partial(entry.draw, folder / figure.suite, runs, **figure.options))

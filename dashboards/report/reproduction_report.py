@@ -26,7 +26,7 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.claim_evidence import draw_evidence
 from dashboards.plots.failures import Failure, attempt
 from dashboards.report import claim_table, html, provenance
-from dashboards.report.claim_figures import draw_main_claim, draw_speedups
+from dashboards.report.claim_figures import draw_cost, draw_main_claim, draw_speedups
 from dashboards.report.claim_table import Side, Table
 from dashboards.report.claim_warnings import ClaimWarnings
 from dashboards.report.run_table import environment
@@ -191,6 +191,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         about=evaluation_of(folder).about,
         about_claims=claim_table.ABOUT,
         draw_evidence=draw_evidence,
+        draw_cost=partial(draw_cost, folder),
         peak_table=peak_table,
         peaks=peak_table.peak_rows(summarise(folder).points) if first.hardware else [],
         figures=[_figure_section(folder, figure) for figure in figures],

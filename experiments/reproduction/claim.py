@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -30,6 +30,14 @@ class Finding(NamedTuple):
     """What the verdict rests on: an assumption, or runs that are not at their peak."""
 
 
+class CostFigure(NamedTuple):
+    """A figure of the catalogue that shows where a claimed cost comes from."""
+
+    plot: str
+    suite: str
+    options: Mapping[str, Any] = MappingProxyType({})
+
+
 class Claim(NamedTuple):
     """A claim and how it is judged."""
 
@@ -50,6 +58,7 @@ class Claim(NamedTuple):
     """Who makes the claim."""
     caveat_suites: tuple[str, ...] = ()
     """The suites that show how much the verdict depends on an assumption."""
+    cost_figure: CostFigure | None = None
 
     def chosen(self, table: pd.DataFrame) -> pd.DataFrame:
         """Return the points, or the runs, of its suites that it is judged by."""

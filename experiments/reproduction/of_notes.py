@@ -17,6 +17,7 @@ from experiments.analysis.wording import sentences
 from experiments.checking import message_counts
 from experiments.reproduction.claim import (
     Claim,
+    CostFigure,
     Finding,
     format_rate,
     format_ratio,
@@ -36,6 +37,7 @@ from experiments.reproduction.readings import (
     why_bounded,
 )
 from experiments.results.estimates.bounds import Bounded
+from experiments.results.estimates.estimate import format_significant
 from experiments.results.estimates.intervals import ratio
 from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import cell, points_in
@@ -162,7 +164,7 @@ def _message_counts() -> list[message_counts.MessageCount]:
     return message_counts.count_all(("multipaxos", "spaxos"), message_counts.REPLICAS)
 
 
-def _judge_network_load(_: Points) -> Finding:
+def _judge_network_load(points: Points) -> Finding:
     # The messages per request, by protocol and then by the number of hosts.
     messages: dict[str, dict[int, float]] = {"multipaxos": {}, "spaxos": {}}
     for count in _message_counts():
@@ -172,7 +174,7 @@ def _judge_network_load(_: Points) -> Finding:
     spaxos_messages = messages["spaxos"][3]
     evidence = Evidence(
         x_title="Hosts",
-        y_title="Messages per request (count)",
+        y_title="Messages per request",
         series=(
             Series.of("Multi-Paxos", "multipaxos", messages["multipaxos"]),
             Series.of("S-Paxos", "spaxos", messages["spaxos"]),
@@ -180,13 +182,32 @@ def _judge_network_load(_: Points) -> Finding:
         mark=Mark("compared here", "x", 3),
     )
     return Finding(
-        ours=f"{spaxos_messages} messages per request against {multipaxos_messages}, with 3 hosts",
+        ours=f"{spaxos_messages} messages per request vs. {multipaxos_messages}, with 3 hosts",
         verdict=grade(
             reproduced=spaxos_messages >= 1.5 * multipaxos_messages,
             trend=spaxos_messages > multipaxos_messages,
         ),
         reason="This counts messages without batching, and not their bytes.",
         evidence=evidence,
+        caveat=_cost_with_batching(points),
+    )
+
+
+def _cost_with_batching(points: Points) -> str:
+    """Return the network cost per request at the highest load, or "" if that was not measured."""
+    try:
+        curves = [measured(points, "srds12_clients", name) for name in ("spaxos", "jpaxos")]
+    except NotMeasuredError:
+        return ""
+    spaxos, jpaxos = (fastest(rows.nlargest(1, "clients")) for rows in curves)
+
+    def compared(column: str) -> str:
+        return " vs. ".join(format_significant(cell(each, column)) for each in (spaxos, jpaxos))
+
+    return (
+        f"With batching and {spaxos['clients']:,} clients, S-Paxos vs. JPaxos sends "
+        f"{compared('messages_per_request')} messages and {compared('bytes_per_request')} bytes "
+        f"per request. The leader's host sends {compared('bytes_per_request_leader_host')} bytes."
     )
 
 
@@ -246,6 +267,8 @@ CLAIMS = (
         suites=(),
         judge=_judge_network_load,
         group=NOTES,
+        caveat_suites=("srds12_clients",),
+        cost_figure=CostFigure("usage_of_hosts", "srds12_clients", {"scale": "per_request"}),
     ),
     Claim(
         claim_id="formulas",

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 
 from experiments.analysis.wording import sentences
 from experiments.reproduction import paper_rules as rules
-from experiments.reproduction.claim import Claim, Finding, format_rate, format_ratio
+from experiments.reproduction.claim import Claim, CostFigure, Finding, format_rate, format_ratio
 from experiments.reproduction.groups import PAPER
 from experiments.reproduction.of_model import ratio_with_backend
 from experiments.reproduction.readings import (
@@ -197,6 +197,7 @@ CLAIMS = (
         judge=partial(rules.judge_latency, suite=_UNLOADED),
         group=PAPER,
         columns=("latency_ms_mean",),
+        cost_figure=CostFigure("latency_breakdown", _UNLOADED),
     ),
     Claim(
         claim_id="leader-network",

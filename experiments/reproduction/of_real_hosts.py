@@ -172,6 +172,7 @@ def _on_real_hosts(claim_id: str, judge: Callable[[Points], Finding], *suites: s
         judge=judge,
         group=REAL_HOSTS,
         caveat_suites=(),
+        cost_figure=modelled.cost_figure and modelled.cost_figure._replace(suite=suites[0]),
     )
 
 

@@ -39,11 +39,11 @@ def _is_of_real_hosts(claim: Claim) -> bool:
 def _figures_of(claim: Claim) -> list[str]:
     """Return the figures that are drawn from a claim's suites.
 
-    A claim that needs no runs gets the figures that need none.
+    A claim that can be judged without runs also gets the figures that need none.
     """
     needed = {*claim.suites, *claim.caveat_suites}
     return [
         figure.figure_id
         for figure in FIGURES.values()
-        if needed.issuperset(figure.suites) and bool(needed) == bool(figure.suites)
+        if needed.issuperset(figure.suites) and (figure.suites or not claim.suites)
     ]

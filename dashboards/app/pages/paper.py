@@ -32,6 +32,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.plots.claim_evidence import HEIGHT_PIXELS, draw_evidence
 from dashboards.plots.failures import Failure
 from dashboards.report import claim_table, reproduction_report
+from dashboards.report.claim_figures import draw_cost
 from dashboards.report.claim_table import Row, Side, Table
 from dashboards.report.reproduction_report import Opening, missing_results_command
 from experiments.overview.tags import rule_name
@@ -71,12 +72,13 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
     @app.callback(
         Output({"claim": MATCH, "part": "figure"}, "children"),
+        Output({"claim": MATCH, "part": "cost"}, "children"),
         Input({"claim": MATCH, "part": "seen"}, "data"),
         State("paper-folder", "value"),
         prevent_initial_call=True,
     )
     def draw(claim_id: str, name: str) -> Any:
-        return _figure_of_claim(results, name, claim_id)
+        return _figure_of_claim(results, name, claim_id), _cost_of_claim(results, name, claim_id)
 
 
 def _page(results: ResultIndex, name: str, folder_choice: Any) -> Iterator[Any]:
@@ -183,6 +185,7 @@ def _row(name: str, row: Row) -> Any:
         place = {"claim": claim_id, "part": "figure"}
         folded.append(html.Div(id=place, style={"minHeight": HEIGHT_PIXELS}))
         folded.append(dcc.Store(id={"claim": claim_id, "part": "seen"}))
+        folded.append(html.Div(id={"claim": claim_id, "part": "cost"}, className="cost"))
     summary = html.Summary(cells, className="row")
     return html.Details([summary, html.Div(folded, className="reasons")])
 
@@ -197,3 +200,14 @@ def _figure_of_claim(results: ResultIndex, name: str, claim_id: str) -> Any:
         if score["id"] == claim_id and (evidence := score.get("evidence")):
             return graph(claim_id, draw_evidence(evidence))
     return None
+
+
+def _cost_of_claim(results: ResultIndex, name: str, claim_id: str) -> Any:
+    """Return the figure of what a request costs, if the claim has one."""
+    try:
+        drawn = draw_cost(results.reproduction(name), claim_id)
+    except ResultsError as error:
+        return error_alert("This figure cannot be shown", str(error))
+    if isinstance(drawn, Failure):
+        return error_alert(drawn.heading, drawn.reason)
+    return None if drawn is None else graph(f"{claim_id}-cost", drawn)

@@ -15,7 +15,9 @@ from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.results.bottlenecks.limits import DELAYS, WINDOWS, Cause
 from experiments.results.estimates import duets
 from experiments.results.estimates.intervals import ENDS
+from experiments.results.metrics.network_cost import NETWORK_COSTS
 from experiments.results.model.model_errors import read
+from experiments.results.phases import PHASE_COLUMNS
 from experiments.results.storage import reproduction_files as files
 from experiments.results.storage.store import RUNS_FILE
 from experiments.results.storage.table_files import ResultsError
@@ -32,6 +34,7 @@ _MEASURES = (
     "throughput_rps", "latency_ms_mean", "latency_ms_p50", "latency_ms_p99", "unavailability_s",
     "cpu_cores_leader_host", "cpu_cores_other_hosts",
 )  # fmt: skip
+_WITHOUT_INTERVALS = ("follower_lag_share", "cpu_us_per_request", *PHASE_COLUMNS, *NETWORK_COSTS)
 
 
 class StoredMeasurement(msgspec.Struct, frozen=True):
@@ -89,6 +92,6 @@ def _columns(points: pd.DataFrame) -> dict[str, list[str | int | float | None]]:
     if duets.SERIES in points:
         columns[duets.SERIES] = points[duets.SERIES].tolist()
         measures += (duets.RELATIVE,)
-    for key in ("follower_lag_share", *(measure + end for measure in measures for end in ENDS)):
+    for key in (*_WITHOUT_INTERVALS, *(measure + end for measure in measures for end in ENDS)):
         columns[key] = [float(f"{value:.5g}") for value in points[key]]
     return columns

@@ -19,6 +19,9 @@ _AT_PEAK = {
     "busiest_resource": "CPU of the leader",
     "cpu_cores_leader_host": 1.0,
     "cpu_cores_other_hosts": 0.1,
+    "messages_per_request": 0.5,
+    "bytes_per_request": 72.0,
+    "bytes_per_request_leader_host": 24.0,
 }
 
 
