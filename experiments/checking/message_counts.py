@@ -33,7 +33,7 @@ from actors.simulation.trace import Event
 from experiments.checking.case_options import check_protocols, check_replicas
 from experiments.errors import RunFailed
 from experiments.results.metrics.measurement_window import in_window
-from experiments.results.storage.atomic_files import replace_file
+from experiments.results.storage.atomic_files import make_folder, replace_file
 from experiments.results.storage.store import arrow, encode
 from experiments.results.storage.tables import RunResult
 from experiments.runner.simulated.simulated_backend import run_parallel
@@ -166,7 +166,7 @@ def _delivery_row(event: Event) -> tuple[float, float, str, str, str]:
 
 def write(folder: Path) -> None:
     """Write `counts.parquet`: a row for each `MessageCount`, with the formula as `formula_text`."""
-    folder.mkdir(parents=True, exist_ok=True)
+    make_folder(folder)
     rows = [row for row in count_all(replicated_protocols(), REPLICAS) if row.formula is not None]
     counts = pd.DataFrame(rows).assign(formula_text=[row.formula_text for row in rows])
     replace_file(folder / "counts.parquet", encode(arrow(counts)))

@@ -47,3 +47,15 @@ def test_without_sudo_root_keeps_its_results(
     monkeypatch.delenv("SUDO_UID", raising=False)
     os.chown(tmp_path, *USER)
     assert _owners_of_new_results(tmp_path) == {ROOT}
+
+
+def test_a_hard_link_to_another_file_keeps_its_owner(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SUDO_UID", str(USER[0]))
+    monkeypatch.setenv("SUDO_GID", str(USER[1]))
+    os.chown(tmp_path, *USER)
+    (other := tmp_path / "other").touch()
+    (tmp_path / "runs.journal").hardlink_to(other)
+    with Journal(tmp_path):
+        assert other.stat().st_uid == 0
