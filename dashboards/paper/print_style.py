@@ -152,8 +152,8 @@ def _distinguish_bars(entries: Sequence[_LegendEntry]) -> None:
     hatched_patterns = cycle(_HATCHED_PATTERNS)
     if any(are_hatched):
         other_patterns = cycle(_PLAIN_PATTERNS)
-    else:  # Hatching has no meaning in this figure, so both kinds of pattern alternate.
-        other_patterns = cycle(chain(*zip(_PLAIN_PATTERNS, _HATCHED_PATTERNS, strict=True)))
+    else:  # Hatching suggests an upper bound, so it is the last resort.
+        other_patterns = cycle(chain(_PLAIN_PATTERNS, reversed(_HATCHED_PATTERNS)))
     for entry, is_hatched in zip(entries, are_hatched, strict=True):
         shape = next(hatched_patterns if is_hatched else other_patterns)
         pattern = {"shape": shape, "size": 5, "solidity": 0.25}
