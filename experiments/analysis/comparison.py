@@ -337,13 +337,16 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
         return "not measured"
     threshold += 1e-9  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
-    # A bound flatters its side: the true latency may be higher, or the true throughput lower.
+    # If a value is only a lower bound, the true one may be higher, which may change the verdict.
     if abs(times.value - 1) < threshold:  # Unlike a tie, this is only about the medians.
-        return "within" if after.bound == "exact" else "unclear"
+        return "unclear" if after.is_lower_bound else "within"
     better_side = before if is_worse else after
-    if judge(times, threshold) == "unclear" or better_side.bound != "exact":
+    if judge(times, threshold) == "unclear" or better_side.is_lower_bound:
         return "unclear"
-    return "worse" if is_worse else "better"
+    if is_worse:
+        return "worse"
+    has_begun_to_lag = after.is_upper_bound and not before.is_upper_bound
+    return "unclear" if has_begun_to_lag else "better"
 
 
 def _judge_point(row: _Row, verdicts: Sequence[Verdict]) -> Verdict:

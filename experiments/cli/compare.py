@@ -30,7 +30,7 @@ _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
 _MEANINGS = {
     "lost": "A has valid runs of the point, but all runs of B failed",
-    "unclear": "the change may be noise, or hidden by a lower bound. Add repeats",
+    "unclear": "the change may be noise, or a number is only a bound. Add repeats",
     "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]
