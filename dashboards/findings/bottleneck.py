@@ -90,7 +90,7 @@ def _compare_with_capacity(run: Run) -> str:
     if not math.isfinite(run["capacity_rps"]):
         return "The capacity of these hosts is not known for this protocol."
     reached = run["throughput_rps"] / run["capacity_rps"]
-    if cause_of(run) is not Cause.LAGGING_FOLLOWER:  # A burst can exceed it slightly.
+    if not is_unsustainable(run):  # A burst can exceed it slightly.
         reached = min(reached, 1.0)
     return (
         f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "

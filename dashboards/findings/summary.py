@@ -135,6 +135,8 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
     others = f", level with {count([len(tied)], 'other row')}" if tied else ""
     superlative = "highest" if measure == THROUGHPUT else "lowest"
+    if 0 < len(sustainable) < len(points):
+        superlative += " sustainable"
     return (
         f"The {superlative} {numbers.measure_name(measure)} is {fact.value}: {fact.title}{others}."
     )

@@ -39,12 +39,14 @@ def bar_marker(bounds: Sequence[Bound]) -> dict[str, Any]:
 def explanations(bounds: Collection[Bound], *, has_bars: bool) -> Iterator[tuple[go.Scatter, str]]:
     """Yield a legend entry and a caption sentence for each direction among `bounds`."""
     if "at least" in bounds or "unknown" in bounds:
-        name = "not at a peak" if "unknown" in bounds else "lower bound"
+        name, meaning = "lower bound", "only lower bounds"
+        if "unknown" in bounds:
+            name = meaning = "not at a peak"
         if has_bars:
             pale = {"symbol": "square", "size": 11, "opacity": _PALE}
-            yield legend_entry(name, marker=pale), "Pale bars are only lower bounds."
+            yield legend_entry(name, marker=pale), f"Pale bars are {meaning}."
         else:
-            yield _outline(name, "circle-open"), "Hollow markers are only lower bounds."
+            yield _outline(name, "circle-open"), f"Hollow markers are {meaning}."
     if "at most" in bounds:
         if has_bars:
             yield _outline("upper bound (hatched)", "line-ne"), "Hatched bars are upper bounds."

@@ -12,7 +12,7 @@ from dashboards.plots.claim_evidence import draw_evidence
 from dashboards.plots.failures import Failure, attempt
 from dashboards.report.claim_table import Side
 from dashboards.style import theme
-from experiments.overview.numbers import TIMES
+from experiments.overview.numbers import TIMES, times_text
 from experiments.reproduction.claims import find_claim, in_groups
 from experiments.reproduction.of_real_hosts import both_speedups
 from experiments.results.estimates.estimate import marked
@@ -46,7 +46,7 @@ def _labels(series: Series) -> go.Scatter:
     values = zip(series.y, series.bounds, strict=False)
     return go.Scatter(
         y=_tops(series),
-        text=[marked(f"{speedup:.1f}{TIMES}", bound) for speedup, bound in values],
+        text=[marked(times_text(speedup, bound) + TIMES, bound) for speedup, bound in values],
         mode="text",
         textposition="top center",
         offsetgroup=series.name,

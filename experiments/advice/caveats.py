@@ -68,7 +68,7 @@ def model_errors(decision: Decision) -> str:
     name = subject.design.name
     sentences = [*_describe_peak_errors(accuracy, name), *_describe_latency_errors(accuracy)]
     if accuracy.peak or accuracy.latency:
-        sentences.append("Errors are vs. external systems; positive means the model was too high.")
+        sentences.append("Errors are relative to external systems; positive means too high.")
     if decision.question.has_disk:
         sentences.append("Measurements have not confirmed the model of a disk.")
     return " ".join(sentences)

@@ -183,7 +183,10 @@ ABOUT_LAG = {
     "growing-lag": Rule(
         condition="A protocol waits for lagging replicas, but one had not reached its greatest lag "
         "when the window began.",
-        finds=lambda runs: _lags_with(runs, "wait"),
+        finds=lambda runs: (
+            _lags_with(runs, "wait")
+            | (_lag_behind_links(runs) & (runs["lagging_replicas"] == "wait"))
+        ),
         words="A replica was still falling behind, so the throughput is higher than it will be",
         remedy="Lengthen the warm-up with --set warmup_s=SECONDS.",
         remedy_sets={"warmup_s": None},
@@ -192,7 +195,7 @@ ABOUT_LAG = {
     "uneven-progress": Rule(
         condition="A link was saturated on equal hosts, and the slowest replica executed less than "
         f"{limits.PEAK_SHARE:.0%} as much as the fastest.",
-        finds=_lag_behind_links,
+        finds=lambda runs: _lag_behind_links(runs) & (runs["lagging_replicas"] != "wait"),
         words="A replica executed {follower_lag_share:.0%} less than the fastest one while a link "
         "was saturated, so this throughput is an upper bound",
         settings=(AdvisedSetting("lagging_replicas", "wait", "Wait for it with {option}."),),

@@ -18,7 +18,7 @@ from actors.protocols.traits import Trait
 from experiments.calibration.fit import Usage
 from experiments.errors import ArgumentError, InputError
 from experiments.results.bottlenecks import host_resources
-from experiments.results.bottlenecks.limits import Cause
+from experiments.results.bottlenecks.limits import Cause, is_unsustainable
 from experiments.results.estimates.points import is_valid, varying_settings
 from experiments.results.model.capacity import batch_settings
 from experiments.results.rows import Point, Run, cell, points_in, runs_in
@@ -124,7 +124,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
         raise ArgumentError("system", protocol, one_of(protocol, names))
     usable = usable[usable["protocol"] == protocol]
     # A run that has left a follower behind counts only if its shape has no other.
-    is_lagging = usable["limited_by"] == Cause.LAGGING_FOLLOWER
+    is_lagging = pd.Series(map(is_unsustainable, runs_in(usable)), usable.index, bool)
     all_of_shape_lag = is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
     usable = usable[~is_lagging | all_of_shape_lag]
     must_be_equal = ["crash_model", "reads_from"]

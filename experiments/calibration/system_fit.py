@@ -95,7 +95,7 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
     model = Model(_choose_stand_in(str(points["protocol"].iloc[0]), like), measured.hosts_of(runs))
 
     highest = measured.highest(points)
-    not_lagging = [point for point in highest if point.row["limited_by"] != Cause.LAGGING_FOLLOWER]
+    not_lagging = [point for point in highest if not limits.is_unsustainable(point.row)]
     if not not_lagging:
         raise InputError("a follower fell behind at every point; measure with fewer clients")
     peaks = [point for point in highest if limits.is_peak(point.row)] or not_lagging

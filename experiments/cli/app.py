@@ -103,7 +103,8 @@ def reproduce(
 ) -> int:
     """Test the reported claims of the S-Paxos paper, or validate the model.
 
-    We have read only its abstract: the claims come from published notes and the authors' code.
+    We have read only the paper's abstract: the claims come from published notes and the
+    authors' code.
     """
     from experiments.cli.scorecards import show_reproduction, show_validation
     from experiments.reproduction import reproduce as reproduction

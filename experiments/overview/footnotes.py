@@ -64,9 +64,12 @@ def footnotes(
     cells += [ratio.base for ratio in ratios]
     marks = {mark for ratio in ratios for mark in ratio.marks}
     if bounds := [cell for cell in cells if AT_LEAST in cell.marks]:
-        yield _of_bounds(bounds, table.question)
+        note = _of_bounds(bounds, table.question)
+        if any(each.bound == "at least" and each.base.estimate.is_upper_bound for each in ratios):
+            note = note._replace(text=f"{note.text} Or the baseline is an upper bound.")
+        yield note
     elif AT_LEAST in marks:
-        yield Footnote(AT_LEAST, "The ratio is to an upper bound.")
+        yield Footnote(AT_LEAST, "The baseline is an upper bound.")
     if unsustainable := [cell for cell in cells if AT_MOST in cell.marks]:
         yield _of_unsustainable(study, unsustainable, ratios)
     elif AT_MOST in marks:
@@ -98,9 +101,9 @@ def _of_bounds(bounds: Sequence[Cell], question: Question) -> Footnote:
 
 
 def _of_unsustainable(study: Study, cells: Sequence[Cell], ratios: Sequence[Ratio]) -> Footnote:
-    text = "Upper bound: a replica fell behind, so the throughput cannot last."
+    text = "Upper bound: a replica fell behind, so this is not sustainable."
     if any(ratio.bound == "at most" and ratio.base.estimate.is_lower_bound for ratio in ratios):
-        text += " Or the ratio is to a lower bound."
+        text += " Or the baseline is a lower bound."
     rules = (name for name in ABOUT_LAG if any(name in cell.warnings for cell in cells))
     return Footnote(AT_MOST, text, _first_remedy(study, rules))
 

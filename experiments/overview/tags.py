@@ -90,7 +90,7 @@ def _real_place(runs: pd.DataFrame) -> str:
     if nodes > 1 and math.isnan(machines):  # Older results do not say whose nodes these were.
         return f"on {nodes:.0f} Ray nodes"
     quota_cores = runs["host_cores"].where(runs["ray_cores"].notna()).min()
-    quota = f", {quota_cores:g} cores a host" if quota_cores > 0 else ""
+    quota = f", {quota_cores:g} cores per host" if quota_cores > 0 else ""
     return f"on Ray, on one machine{quota}"
 
 

@@ -361,7 +361,7 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
     hosts = jpaxos["replicas"].min()
     rows = jpaxos[jpaxos["replicas"] == hosts]
     point = fastest(rows)
-    limit = Limit.of(point)
+    limit = _saturated(point)
     verdict = grade(reproduced=limit == Limit(Cause.CPU, Place.LEADER), trend=False)
     ratios = {
         count: quotient(*cpu_times_us(fastest(part))) for count, part in jpaxos.groupby("replicas")
@@ -374,7 +374,7 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
     )
     return Finding(
         ours=short_name(limit),
-        verdict=if_exact(peak_of(rows), verdict),
+        verdict="undecided" if limit.bound == "at least" else verdict,
         reason=f"With {hosts} hosts, it is limited by {_limit(point)}.",
         evidence=evidence,
         caveat=why_bounded("replicas", rows),

@@ -32,6 +32,7 @@ from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_evidence import EVIDENCE, older_evidence
 from experiments.results.bottlenecks.limits import (
     FOLLOWER_LAG_SHARE_MAX,
+    LINK_LAG_SHARE_MAX,
     LINKS,
     SATURATED_SHARE,
     WINDOWS,
@@ -94,7 +95,10 @@ def limited_by(run: Run) -> Cause:
     config = config_of(run)
     is_saturated = run["busiest_share"] >= _saturated_share(run, config)
     if is_saturated and _has_left_a_follower(run):
-        return _cause_with_lag(run)
+        if not _is_link_bound_on_equal_hosts(run):
+            return Cause.LAGGING_FOLLOWER
+        if run["follower_lag_share"] > LINK_LAG_SHARE_MAX:
+            return busiest_resource(run).cause
     if _got_offered_rate(run, config):
         return Cause.OFFERED_RATE
     if is_saturated:
@@ -191,16 +195,14 @@ def _has_left_a_follower(run: Run) -> bool:
     return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share
 
 
-def _cause_with_lag(run: Run) -> Cause:
-    """Return the limit of saturated hosts that left a follower behind.
+def _is_link_bound_on_equal_hosts(run: Run) -> bool:
+    """Return whether uneven sharing of a link explains the lag in a run.
 
     An external system may shed a follower on purpose, even if all hosts are equal.
     """
     busiest = busiest_resource(run)
     has_slow_host = run["slow_hosts"] or busiest.place is Place.SLOW_HOST
-    if busiest.cause in LINKS and not has_slow_host and not is_real(run):
-        return busiest.cause
-    return Cause.LAGGING_FOLLOWER
+    return busiest.cause in LINKS and not has_slow_host and not is_real(run)
 
 
 def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:

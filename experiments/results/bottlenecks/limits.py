@@ -30,6 +30,12 @@ PEAK_SHARE = 0.9
 FOLLOWER_LAG_SHARE_MAX = 0.05
 """By how much the progress of followers may differ in a window: some of it is under way."""
 
+LINK_LAG_SHARE_MAX = 1 - PEAK_SHARE
+"""The same for equal hosts behind a saturated link, which TCP shares unevenly.
+
+Every replica sustains `1 - lag` of the throughput, so a smaller lag still ties with the peak.
+"""
+
 BURST_FACTOR = 1.02
 """A run that exceeds the computed capacity by this factor has counted a burst of replies."""
 
@@ -221,12 +227,11 @@ class Limit(NamedTuple):
 def lags_behind_link(row: RunOrPoint) -> bool:
     """Return whether a link-bound run or point left a replica too far behind to count as a peak.
 
-    Every replica sustained `1 - follower_lag_share` of the throughput. The lag of an external
-    system is only estimated from its traffic, and `limited_by` alone reports it.
+    The lag of an external system is only estimated from its traffic. `limited_by` alone reports it.
     """
     if cause_of(row) not in LINKS or row.get("system_version"):
         return False
-    return bool(1 - row.get("follower_lag_share", 0.0) < PEAK_SHARE)
+    return bool((row.get("follower_lag_share") or 0.0) > LINK_LAG_SHARE_MAX)
 
 
 def _is_below_capacity(row: RunOrPoint) -> bool:

@@ -11,7 +11,7 @@ import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from experiments.results.bottlenecks.limits import BURST_FACTOR, Limit, is_peak
+from experiments.results.bottlenecks.limits import BURST_FACTOR, Limit, is_peak, is_unsustainable
 from experiments.results.estimates.bounds import Bound, Bounded
 from experiments.results.estimates.estimate import Row, Verdict, judge, times_in_words
 from experiments.results.estimates.guarantees import Guarantees, Loss, guarantees
@@ -102,7 +102,8 @@ def best_of(points: Sequence[Row]) -> Row:
     """Return the point that stands for the highest throughput of one protocol.
 
     `points` differ in their load. The highest throughput gives way to a peak that nearly equals
-    it. A burst gives way to a peak that is closer to the computed capacity.
+    it. A burst gives way to a peak that is closer to the computed capacity, and an unsustainable
+    throughput to any peak.
     """
     # Lower loads exceed the peak that a search has found only by noise.
     points = [point for point in points if point.get("peak_role") == AT] or points
@@ -111,6 +112,8 @@ def best_of(points: Sequence[Row]) -> Row:
     if not peaks:
         return highest
     peak = max(peaks, key=_throughput_rps)
+    if is_unsustainable(highest):
+        return peak
     if exceeds_capacity(highest):
         return min(peak, highest, key=_distance_from_capacity)
     return peak if highest[THROUGHPUT] <= BURST_FACTOR * peak[THROUGHPUT] else highest

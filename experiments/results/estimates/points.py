@@ -189,10 +189,12 @@ def _with_caveats(
     # The limit is that of the repeat with the median throughput.
     if set(LIMIT) <= set(rows.columns):
         rates = rows["throughput_rps"].groupby(point_id)
-        middle_rank = (rates.transform("size") + 1) // 2
-        is_median = rates.rank(method="first", na_option="bottom") == middle_rank
-        of_limit = [key for key in (*LIMIT, "follower_lag_share") if key in rows]
-        points[of_limit] = rows.loc[is_median, of_limit].set_axis(point_id[is_median])
+        ranks, repeats = rates.rank(method="first", na_option="bottom"), rates.transform("size")
+        is_median = ranks == (repeats + 1) // 2
+        points[list(LIMIT)] = rows.loc[is_median, list(LIMIT)].set_axis(point_id[is_median])
+        if "follower_lag_share" in rows:  # Either of two middle repeats can inflate the median.
+            lags = rows["follower_lag_share"].where(is_median | (ranks == repeats // 2 + 1))
+            points["follower_lag_share"] = lags.groupby(point_id).max()
     if "overloaded" in rows:
         points["overloaded"] = np.ceil(rows["overloaded"].groupby(point_id).median())
         is_latency = points.columns.str.startswith(measures.LATENCY_PREFIXES)

@@ -1,5 +1,7 @@
 """Leaving a follower behind inflates throughput, and is not always the bottleneck."""
 
+import math
+
 import pandas as pd
 import pytest
 
@@ -11,8 +13,9 @@ from experiments.results.bottlenecks.limits import Cause, Limit
 from experiments.results.comparison.answer import answer
 from experiments.results.comparison.cells import Direction
 from experiments.results.estimates.estimate import AT_MOST
+from experiments.results.estimates.gains import best_of
 from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.rows import points_in
+from experiments.results.rows import points_in, runs_in
 from tests.experiments.results.bottlenecks.test_busy_hosts import with_detected_limits
 from tests.support.sweeps import study_of, sweep_of
 
@@ -40,6 +43,24 @@ def test_on_equal_hosts_a_saturated_link_is_the_bottleneck_whatever_the_lag(
     limit = limit_of(runs)
     assert (limit.name, limit.bound) == (link, bound)
     assert ("uneven-progress" in set(check_results(runs)["rule"])) == (bound == "at most")
+
+
+def test_a_small_lag_does_not_turn_an_offered_rate_into_a_peak() -> None:
+    rates = {"arrival_rate_rps": 500.0, "throughput_rps": 500.0}
+    assert limit_of(saturated("uplink of the leader", 0.08, **rates)).cause is Cause.OFFERED_RATE
+
+
+def test_the_faster_of_two_repeats_can_inflate_their_median() -> None:
+    steady = saturated("uplink of the leader", 0.0, throughput_rps=570.0)
+    lagging = saturated("uplink of the leader", 0.3, throughput_rps=670.0)
+    assert limit_of(pd.concat([steady, lagging], ignore_index=True)).bound == "at most"
+
+
+def test_a_sustainable_peak_wins_over_a_higher_load_that_lags() -> None:
+    real = {"capacity_rps": math.inf}
+    (peak,) = runs_in(saturated("uplink of the leader", 0.0, throughput_rps=570.0, **real))
+    (inflated,) = runs_in(saturated("uplink of the leader", 0.3, throughput_rps=670.0, **real))
+    assert best_of([peak, inflated]) is peak
 
 
 def test_a_host_that_is_measured_to_be_slow_is_named() -> None:
