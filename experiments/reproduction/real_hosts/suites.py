@@ -177,6 +177,8 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "request_bytes": request_bytes,
             # Few large requests cost the clients little, so they keep off the links of the hosts.
             "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
+            # TCP shares a full uplink unevenly. A quorum that ran ahead would inflate the peak.
+            "lagging_replicas": "wait",
             "window": _LARGE_BATCHES_IN_FLIGHT,
             "dissemination_window": _LARGE_BATCHES_IN_FLIGHT,
             "batch_bytes_max": batch_bytes,
