@@ -8,19 +8,30 @@ from experiments.reproduction.claim import format_ratio
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
-from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS
+from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS, UNLOADED
+from experiments.results.phases import PHASES
 from tests.docs.pages import PAGES, name_of, read, rows, section
 
 SHIPPED = shipped_measurement()
+ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated hosts").split(
+    "\n### "
+)
 
 
 def test_the_findings_have_its_peaks_and_ratios() -> None:
-    table = rows(section(read("explanations/findings.md"), "On emulated hosts"))
+    table = rows(ON_PEAKS)
     peaks = peak_rows(SHIPPED.points)
     assert [list(row[-4:]) for row in table] == [
         [hosts, of_jpaxos[3].split()[0], rate.split()[0], gain]
         for of_jpaxos, (_, hosts, _, rate, gain, *_) in zip(peaks[::2], peaks[1::2], strict=True)
     ]
+
+
+def test_the_findings_have_its_latency_breakdown() -> None:
+    points = SHIPPED.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
+    stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
+    for phase in PHASES:
+        assert stated[phase.label] == [f"{ms:.2f}" for ms in points[phase.column]]
 
 
 @pytest.mark.parametrize("page", ["../README.md", "explanations/findings.md"])
@@ -36,5 +47,8 @@ def test_the_main_ratio_of_modelled_hosts_stands_on_one_page() -> None:
     (ratio,) = (row[-1] for row in table if row[0] == "peak, 11 hosts")
     stated = re.compile(rf"\b{re.escape(ratio)}(?: times| \|)|ratio of {re.escape(ratio)}")
     manual = [page for page in PAGES if page.name != "CHANGELOG.md"]
-    pages = [name_of(page) for page in manual if stated.search(page.read_text(encoding="utf-8"))]
+    # The measured headline may have the same digits. It links to its own section.
+    headline = re.compile(r"\[[^]]+\]\(\S+#on-emulated-hosts\)")
+    texts = {name_of(page): headline.sub("", page.read_text(encoding="utf-8")) for page in manual}
+    pages = [name for name, text in texts.items() if stated.search(text)]
     assert pages == ["explanations/findings.md"]
