@@ -35,7 +35,7 @@ def draw_speedups(scores: Sequence[Score]) -> go.Figure | None:
         figure.add_trace(_labels(series).update(x=bars.x))
     top = max(evidence.mark.value, *(top for series in evidence.series for top in _tops(series)))
     hosts = sorted({x for series in evidence.series for x in series.x})
-    return figure.update_layout(
+    return figure.update_shapes(layer="below").update_layout(
         scattermode="group",
         xaxis_categoryarray=[f"{count:.0f}" for count in hosts],
         yaxis_range=[0, _ROOM_FOR_LABELS * top],
@@ -49,6 +49,7 @@ def _labels(series: Series) -> go.Scatter:
         text=[marked(times_text(speedup, bound) + TIMES, bound) for speedup, bound in values],
         mode="text",
         textposition="top center",
+        textfont={"shadow": "auto"},  # The line of the claimed value may pass behind it.
         offsetgroup=series.name,
         showlegend=False,
         hoverinfo="skip",
