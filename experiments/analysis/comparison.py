@@ -341,12 +341,10 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
     if abs(times.value - 1) < threshold:  # Unlike a tie, this is only about the medians.
         return "unclear" if after.is_lower_bound else "within"
     better_side = before if is_worse else after
-    if judge(times, threshold) == "unclear" or better_side.is_lower_bound:
+    gains_by_lagging = not is_worse and after.is_upper_bound and not before.is_upper_bound
+    if judge(times, threshold) == "unclear" or better_side.is_lower_bound or gains_by_lagging:
         return "unclear"
-    if is_worse:
-        return "worse"
-    has_begun_to_lag = after.is_upper_bound and not before.is_upper_bound
-    return "unclear" if has_begun_to_lag else "better"
+    return "worse" if is_worse else "better"
 
 
 def _judge_point(row: _Row, verdicts: Sequence[Verdict]) -> Verdict:
