@@ -16,6 +16,7 @@ from experiments.suite.overrides import from_texts
 from tests.support.fake_backend import FakeBackend
 
 SMALL = ["backend=simulation", "protocol=jpaxos", "warmup_s=0.1", "duration_s=0.2"]
+SMALL += ["request_bytes=8000"]
 
 
 def printed(capsys: pytest.CaptureFixture[str], out: Path, *settings: str) -> list[list[str]]:
