@@ -23,7 +23,7 @@ def _without_runs(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.chdir(tmp_path)
     (tmp_path / "live.toml").write_text("[base]\nclients = 5")
     (tmp_path / "free.toml").write_text("[base]\nreplicas = 5")
-    for module, name in ((run, "run_suite"), (tune, "tune"), (bench, "RayBackend")):
+    for module, name in ((run, "run_suite"), (tune, "Command"), (bench, "RayBackend")):
         monkeypatch.setattr(module, name, stop)
     monkeypatch.setattr(check, "check_seeds", stop)
     monkeypatch.setattr(check, "replay", stop)

@@ -91,8 +91,9 @@ def test_the_wait_of_writes_counts_although_reads_succeed(
     ("followers", "lag"), [((12_500, 12_000), 0.04), ((12_500, 10_000), 0.2), ((6000,), 0.4)]
 )
 def test_a_throughput_that_leaves_a_follower_behind_is_no_peak(
-    followers: tuple[int, ...], lag: float
+    followers: tuple[int, ...], lag: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("experiments.runner.sweep.known_version", lambda _: "3.4")  # External.
     row = _row(REAL, _real(BINS >= 0, BINS < 0, received=(15_000, *followers)))
     assert row["follower_lag_share"] == pytest.approx(lag)
     assert row["limited_by"] == (Cause.LAGGING_FOLLOWER if lag > 0.1 else "uplink")
