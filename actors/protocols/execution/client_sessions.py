@@ -70,7 +70,8 @@ class ClientSessions:
             return None
         frames = [message.requests for _, message in self._arrived]
         requests = RequestBatch.decode_many(frames)
-        if self._copies_arrived:
+        # A redirect may have dropped the copies.
+        if self._copies_arrived and any(message.are_copies for _, message in self._arrived):
             self._trace_with_retries()
         else:
             self._out.tracer.mark(

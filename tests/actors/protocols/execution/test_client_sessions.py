@@ -340,3 +340,11 @@ class SessionsModel(RuleBasedStateMachine):
 
 
 TestSessionsModel = SessionsModel.TestCase
+
+
+def test_a_first_attempt_is_admitted_after_a_retransmission_was_redirected() -> None:
+    host = SessionHost()
+    host.sessions.on_requests(CLIENT_ACTOR, Requests(requests((0, 1)), are_copies=True))
+    host.redirect(1)
+    host.arrive([(1, 1)])
+    assert host.admit() == [(1, 1)]
