@@ -18,7 +18,7 @@ class ClaimWarnings(NamedTuple):
     """The warnings about the numbers that decide claims."""
 
     general: Sequence[str] = ()
-    """The rules that concern most runs or most claims. No claim repeats them."""
+    """The rules that concern most runs, or most of several claims. No claim repeats them."""
     by_claim: Mapping[str, Sequence[str]] = {}
     """All other warnings, as sentences, by claim id."""
 
@@ -37,7 +37,7 @@ class ClaimWarnings(NamedTuple):
         general = [
             rule
             for rule, claims in claims_by_rule.items()
-            if 2 * claims > len(found) or 2 * runs_by_rule[rule] > len(valid)
+            if claims > max(1, len(found) / 2) or 2 * runs_by_rule[rule] > len(valid)
         ]
         by_claim = {
             claim_id: [f"{each.words}." for each in summaries if each.name not in general]
