@@ -170,7 +170,7 @@ def test_broken_tables_are_skipped_and_reported(tmp_path: Path) -> None:
     broken.write_bytes(b"half a fi")
     html = suite_report.render_folder(tmp_path)
     headings = Page(html.replace(plotly_script.text(), "")).headings
-    assert headings == ["Some figures are missing", *RECORDS]
+    assert headings == ["Some figures are missing", FURTHER_TITLES[-1], *RECORDS]
     assert f"{broken}: cannot be read" in html
 
 
@@ -310,13 +310,13 @@ def test_an_empty_table_of_runs_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_transport_costs_come_before_the_other_figures() -> None:
+def test_transport_costs_follow_the_cards_of_every_sweep() -> None:
     tcp = runs_of(clients=(1, 10), repeats=1)
     runs = pd.concat(
         [tcp, tcp.assign(transport="ray", run_id=tcp["run_id"] + "-ray")], ignore_index=True
     )
     headings = Page(render(runs)).headings
-    assert headings.index(transport_costs.title) < headings.index(FURTHER_TITLES[-1])
+    assert headings.index(transport_costs.title) == headings.index(FURTHER_TITLES[-1]) + 1
 
 
 def test_open_loop_clients_are_shown_by_their_offered_load() -> None:
