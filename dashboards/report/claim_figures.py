@@ -35,9 +35,10 @@ def draw_speedups(scores: Sequence[Score]) -> go.Figure | None:
         figure.add_trace(_labels(series).update(x=bars.x))
     top = max(evidence.mark.value, *(top for series in evidence.series for top in _tops(series)))
     hosts = sorted({x for series in evidence.series for x in series.x})
-    return figure.update_shapes(layer="between").update_layout(
+    return figure.update_shapes(layer="below").update_layout(
         scattermode="group",
         xaxis_categoryarray=[f"{count:.0f}" for count in hosts],
+        yaxis_showgrid=False,  # It would cover the claimed value.
         yaxis_range=[0, _ROOM_FOR_LABELS * top],
     )
 

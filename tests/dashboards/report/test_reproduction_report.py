@@ -141,6 +141,7 @@ def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
         tab.goto(folder_report.write(folder).as_uri())
         figures = tab.locator(".main-figures .main-svg:first-child")
         expect(figures).to_have_count(2)
+        expect(figures.first.locator(".shapelayer path")).to_have_count(1)  # The claimed value.
         rows = tab.locator("#scorecard summary.row")
         expect(rows).to_have_count(len(of_paper.CLAIMS))
         for part in [*figures.all(), *rows.all()]:
