@@ -383,13 +383,13 @@ def _forget_checksums(folder: Path) -> None:
 def test_a_table_of_a_run_without_one_of_its_columns_is_refused(tmp_path: Path) -> None:
     _record(tmp_path, "a")
     _forget_checksums(tmp_path)
-    for name, read in READERS.items():
+    for name in digests_of(None):
         path = tmp_path / name / "a.parquet"
         whole = pd.read_parquet(path)
         for key in ("run_id", *TABLES[name]):
             whole.drop(columns=key).to_parquet(path)
             with pytest.raises(ResultsError, match=f"lacks the column {key}"):
-                read(tmp_path)
+                READERS[name](tmp_path)
 
 
 def test_a_link_that_leads_out_of_a_folder_is_not_followed(tmp_path: Path) -> None:
