@@ -187,7 +187,7 @@ def _judge_network_load(points: Points) -> Finding:
             reproduced=spaxos_messages >= 1.5 * multipaxos_messages,
             trend=spaxos_messages > multipaxos_messages,
         ),
-        reason="This counts messages without batching, and not their bytes.",
+        reason="The verdict counts messages without batching, and not their bytes.",
         evidence=evidence,
         caveat=_cost_with_batching(points),
     )
