@@ -53,11 +53,12 @@ def _code_to_select(run_ids: Sequence[str] | None) -> list[str]:
 
 
 def _labelled_runs(label: str) -> str:
-    """Return an expression for `runs` with a folder's label in the column `case`.
+    """Return an expression for `runs` with a folder's label in `folder` and in `case`.
 
     The case "fast" becomes "label, fast", and an empty case becomes "label".
     """
     if not label:
         return "runs"
     prefix = f"{label}, "
-    return f'runs.assign(case=({prefix!r} + runs["case"]).str.removesuffix(", "))'
+    case = f'({prefix!r} + runs["case"]).str.removesuffix(", ")'
+    return f"runs.assign(folder={label!r}, case={case})"

@@ -12,6 +12,7 @@ import pandas as pd
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.rows import Run, as_run
 from experiments.results.storage import store
+from experiments.results.storage.joined_runs import measurements_of
 
 SIZES = ["sent_request_bytes", "received_reply_bytes"]
 
@@ -30,7 +31,7 @@ def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
     sizes = {}
     if folder is not None:
         with suppress(store.ResultsError):  # Drawing the figures reports unreadable tables.
-            counters = store.counters(folder, fastest["run_id"])
+            counters = measurements_of("counters", folder, fastest)
             sizes = {
                 index: _mean_sizes(as_run(run), counters)
                 for index, run in fastest.to_dict("index").items()

@@ -47,7 +47,7 @@ class Recipe:
             is_wanted = runs["run_id"].isin(wanted) | (not self.run_ids)
             parts.append(runs.assign(folder=label, is_wanted=is_wanted))
         runs = label_by_folder(pd.concat(parts, ignore_index=True))
-        return runs[runs["is_wanted"]].drop(columns=["folder", "is_wanted"])
+        return runs[runs["is_wanted"]].drop(columns="is_wanted")
 
     def draw(self) -> go.Figure:
         """Draw the figure for a screen. Raises InputError if it does not suit the runs."""

@@ -41,7 +41,7 @@ from experiments.overview.study import Study, read_regions
 from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
 from experiments.results.comparison.cells import WARNINGS
 from experiments.results.estimates.points import aggregate_repeats, is_valid
-from experiments.results.storage import store
+from experiments.results.storage.joined_runs import measurements_of
 
 Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
 """Reads the arguments of a figure from a result folder, for some of its runs."""
@@ -246,8 +246,7 @@ def _reader_of_first_run(*names: str) -> Read:
 
 
 def _read_tables(folder: Path, runs: pd.DataFrame, names: Sequence[str]) -> list[pd.DataFrame]:
-    """Read the tables of some runs. `store` has a function with the name of each table."""
-    return [getattr(store, name)(folder, runs["run_id"]) for name in names]
+    return [measurements_of(name, folder, runs) for name in names]
 
 
 def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
@@ -306,7 +305,7 @@ def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
 
 def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
     valid = runs[is_valid(runs)]
-    return [cost_per_curve(valid, store.counters(folder, valid["run_id"]))]
+    return [cost_per_curve(valid, measurements_of("counters", folder, valid))]
 
 
 # --- The figures --------------------------------------------------------------------------------

@@ -27,7 +27,7 @@ from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
 from experiments.results.metrics.host_usage import usage_by_run
 from experiments.results.rows import Point, as_point, as_run, cell, runs_in
-from experiments.results.storage import store
+from experiments.results.storage.joined_runs import measurements_of
 
 _HEIGHT_PIXELS = 330
 
@@ -69,7 +69,7 @@ def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
 def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostLoad:
     """Return the `host_load` of the compared runs of a result folder. Raises ResultsError."""
     compared = compared_runs(runs, comparison)
-    return host_load(compared, store.counters(folder, compared["run_id"]))
+    return host_load(compared, measurements_of("counters", folder, compared))
 
 
 def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:

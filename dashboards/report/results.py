@@ -23,6 +23,7 @@ from experiments.analysis.result_checks import (
 from experiments.errors import InputError
 from experiments.overview.headline import headline
 from experiments.overview.study import Study
+from experiments.overview.sweep_pair import SweepPair
 from experiments.overview.text_table import text_table
 from experiments.results.comparison.frame import as_frame
 from experiments.results.estimates.intervals import ENDS
@@ -128,6 +129,28 @@ class Results:
             [['jpaxos', ''], ['spaxos', 'better']]
         """
         return as_frame(self._study.table(subject, measure), by_load=by_load)
+
+    def with_baseline(self, baseline: "Results") -> "Results":
+        """Return these results and a baseline as one sweep, which also varies the `folder`.
+
+        Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.
+        Raise `InputError` if the two have no point in common.
+
+        Args:
+            baseline: The results of another folder.
+
+        Example:
+            >>> quick = {"backend": "simulation", "case": "100 Mbit/s hosts", "duration_s": 0.2}
+            >>> few = paxoscope.run("demo", out="results/few", clients=3, **quick)
+            >>> many = paxoscope.run("demo", out="results/many", clients=6, **quick)
+            >>> many.with_baseline(few).table()["folder"].tolist()
+            ['few', 'few', 'many', 'many']
+        """
+        study = SweepPair.of(baseline._study, self._study).study
+        is_complete = self.is_complete and baseline.is_complete
+        both = Results(self.folder, study.runs, is_complete=is_complete)
+        both._study = study
+        return both
 
     @cached_property
     def _study(self) -> Study:

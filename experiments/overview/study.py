@@ -32,6 +32,7 @@ from experiments.results.metrics.latency_tables import latency_by_region
 from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.rows import points_in
 from experiments.results.storage import store
+from experiments.results.storage.joined_runs import measurements_of
 from experiments.results.storage.store import ResultsError
 from experiments.suite import definition
 from experiments.suite.definition import split_description
@@ -77,6 +78,8 @@ class Study:
         """The runs that count, also those that are not valid."""
         runs = self.all_runs
         if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
+            return runs
+        if suite_order.baseline(runs):  # Each of the two sweeps has chosen its runs already.
             return runs
         last = runs[is_of_last_suite(runs, self.folder)]
         valid = last[is_valid(last)]
@@ -165,8 +168,8 @@ class Study:
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
     """Return `latency_by_region` of the valid runs. Raise ResultsError."""
     valid = with_variants(runs[is_valid(runs)])
-    timeline = store.timeline(folder, valid["run_id"])
-    latency = store.latency(folder, valid["run_id"])
+    timeline = measurements_of("timeline", folder, valid)
+    latency = measurements_of("latency", folder, valid)
     return latency_by_region(valid, timeline, latency)
 
 
@@ -184,7 +187,7 @@ def is_about_peak(rule: Rule) -> bool:
 
 def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     """Return the best point of each case and protocol, as one that a search has chosen."""
-    asked = ["case", PROTOCOL]
+    asked = ["suite", "case", PROTOCOL]
     by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
     tuned = sorted(dict.fromkeys(key for keys in by_search for key in keys), key=clients_first)
     allowed = within_bound(points, p99_ms_max).sort_values(THROUGHPUT)

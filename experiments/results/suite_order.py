@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import msgspec
 import pandas as pd
 
-from experiments.results.estimates.points import CHOSEN
+from experiments.results.estimates.points import CHOSEN, FOLDER
 from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import RunConfig
 
@@ -56,6 +56,17 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
         table.attrs[_ORDER] = tuple(order)
     # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
     table.attrs[_NAMED] = listed.subject, listed.measure, listed.percentile, *listed.axes
+
+
+def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
+    """Mark one folder of a two-sweep table as the baseline, which sorts first."""
+    table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={folder}")
+    table.attrs[_NAMED] = asked.subject, asked.measure, asked.percentile, *asked.axes
+
+
+def baseline(table: pd.DataFrame) -> str:
+    """Return the baseline's value of `FOLDER`, or "" unless the table compares two sweeps."""
+    return next(iter(positions(table, FOLDER)), "")
 
 
 def _protocols(listed: _Listed) -> list[Any]:

@@ -15,9 +15,11 @@ from experiments.results.comparison.variation import (
     PROTOCOL,
     UMBRELLAS,
     Variation,
+    changed_between_folders,
     named_by_variants,
     swept_settings,
 )
+from experiments.results.estimates.points import FOLDER
 from experiments.results.storage.presentations import protocol_name
 
 _CASES_AS_LINES_MAX = 8
@@ -77,7 +79,19 @@ def find_dimensions(
             owner.companions.append(key)
         else:
             dimensions[key] = Dimension(key)
+    _name_changed_settings(list(dimensions.values()), table, variation)
     return dimensions
+
+
+def _name_changed_settings(
+    dimensions: Sequence[Dimension], table: pd.DataFrame, variation: Variation
+) -> None:
+    """Add the few settings that differ between folders to the dimension that names the folder."""
+    placed = {key: dimension for dimension in dimensions for key in dimension.keys}
+    changed = [key for key in changed_between_folders(table) if key not in placed]
+    names = [key for key in (FOLDER, "case") if key in placed and variation.follows(FOLDER, key)]
+    if names and len(changed) <= _SETTINGS_IN_LABEL_MAX:
+        placed[names[0]].companions += changed
 
 
 def _is_replaced_by_its_settings(

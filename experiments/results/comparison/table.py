@@ -20,7 +20,7 @@ from experiments.results.comparison.question import Question
 from experiments.results.comparison.variation import rows_of
 from experiments.results.estimates.gains import best_of
 from experiments.results.estimates.peaks import AT, BEST, as_asked
-from experiments.results.estimates.points import CHOSEN
+from experiments.results.estimates.points import CHOSEN, FOLDER
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEASURES, WAIT
 from experiments.results.rows import Point, cell, points_in
@@ -205,7 +205,7 @@ class ComparisonTable:
     def _differ_in_subject(self, row: Row, other: Row) -> bool:
         """Return whether two rows show the subject's effect, and not that of being simulated."""
         is_same_backend = row.highest["backend"] == other.highest["backend"]
-        return is_same_backend or self.question.subject == "backend"
+        return is_same_backend or self.question.subject in ("backend", FOLDER)
 
     def _sorted(self, places: Iterable[Values], keys: Sequence[str]) -> list[Values]:
         """Return tuples of the values of some settings in order."""

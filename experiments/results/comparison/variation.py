@@ -13,24 +13,30 @@ import pandas as pd
 
 from experiments.results.estimates import variants
 from experiments.results.estimates.peaks import as_asked
-from experiments.results.estimates.points import CHOSEN, POINT, varying_settings, without_plans
+from experiments.results.estimates.points import (
+    CHOSEN,
+    FOLDER,
+    POINT,
+    varying_settings,
+    without_plans,
+)
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.revisions import former_leaders
-from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
+from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS, RunConfig
 
 PROTOCOL = "protocol"
 
 SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
 """Settings that can distinguish the curves of one protocol. `clients` can, too."""
 
-KEYS = (PROTOCOL, "clients", *SETTINGS, "folder")
+KEYS = (PROTOCOL, "clients", *SETTINGS, FOLDER)
 """Columns that can distinguish two points: the whole configuration, and the folder."""
 
 LOADS = ("clients", "arrival_rate_rps")
 """The settings that define the load."""
 
-UMBRELLAS = (*NAMES, "folder")
+UMBRELLAS = (*NAMES, FOLDER)
 
 _SET_BY_PRESET = {
     preset: {key for settings in choices.values() for key in settings}
@@ -61,6 +67,29 @@ def swept_settings(
     return swept
 
 
+def changed_between_folders(table: pd.DataFrame) -> list[str]:
+    """Return the settings that are fixed within each folder, but differ between folders."""
+    if FOLDER not in table or table[FOLDER].nunique() < 2:
+        return []
+    variation = Variation(table, KEYS)
+    settings = [key for key in variation.keys if key not in (FOLDER, PROTOCOL, "case")]
+    return without_implied(table, [key for key in settings if variation.follows(key, FOLDER)])
+
+
+def without_implied(table: pd.DataFrame, keys: Sequence[str]) -> list[str]:
+    """Return the `keys` without the settings whose values a preset among them explains."""
+    defaults = RunConfig()
+
+    def is_implied(key: str, preset: str) -> bool:
+        return key in _SET_BY_PRESET[preset] and all(
+            value == IMPLIED[preset].get(name, {}).get(key, getattr(defaults, key))
+            for name, value in set(rows_of(table, [preset, key]))
+        )
+
+    presets = [key for key in keys if key in IMPLIED]
+    return [key for key in keys if not any(is_implied(key, preset) for preset in presets)]
+
+
 class Variation:
     """Tells which columns of a table differ between its rows, and which follow from others."""
 
@@ -89,12 +118,13 @@ class Variation:
         return self.count(*others, key) == self.count(*others)
 
     def stands_for(self, umbrella: str, key: str) -> bool:
-        """Return whether an umbrella determines another setting, for each protocol."""
+        """Return whether an umbrella determines another setting, per protocol and folder."""
         if key in (umbrella, PROTOCOL):
             return False
+        within = () if key == FOLDER else (FOLDER,)
         if umbrella in _SET_BY_PRESET:
-            return key in _SET_BY_PRESET[umbrella] and self.follows(key, umbrella)
-        return self.follows(key, umbrella, PROTOCOL)
+            return key in _SET_BY_PRESET[umbrella] and self.follows(key, umbrella, *within)
+        return self.follows(key, umbrella, PROTOCOL, *within)
 
 
 def usual_load(points: pd.DataFrame) -> str:

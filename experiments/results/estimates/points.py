@@ -30,6 +30,9 @@ POINT = (
 )
 """The settings that distinguish points; repeats have the same."""
 
+FOLDER = "folder"
+"""The column that names each row's result folder, in tables that may span several."""
+
 CHOSEN = -1
 """Stands in place of a number that the planner or a search has chosen. For a text, `AUTO` does."""
 
@@ -66,6 +69,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
         # The capacity follows from the configuration, so all repeats have the same.
         "capacity_rps": "first",
         "bottleneck": "first",
+        **({FOLDER: "first"} if FOLDER in valid else {}),
         **{key: "min" for key in of_weakest_hosts if key in valid},
         **{key: "median" for key in ("batch_bytes_mean", "ray_cores") if key in valid},
         "latency_ms_p50": "median",

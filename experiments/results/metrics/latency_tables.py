@@ -16,7 +16,7 @@ from actors.protocols.clients import latency_histogram
 from actors.protocols.clients.regions import parse
 from experiments.results.estimates import variants
 from experiments.results.estimates.noise import RANDOMNESS
-from experiments.results.estimates.points import POINT, medians, varying_settings
+from experiments.results.estimates.points import FOLDER, POINT, medians, varying_settings
 from experiments.results.metrics.measurement_window import (
     BINS_PER_S,
     in_window,
@@ -115,7 +115,7 @@ def latency_by_region(
     `medians` of `PERCENTILES` over repeats, and `run`, the row name of the first repeat. `runs` are
     valid runs.
     """
-    unnamed = [key for key in POINT if key in runs and key not in variants.SETTINGS]
+    unnamed = [key for key in (*POINT, FOLDER) if key in runs and key not in variants.SETTINGS]
     searched = ["clients", "tuned", "peak_role"] if "tuned" in runs and runs["tuned"].any() else []
     settings = ["protocol", "replicas", *varying_settings(runs, unnamed), *searched]
     settings = list(dict.fromkeys(settings))

@@ -27,7 +27,7 @@ from dashboards.paper.tables import intervals, to_latex
 from dashboards.style import theme
 from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.results.bottlenecks.limits import is_unsustainable
-from experiments.results.comparison.variation import KEYS, swept_settings
+from experiments.results.comparison.variation import KEYS, changed_between_folders, swept_settings
 from experiments.results.estimates.estimate import ratio_in_words
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import is_valid
@@ -178,7 +178,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
     return [
         *map(_setting_column, _setting_keys(runs)),
         *measures,
-        {"field": "limited_by", "headerName": "Limited by", "minWidth": 195},
+        {"field": "limited_by", "headerName": "Bottleneck", "minWidth": 195},
         {"field": "repeats", "filter": "agNumberColumnFilter"},
         {"field": "note", "tooltipField": "note", "minWidth": 200, "width": 330},
     ]
@@ -186,7 +186,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
 
 def _setting_keys(runs: pd.DataFrame) -> list[str]:
     """Return the settings that get a column."""
-    distinguishing = swept_settings(runs, KEYS)
+    distinguishing = [*swept_settings(runs, KEYS), *changed_between_folders(runs)]
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
 
