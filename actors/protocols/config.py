@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds, speeds_of_hosts
-from actors.protocols.traits import InWords, Trait, settings_with
+from actors.protocols.traits import InWords, Label, Trait, settings_with
 
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
@@ -49,139 +49,130 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     """The limits of a modelled host. A profile is a named set of them."""
 
     profile: Annotated[
-        str, Meta(description="host limits, by name or in a file; individual settings override it")
+        str,
+        Label("Host profile", "profile {value}"),
+        Meta(description="host limits, by name or in a file; individual settings override it"),
     ] = "none"
     egress_mbit_s: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="Uplink of a host (Mbit/s)",
-            description="uplink of a host, in Mbit/s; 0 = no limit",
-        ),
+        Label("Uplink", "{value} uplinks"),
+        Meta(ge=0, le=1e6, description="uplink bandwidth per host, in Mbit/s; 0 = no limit"),
     ] = 0.0
     ingress_mbit_s: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="Downlink of a host (Mbit/s)",
-            description="downlink of a host, in Mbit/s; 0 = no limit",
-        ),
+        Label("Downlink", "{value} downlinks"),
+        Meta(ge=0, le=1e6, description="downlink bandwidth per host, in Mbit/s; 0 = no limit"),
     ] = 0.0
     network_delay_ms: Annotated[
         Milliseconds,
+        Label("One-way delay", "{value} delay"),
         Meta(
             ge=0,
             le=10_000,
-            title="One-way delay (ms)",
-            description="one-way latency between hosts, and to clients",
+            description="one-way latency between hosts, and to clients; 0.1 by default within "
+            "simulated regions",
         ),
     ] = 0.0
     packet_header_bytes: Annotated[
         float,
-        Meta(ge=0, le=1000, description="headers of a packet; Ethernet, IP and TCP have 66"),
+        Label("Packet header size"),
+        Meta(ge=0, le=1000, description="header size per packet; 66 for Ethernet, IP and TCP"),
         Trait.OVERHEAD,
         InWords("{} bytes of headers per packet"),
     ] = 0.0
     overhead_bytes_per_message: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="a system's own bytes in a message between hosts"),
+        Label("Overhead per message"),
+        Meta(ge=0, le=1e6, description="extra bytes per message between hosts"),
         Trait.OVERHEAD,
         InWords("{} bytes per message between hosts"),
     ] = 0.0
     overhead_bytes_per_client_request: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="a system's own bytes in a request of a client"),
+        Label("Overhead per client request"),
+        Meta(ge=0, le=1e6, description="extra bytes per client request"),
         Trait.OVERHEAD,
         InWords("{} bytes per client request"),
     ] = 0.0
     overhead_bytes_per_reply: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="a system's own bytes in a reply to a client"),
+        Label("Overhead per reply"),
+        Meta(ge=0, le=1e6, description="extra bytes per reply"),
         Trait.OVERHEAD,
         InWords("{} bytes per reply"),
     ] = 0.0
     overhead_bytes_per_replicated_request: Annotated[
         float,
-        Meta(ge=0, le=1e6, description="a system's own bytes in a request between hosts"),
+        Label("Overhead per replicated request"),
+        Meta(ge=0, le=1e6, description="extra bytes per request sent to another host"),
         Trait.OVERHEAD,
         InWords("{} bytes per request sent to another host"),
     ] = 0.0
     ack_bytes_per_replicated_request: Annotated[
         float,
+        Label("Ack size per replicated request"),
         Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts"),
         Trait.OVERHEAD,
         InWords("{} bytes to acknowledge a request from another host"),
     ] = 0.0
     cpu_us_per_client_request: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="CPU per client request (µs)",
-            description="CPU time to receive a request and to reply",
-        ),
+        Label("CPU per client request"),
+        Meta(ge=0, le=1e6, description="CPU time to receive a request and to reply"),
         Trait.CPU_COST,
         InWords("{} µs to receive a request and reply"),
     ] = 0.0
     cpu_us_per_executed_request: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="CPU per executed request (µs)",
-            description="CPU time to execute a request",
-        ),
+        Label("Execution time", "{value} of execution"),
+        Meta(ge=0, le=1e6, description="CPU time to execute a request"),
         Trait.CPU_COST,
         InWords("{} µs to execute a request"),
     ] = 0.0
     cpu_us_per_replicated_request: Annotated[
         float,
+        Label("CPU per replicated request"),
         Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts"),
         Trait.CPU_COST | Trait.OVERHEAD,
         InWords("{} µs per request sent to or received from another host"),
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="CPU per message (µs)",
-            description="CPU time to send or receive a message between hosts",
-        ),
+        Label("CPU per message"),
+        Meta(ge=0, le=1e6, description="CPU time to send or receive a message between hosts"),
         Trait.CPU_COST,
         InWords("{} µs to send or receive a message between hosts"),
     ] = 0.0
     cpu_ns_per_byte: Annotated[
         float,
-        Meta(
-            ge=0,
-            le=1e6,
-            title="CPU per byte (ns)",
-            description="CPU time per byte sent or received",
-        ),
+        Label("CPU per byte"),
+        Meta(ge=0, le=1e6, description="CPU time per byte sent or received"),
         Trait.CPU_COST,
         InWords("{} ns per byte sent or received"),
     ] = 0.0
     modelled_cores: Annotated[
         int,
-        Meta(
-            ge=1, le=1024, title="Cores of a host (count)", description="cores of a modelled host"
-        ),
+        Label("Cores per host", "{value} core{s}"),
+        Meta(ge=1, le=1024, description="cores per modelled host"),
     ] = 1
     disk: Annotated[
-        str, Meta(description="named set of disk limits; individual settings override it")
+        str,
+        Label("Disk"),
+        Meta(description="named set of disk limits; individual settings override it"),
     ] = "none"
     disk_sync_ms: Annotated[
         Milliseconds,
+        Label("Sync time", "{value} syncs"),
         Meta(ge=0, le=10_000, description="latency of an fsync, excluding the time to write"),
     ] = 0.0
     disk_mb_s: Annotated[
-        float, Meta(ge=0, le=1e6, description="disk write bandwidth, in MB/s; 0 = no limit")
+        float,
+        Label("Disk bandwidth", "{value} disks"),
+        Meta(ge=0, le=1e6, description="disk write bandwidth, in MB/s; 0 = no limit"),
     ] = 0.0
     dilation: Annotated[
         float,
+        Label("Time dilation"),
         Meta(
             ge=1,
             le=DILATION_MAX,
@@ -190,6 +181,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ] = 1.0
     cores_per_host: Annotated[
         int,
+        Label("Pinned cores per host"),
         Meta(ge=0, le=1024, description="real cores that each host is pinned to; 0 = all"),
     ] = 0
 
@@ -252,35 +244,39 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The settings of one replicated system."""
 
     protocol: Annotated[
-        str, Meta(title="Protocol", description="a shipped protocol, your own, or a real system")
+        str,
+        Label("Protocol", "{value}"),
+        Meta(description="a built-in protocol, your own, or an external system"),
     ] = "jpaxos"
     protocol_options: Annotated[
         str,
+        Label("Protocol options", "{value}"),
         Meta(description="protocol-specific options, such as relay_groups=3"),
         Trait.TUNED | Trait.SHOWN | Trait.TUNING,
     ] = ""
     replicas: Annotated[
         int,
+        Label("Hosts", "{value} host{s}"),
         Meta(
             ge=1,
             le=201,
-            title="Hosts (count)",
-            description="number of replicas n; odd, except for a real system; tolerates "
+            description="number of replicas n; odd, except for external systems; tolerates "
             "(n - 1) / 2 crashes, compartmentalized fewer",
         ),
         Trait.CAPACITY,
     ] = 3
     slow_hosts: Annotated[
         str,
+        Label("Slow hosts", "{value}"),
         Meta(
-            title="Slow hosts",
-            description="hosts whose cpu, link or disk has only a share of its speed, such as "
+            description="hosts whose cpu, link or disk runs below full speed, such as "
             "follower link 25%; empty = none",
         ),
         Trait.CAPACITY,
     ] = ""
     lagging_replicas: Annotated[
         LaggingReplicas,
+        Label("Lagging replicas"),
         Meta(
             description="a leader goes on without a follower that cannot keep up (leave_behind), "
             "or stays within half of execution_backlog_max batches of it (wait)"
@@ -288,6 +284,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = "leave_behind"
     groups: Annotated[
         int,
+        Label("Groups"),
         Meta(
             ge=0,
             le=GROUPS_MAX,
@@ -298,11 +295,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 1
     group_replicas: Annotated[
         int,
+        Label("Replicas per group"),
         Meta(ge=0, le=201, description="replicas of each group; odd, from 3; 0 = all hosts"),
         Trait.CAPACITY,
     ] = 0
     group_leaders: Annotated[
         GroupLeaders,
+        Label("Group leaders"),
         Meta(
             description="after a fault, the leadership of a group returns to its first host "
             "(balanced), or stays with the host that was elected (sticky)"
@@ -310,19 +309,25 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = "balanced"
     clients: Annotated[
         int,
-        Meta(ge=1, le=CLIENTS_MAX, title="Clients (count)", description="total number of clients"),
+        Label("Clients", "{value} client{s}"),
+        Meta(ge=1, le=CLIENTS_MAX, description="total number of clients"),
         Trait.TUNED | Trait.THROTTLE | Trait.OPEN_LOOP,
     ] = 1000
     service: Annotated[
-        str, Meta(description="the replicated state machine: null, kv, or your own"), Trait.RANDOM
+        str,
+        Label("Service"),
+        Meta(description="the replicated state machine: null, kv, or your own"),
+        Trait.RANDOM,
     ] = "null"
     accept_to: Annotated[
         AcceptTo,
+        Label("Vote recipients", "votes to {value}"),
         Meta(description="who receives Accept (phase 2b): all replicas, or the leader"),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN,
     ] = "all"
     reads_from: Annotated[
         ReadsFrom,
+        Label("Reads"),
         Meta(
             description="how reads are served: through the log like writes (log), by the leader "
             "under a lease (leader), or by any replica with a quorum read (any_replica)"
@@ -330,26 +335,23 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = "log"
     window: Annotated[
         int,
-        Meta(
-            ge=1,
-            le=WINDOW_MAX,
-            title="Window (open instances)",
-            description="pipeline depth: undecided instances in flight",
-        ),
+        Label("Ordering window"),
+        Meta(ge=1, le=WINDOW_MAX, description="pipeline depth: undecided instances in flight"),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
     ] = 2
     batch_bytes_max: Annotated[
         int,
+        Label("Batch size", "{value} batches"),
         Meta(
             ge=1,
             le=8 << 20,
-            title="Batch size (bytes)",
             description="maximum size of a proposed batch; a larger request is proposed alone",
         ),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
     ] = 65_507
     batch_delay_ms: Annotated[
         Milliseconds,
+        Label("Batch delay"),
         Meta(
             ge=0,
             le=10_000,
@@ -359,11 +361,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 0.0
     dissemination_batch_bytes_max: Annotated[
         int,
+        Label("Dissemination batch size"),
         Meta(ge=1, le=8 << 20, description="maximum size of a disseminated batch (S-Paxos)"),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
     ] = 65_507
     dissemination_batch_delay_ms: Annotated[
         Milliseconds,
+        Label("Dissemination batch delay"),
         Meta(
             ge=0, le=10_000, description="maximum wait for a disseminated batch to fill (S-Paxos)"
         ),
@@ -371,18 +375,23 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 0.0
     dissemination_window: Annotated[
         int,
+        Label("Dissemination window"),
         Meta(ge=1, le=1024, description="unstable batches in flight per coordinator (S-Paxos)"),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
     ] = 2
     ack_delay_ms: Annotated[
         Milliseconds,
+        Label("Ack delay"),
         Meta(ge=0, le=10_000, description="maximum wait to piggyback a BatchAck (S-Paxos)"),
     ] = 0.0
     heartbeat_interval_ms: Annotated[
-        Milliseconds, Meta(ge=1, le=60_000, description="interval between heartbeats (Alive)")
+        Milliseconds,
+        Label("Heartbeat interval"),
+        Meta(ge=1, le=60_000, description="interval between heartbeats (Alive)"),
     ] = 100.0
     suspect_timeout_ms: Annotated[
         Milliseconds,
+        Label("Election timeout"),
         Meta(
             ge=10,
             le=600_000,
@@ -392,21 +401,25 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 1000.0
     retransmit_timeout_ms: Annotated[
         Milliseconds,
+        Label("Retransmission timeout"),
         Meta(ge=1, le=60_000, description="minimum retransmission timeout"),
         Trait.TUNED,
     ] = 200.0
     catch_up_delay_ms: Annotated[
         Milliseconds,
+        Label("Catch-up delay"),
         Meta(ge=1, le=60_000, description="wait before missed decisions are requested"),
         Trait.TUNED,
     ] = 100.0
     fetch_delay_ms: Annotated[
         Milliseconds,
+        Label("Fetch delay"),
         Meta(ge=1, le=60_000, description="wait before a missing payload is requested (S-Paxos)"),
         Trait.TUNED,
     ] = 100.0
     pending_requests_max: Annotated[
         int,
+        Label("Pending request limit"),
         Meta(
             ge=1,
             le=1 << 22,
@@ -416,15 +429,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 65_536
     requests_per_frame_max: Annotated[
         int,
-        Meta(
-            ge=0,
-            le=1 << 20,
-            description="requests that may share a frame of clients; 0 = all that are ready",
-        ),
+        Label("Requests per frame"),
+        Meta(ge=0, le=1 << 20, description="requests per client frame; 0 = all that are ready"),
         Trait.CAPACITY,
     ] = 0
     client_groups: Annotated[
         int,
+        Label("Client pools"),
         Meta(
             ge=1,
             le=CLIENTS_MAX,
@@ -434,6 +445,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 32
     execution_backlog_max: Annotated[
         int,
+        Label("Execution backlog limit"),
         Meta(
             ge=1,
             le=1 << 20,
@@ -442,11 +454,13 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 128
     frame_bytes_max: Annotated[
         int,
+        Label("Frame size limit"),
         Meta(ge=4 << 20, le=256 << 20, description="maximum size of a frame from a peer"),
         Trait.TUNED | Trait.TUNING,
     ] = 16 << 20
     queue_bytes_max: Annotated[
         int,
+        Label("Send queue size"),
         Meta(
             ge=1 << 16,
             le=1 << 30,
@@ -456,6 +470,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 64 << 20
     transport: Annotated[
         Transport,
+        Label("Transport"),
         Meta(
             description="how messages travel: Unix sockets within a machine and TCP between "
             "machines (sockets), TCP only (tcp), or Ray actor calls (ray)"
@@ -464,6 +479,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     regions: Annotated[
         str,
+        Label("Regions"),
         Meta(
             description="round-trip times between regions: aws-2020, aws-2021, or a table of your "
             "own; empty = a single region"
@@ -471,24 +487,28 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = ""
     jitter_ms: Annotated[
         Milliseconds,
+        Label("Jitter", "{value} jitter"),
         Meta(ge=0, le=10_000, description="mean jitter of a message, exponentially distributed"),
         Trait.RANDOM,
     ] = 0.0
     loss_fraction: Annotated[
         float,
+        Label("Loss", "{value} loss"),
         Meta(ge=0, le=0.9, description="fraction of messages lost and retransmitted, as by TCP"),
         Trait.RANDOM,
     ] = 0.0
     crash_model: Annotated[
         CrashModel,
+        Label("Crash model"),
         Meta(
             description="what survives a crash: nothing (crash_stop), the incarnation number "
-            "(epoch), or all promises and votes (full)"
+            "(epoch), or all promises and votes (full, the default with a modelled disk)"
         ),
         Trait.CAPACITY,
     ] = "crash_stop"
     retained_log_bytes_max: Annotated[
         int,
+        Label("Retained log size"),
         Meta(
             ge=1,
             le=1 << 34,
@@ -500,6 +520,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 64 << 20
     journal_bytes_max: Annotated[
         int,
+        Label("Journal size limit"),
         Meta(
             ge=1,
             le=1 << 36,
@@ -574,38 +595,42 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
     workload: Annotated[
         str,
-        Meta(
-            title="Workload",
-            description="named set of workload settings, or a file of YCSB; settings override it",
-        ),
+        Label("Workload", "{value}"),
+        Meta(description="named set of workload settings, or a YCSB file; settings override it"),
     ] = "none"
     client_actors: Annotated[
         int,
-        Meta(ge=1, le=CLIENT_ACTORS_MAX, description="number of client actors"),
+        Label("Client actors", "{value} client actor{s}"),
+        Meta(
+            ge=1,
+            le=CLIENT_ACTORS_MAX,
+            description="number of client actors; one per region by default",
+        ),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE,
     ] = 1
     request_bytes: Annotated[
         int,
+        Label("{Item} size", "{value} {item}s"),
         Meta(
             ge=0,
             le=REQUEST_BYTES_MAX,
-            title="Request size (bytes)",
             description="payload size of a request; with the kv service, size of a value",
         ),
         Trait.CAPACITY,
     ] = 20
     arrival_rate_rps: Annotated[
         float,
+        Label("Offered load", "{value} offered"),
         Meta(
             ge=0,
             le=1e8,
-            title="Offered load (requests/s)",
             description="total rate of open-loop Poisson arrivals; 0 = closed-loop clients",
         ),
         Trait.RANDOM | Trait.THROTTLE,
     ] = 0.0
     arrival_tick_ms: Annotated[
         Milliseconds,
+        Label("Arrival tick"),
         Meta(
             ge=0.001,
             le=1000,
@@ -615,6 +640,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = 0.05
     client_timeout_ms: Annotated[
         Milliseconds,
+        Label("Client timeout"),
         Meta(
             ge=10,
             le=600_000,
@@ -624,6 +650,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = 2000.0
     hosts_down: Annotated[
         str,
+        Label("Hosts down"),
         Meta(
             description="hosts that have crashed well before the load begins, such as 3 4; empty = "
             "none (simulator only)"
@@ -631,21 +658,25 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = ""
     kv_keys: Annotated[
         int,
+        Label("Keys", "{value} key{s}"),
         Meta(ge=1, le=1 << 32, description="distinct keys (kv service)"),
         Trait.OPEN_LOOP,
     ] = 10_000
     kv_get_fraction: Annotated[
         float,
+        Label("Read fraction", "{value} reads"),
         Meta(ge=0, le=1, description="fraction of requests that are reads (kv service)"),
         Trait.CAPACITY,
     ] = 0.5
     kv_reads: Annotated[
         Reads,
+        Label("Read operation", "{value} reads"),
         Meta(description="read operation: get, or scan of up to 100 keys (kv service)"),
         Trait.CAPACITY,
     ] = "get"
     kv_writes: Annotated[
         Writes,
+        Label("Write operation", "{value} writes"),
         Meta(
             description="80% puts, 10% compare-and-sets and 10% deletes on an empty store (mixed), "
             "or one operation on a preloaded store: exchange returns the former value, insert puts "
@@ -655,6 +686,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = "mixed"
     kv_zipf_skew: Annotated[
         float,
+        Label("Zipf skew", "Zipf skew {value}"),
         Meta(
             ge=0,
             le=10,
@@ -663,6 +695,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = 0.0
     kv_popular_keys: Annotated[
         PopularKeys,
+        Label("Popular keys"),
         Meta(
             description="hot keys under a skew: adjacent, scattered as in YCSB, or the latest "
             "inserts (kv service)"
@@ -670,17 +703,23 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = "adjacent"
     kv_conflict_fraction: Annotated[
         float,
+        Label("Hot-key fraction", "{value} for one key"),
         Meta(ge=0, le=1, description="fraction of requests that access one hot key (kv service)"),
     ] = 0.0
     kv_value_sizes: Annotated[
         ValueSizes,
+        Label("Value sizes"),
         Meta(description="distribution of value sizes, whose mean is request_bytes (kv service)"),
     ] = "fixed"
     kv_trace: Annotated[
-        str, Meta(description="CSV trace to replay; empty = random requests (kv service)")
+        str,
+        Label("Trace"),
+        Meta(description="CSV trace to replay; empty = random requests (kv service)"),
     ] = ""
     seed: Annotated[
-        int, Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness; repeat i adds i")
+        int,
+        Label("Seed"),
+        Meta(ge=0, le=(1 << 63) - 1, description="seed of all randomness; repeat i adds i"),
     ] = 1
 
     @property

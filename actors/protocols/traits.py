@@ -35,6 +35,15 @@ class Trait(Flag):
     """The planner chooses it for a run at a given rate, whatever the peak's run has."""
 
 
+class Label(NamedTuple):
+    """The display name of a setting, for tables, figures and the form."""
+
+    heading: str
+    """Without a unit. `{Item}` is "Request" or "Record", depending on the service."""
+    phrase: str = "{noun} {value}"
+    """Names a value where there is no heading. `{s}` is the plural ending, `{item}` as above."""
+
+
 class InWords(NamedTuple):
     """How the methods paragraph states a setting. `{}` stands for its value."""
 
@@ -45,8 +54,7 @@ class Declared(NamedTuple):
     """What the field of a setting declares."""
 
     traits: Trait
-    title: str
-    """The title of an axis or a column, which ends with the unit. By default, its name."""
+    label: Label
     description: str
     words: str
     """The template of `InWords`, or empty."""
@@ -60,7 +68,7 @@ def declared(settings: type) -> dict[str, Declared]:
         marks = {type(mark): mark for mark in annotation.__metadata__}
         words = marks.get(InWords, InWords("")).template
         meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
-        declarations[key] = Declared(traits, meta.title or key, meta.description, words)
+        declarations[key] = Declared(traits, marks[Label], meta.description, words)
     return declarations
 
 

@@ -96,7 +96,7 @@ def _setting_column(
     if all(is_quantity(key, value) for value in values):
         unit = setting_words.unit(key)
         return f"{heading} ({unit})" if unit else heading, values
-    texts = setting_words.value_texts(key, set(values))
+    texts = setting_words.value_texts(key, set(values), table.points)
     return heading, [texts[value] for value in values]
 
 

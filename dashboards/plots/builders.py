@@ -10,7 +10,6 @@ from numpy.typing import NDArray
 from dashboards.style import theme
 from experiments.overview import setting_words
 from experiments.results.measures import MEASURES, THROUGHPUT
-from experiments.suite.run_config import DECLARED
 
 CAPACITY_LABEL = "computed limit"
 """The legend's name for the *capacity*: the highest throughput that the hosts' limits allow."""
@@ -40,9 +39,7 @@ class Axis:
     def of(cls, column: str, title: str = "", *, is_log: bool = False) -> Self:
         """Return the axis of a measure or a setting, by default with the title that it declares."""
         if not title:
-            title = MEASURES[column].title if column in MEASURES else DECLARED[column].title
-        if title == column:  # The setting declares none.
-            title = setting_words.heading(column)
+            title = MEASURES[column].title if column in MEASURES else setting_words.title(column)
         ticks = theme.SI_TICKS if column in _WITH_SI_PREFIXES else theme.PLAIN_TICKS
         return cls(column, title, ticks, is_log or column in _LOGARITHMIC)
 

@@ -17,7 +17,8 @@ import numpy as np
 import pandas as pd
 
 from dashboards.plots.guides import halo
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
+from dashboards.style.markup import figure_text, shorten
 from experiments.overview import setting_words
 from experiments.results.comparison.variation import (
     SETTINGS,
@@ -112,9 +113,11 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
 
 
 def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[str]) -> str:
-    """Return settings with their values as HTML, such as "3 hosts, window = 10"."""
+    """Return settings with their values as HTML, such as "3 hosts, ordering window 10"."""
     pairs = zip(keys, values, strict=True)
-    labels = [setting_labels.label(key, value, services) for key, value in pairs]
+    labels = [
+        figure_text(shorten(setting_words.phrase(key, value, services))) for key, value in pairs
+    ]
     return ", ".join(label for label in labels if label)
 
 

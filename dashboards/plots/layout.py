@@ -296,7 +296,7 @@ class _Sweep:
 
     def _phrases(self, key: str) -> Mapping[Any, str]:
         if key not in self._phrases_by_key:
-            phrases = setting_words.phrases(key, set(self.column(key)), self._services)
+            phrases = setting_words.phrases(key, set(self.column(key)), self._services, self._asked)
             short = shorten_apart(phrases.values(), _LABEL_LENGTH_MAX)
             self._phrases_by_key[key] = dict(zip(phrases, short, strict=True))
         return self._phrases_by_key[key]

@@ -8,8 +8,9 @@ import numpy as np
 from dashboards.plots.curves import Curve
 from dashboards.plots.grid import Json
 from dashboards.plots.layout import Layout
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
 from dashboards.style.markup import figure_text
+from experiments.overview import setting_words
 from experiments.suite.run_config import format_value
 
 _CHARACTER_WIDTH, _LINE_HEIGHT = 0.016, 0.06
@@ -33,7 +34,7 @@ def labels_note(layout: Layout) -> str:
         return layout.x_labels[0]
     if not layout.is_x_numeric:
         return ""
-    name = setting_labels.noun(layout.x)
+    name = " in ".join(filter(None, [setting_words.noun(layout.x), setting_words.unit(layout.x)]))
     swept = sorted(set(layout.points[layout.x]))
     if layout.tuning or len(swept) > 12:
         return f"Numbers at markers: {name}."

@@ -76,7 +76,7 @@ def _scale(layout: Layout) -> Json:
     axis = replace(usual, is_log=is_log).fitted(values, is_setting=True)
     title = setting_words.heading(layout.x, layout.points["service"])
     ticks = axis.get("tickvals") or values[values > 0 if is_log else slice(None)].tolist()
-    texts = list(setting_words.value_texts(layout.x, ticks).values())
+    texts = list(setting_words.value_texts(layout.x, ticks, layout.points).values())
     unit, *other_units = {text.partition(" ")[2] for text in texts}
     if unit and not other_units:
         title = f"{title} ({unit})"

@@ -19,7 +19,7 @@ from dashboards.plots.guides import guide, halo, legend_entry
 from dashboards.plots.hover import hover_text
 from dashboards.plots.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.plots.traces import CELLS_AXIS, heat_map, measured_line
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
 from dashboards.style.markup import plain_text
 from experiments.overview import setting_words
 from experiments.overview.setting_words import READS
@@ -129,7 +129,7 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
     """Yield in what the markers differ and, if there is one panel, the best settings."""
     if not tuned:
         return
-    yield f"Markers differ in: {', '.join(map(setting_labels.noun, tuned))}."
+    yield f"Markers differ in: {', '.join(map(setting_words.noun, tuned))}."
     for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
         for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
             phrases = (setting_words.phrase(key, cell(best, key)) for key in tuned)

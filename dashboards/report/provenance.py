@@ -10,7 +10,8 @@ from typing import NamedTuple
 import pandas as pd
 
 from dashboards.style import theme
-from dashboards.style.setting_labels import point_name, repeat_name, title
+from dashboards.style.setting_labels import point_name, repeat_name
+from experiments.overview.setting_words import title
 from experiments.overview.tags import places
 from experiments.reproduction.figures import Figure
 from experiments.results.estimates.points import is_valid

@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.style import setting_labels, theme
+from dashboards.style import theme
+from experiments.overview import setting_words
 from experiments.results.bottlenecks.host_resources import are_real
 from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.results.comparison.variation import SETTINGS, swept_settings
@@ -141,7 +142,7 @@ def _format_cell(key: str, value: Any) -> str:
     if key == "protocol":
         return protocol_name(str(value))
     if key == "tuned":
-        return setting_labels.label(key, value)
+        return setting_words.phrase(key, value)
     if key == "memory_bytes":
         return f"{theme.format_si(value)}B"
     return format_value(value) if value != "" else theme.MISSING_VALUE

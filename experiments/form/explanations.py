@@ -70,7 +70,7 @@ def _kept_by_search(result: Review) -> str:
     kept = [FIELDS[key].label for key in settings_with(Trait.TUNED) if key in result.values]
     if not kept:
         return ""
-    return f"The search keeps your values of {listed(kept)}. Empty a field to let it choose."
+    return f"The search keeps your values of {listed(kept)}. Clear a field to have it tuned."
 
 
 def _default(result: Review, key: str) -> str:
@@ -80,9 +80,19 @@ def _default(result: Review, key: str) -> str:
     points = [point for point in result.points if key not in cases.get(point.case, {})]
     is_searched = result.suite.peak and any(not point.faults for point in points)
     if is_searched and DECLARED[key].traits & Trait.TUNED:
-        return "The search for the peak may choose it."
-    defaults = dict.fromkeys(with_unit(key, getattr(point, key)) for point in points)
+        return "The peak search may tune it."
+    defaults = dict.fromkeys(_default_value(point, key) for point in points)
     return f"Default: {listed(defaults, 'or')}." if defaults else ""
+
+
+def _default_value(point: RunConfig, key: str) -> str:
+    """Return a default, or how it is chosen if the point holds only a placeholder."""
+    if key in point.planned.split():
+        return "chosen by pilot simulations"
+    value = with_unit(key, getattr(point, key))
+    if key not in ("warmup_s", "duration_s") or point.run_length == "fixed":
+        return value
+    return "until steady" if point.run_length == "until_steady" else f"at most {value}"
 
 
 def runs_in_words(suite: Suite) -> str:
@@ -125,11 +135,11 @@ def time_in_words(suite: Suite, destination: Destination, time_s: float) -> str:
     if not destination.finished_ids:
         return duration
     if size.is_open_ended(suite):
-        return f"{duration}, less its finished runs"
+        return f"{duration}, minus the finished runs"
     missing = len(size.missing_runs(suite, destination.finished_ids))
     if not missing:
         return "All of these runs are finished"
-    return f"{duration}, for the {counted(missing, 'run')} that the folder lacks"
+    return f"{duration}, for the {counted(missing, 'missing run')}"
 
 
 def notes(origin: Origin, result: Review) -> Iterator[str]:
@@ -140,12 +150,12 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
     for key, value in origin.kept.items():
         yield f"The sweep keeps {key} = {value} from {origin.name}."
     if origin.suite.description and not suite.description:
-        yield f"The description of {origin.name} is left out, because the settings differ."
+        yield f"The description of {origin.name} is dropped, because the settings have changed."
     is_continued = result.destination is not None and result.destination.finished_ids
     if is_continued and any(point.backend != "simulation" for point in result.points):
-        yield "Runs on Ray depend on the machine. Add them only where the finished ones ran."
+        yield "Runs on Ray depend on the machine. Add them only on the machine of the earlier runs."
     if suite.repeats > 1 and result.points and not any(map(is_random, result.points)):
         yield (
-            "These simulated runs draw no random arrivals, delays or keys, so their repeats may be "
-            "equal. For repeats that differ, add jitter_ms."
+            "These simulations have no random arrivals, delays or keys, so repeats may be "
+            "identical. Add jitter_ms to vary them."
         )

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from msgspec.inspect import FloatType, IntType, LiteralType
 
 from experiments.errors import InputError, brief
+from experiments.overview import setting_words
 from experiments.suite import AUTO, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
 from experiments.suite.run_config import DECLARED, KINDS, Value, format_value, setting_unit
@@ -35,44 +36,26 @@ class Field(NamedTuple):
     """The values to choose from. Empty if values are typed."""
 
 
-_LABELS = {
-    "protocol": "Protocols",
-    "replicas": "Hosts",
-    "profile": "Limits of each host",
-    "backend": "Backend",
-    "clients": "Clients",
-    "request_bytes": "Request size",
-    "arrival_rate_rps": "Offered load",
-    "warmup_s": "Warm-up",
-    "duration_s": "Measurement window",
-}
-"""The labels of the common settings. The others are labelled with their names."""
-
-_UNITS = {
-    "bytes": "bytes", "ns": "ns", "us": "µs", "ms": "ms", "s": "s",
-    "mbit": "Mbit/s", "mb": "MB/s", "rps": "requests/s",
-}  # fmt: skip
-"""How to write each unit that the name of a setting can have."""
-
-
 def _setting_field(key: str) -> Field:
     kind = KINDS[key]
     choices = kind.values if isinstance(kind, LiteralType) else shipped_names(key)
-    return Field(_LABELS.get(key, key), DECLARED[key].description, tuple(map(str, choices)))
+    return Field(setting_words.heading(key), DECLARED[key].description, tuple(map(str, choices)))
 
 
 SUITE_FIELDS: Mapping[str, Field] = {
-    "repeats": Field("Repeats", "runs of each point"),
+    "repeats": Field("Repeats", "runs per point"),
     PEAK: Field(
-        "Search the peak throughput",
-        "the search chooses the clients, windows and batches that the form leaves empty",
+        "Find the peak throughput",
+        "the search tunes the client count, windows and batch sizes that you leave empty",
     ),
     "precision": Field(
-        "precision", "repeat each point until its 95% intervals are this narrow, in percent"
+        "Precision", "repeat each point until its 95% intervals are this narrow, in percent"
     ),
-    "repeats_max": Field("repeats_max", "the most runs of a point, with a precision"),
+    "repeats_max": Field(
+        "Maximum repeats", "upper limit on runs per point when a precision is set"
+    ),
     "loads_below_peak": Field(
-        "loads_below_peak", "smaller numbers of clients that are measured beside each peak"
+        "Loads below the peak", "number of lower client counts to measure for each peak"
     ),
 }
 """The fields for keys of the suite as a whole. Each has one value."""
@@ -139,7 +122,7 @@ def with_unit(key: str, value: Value) -> str:
     """Return a value of a field as it was understood, such as "2,000 bytes"."""
     if key == "arrival_rate_rps" and not value:
         return "closed loop"
-    unit = "%" if key == "precision" else _UNITS.get(setting_unit(key), "")
+    unit = "%" if key == "precision" else setting_words.unit(key)
     return f"{format_value(value)} {unit}".strip()
 
 

@@ -17,13 +17,15 @@ import numpy as np
 import pandas as pd
 
 from experiments.results.bottlenecks.limits import DELAYS
+from experiments.results.comparison.variation import has_derived_default
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import CHOSEN, POINT, varying_settings
 from experiments.results.rows import runs_in
 from experiments.results.storage import store
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import defaults
-from experiments.suite.revisions import BALANCED_SINCE, PLANNED_SINCE, options_today
+from experiments.suite.derived import DERIVED
+from experiments.suite.revisions import BALANCED_SINCE, MEASURED_SINCE, PLANNED_SINCE, options_today
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
@@ -44,7 +46,7 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
         # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
         for names, runs in asked.groupby(list(NAMES)):
             possible = _possible_values(suite, *map(str, names))
-            matches = [runs[key].isin(possible.get(key, ())) for key in varying]
+            matches = [_has_any(runs, key, possible.get(key, ())) for key in varying]
             belongs[runs.index] = np.logical_and.reduce(matches)
     return belongs
 
@@ -55,6 +57,10 @@ def accepted_p99_ms(folder: Path | None) -> float:
         with suppress(ValueError, TypeError, KeyError):  # Other programs may have written it.
             return float(store.read_suite(folder)["p99_ms_max"])
     return math.inf
+
+
+def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
+    return runs[key].isin(values) | (has_derived_default(runs, key) & (AUTO in values))
 
 
 def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
@@ -70,6 +76,8 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
     if suite.revision >= PLANNED_SINCE:
         values |= {key: [CHOSEN] for key in WINDOWS}
+    if suite.revision >= MEASURED_SINCE:
+        values |= {key: [*values[key], AUTO] for key in DERIVED}
     if suite.revision < BALANCED_SINCE:
         values["group_leaders"].append("sticky")  # Older suites lack this setting, and ran so.
     # A value in the suite replaces the default. A case precedes an axis, and an axis the base.

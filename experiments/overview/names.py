@@ -32,7 +32,7 @@ class Names:
     def value(self, row: Row, key: str) -> str:
         """Return a setting of a row as it stands below its heading."""
         if key not in self._texts:
-            self._texts[key] = setting_words.value_texts(key, self._values(key))
+            self._texts[key] = setting_words.value_texts(key, self._values(key), self._table.points)
         return self._texts[key][row.settings[key]]
 
     def companions(self, row: Row, key: str) -> str:
@@ -47,7 +47,9 @@ class Names:
     def phrase(self, key: str, value: Any) -> str:
         """Return a value of a setting in words that need no heading."""
         if key not in self._phrases:
-            self._phrases[key] = setting_words.phrases(key, self._values(key), self._services)
+            self._phrases[key] = setting_words.phrases(
+                key, self._values(key), self._services, self._table.points
+            )
         return self._phrases[key][value]
 
     def briefly(self, row: Row, key: str) -> str:

@@ -1,19 +1,24 @@
 """Puts settings into words and units, such as "16 KiB batches". All texts are plain.
 
-A `heading` names a setting, `value_texts` stand below it, and `phrases` need no heading.
+A `heading` names a setting, `value_texts` stand below it, and `phrases` need no heading. The names
+come from the `Label` on each setting's field.
 """
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import Any
+
+import pandas as pd
 
 from actors.protocols.speeds import parse_slow_hosts
+from actors.protocols.traits import Label
+from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.overview.fault_names import fault_names
 from experiments.overview.places import place_name
 from experiments.results.estimates.points import CHOSEN
 from experiments.results.storage.presentations import protocol_name
 from experiments.suite import AUTO
-from experiments.suite.run_config import format_value, setting_unit
+from experiments.suite.run_config import DECLARED, format_value, setting_unit
 
 READS = {
     "log": "through the log",
@@ -24,48 +29,6 @@ READS = {
 
 _LAGGING_REPLICAS = {"leave_behind": "left behind", "wait": "waited for"}
 
-
-class _Words(NamedTuple):
-    heading: str
-    phrase: str = "{noun} {value}"
-    """`{s}` is the ending of a plural, and `{item}` is "request" or "record"."""
-
-
-_WORDS = {
-    "replicas": _Words("Hosts", "{value} host{s}"),
-    "clients": _Words("Clients", "{value} client{s}"),
-    "arrival_rate_rps": _Words("Offered load", "{value} offered"),
-    "request_bytes": _Words("{Item} size", "{value} {item}s"),
-    "batch_bytes_max": _Words("Batch size", "{value} batches"),
-    "dissemination_batch_bytes_max": _Words("Dissemination batch size"),
-    "network_delay_ms": _Words("One-way delay", "{value} delay"),
-    "jitter_ms": _Words("Jitter", "{value} jitter"),
-    "loss_fraction": _Words("Loss", "{value} loss"),
-    "egress_mbit_s": _Words("Uplink", "{value} uplinks"),
-    "ingress_mbit_s": _Words("Downlink", "{value} downlinks"),
-    "modelled_cores": _Words("Cores", "{value} core{s}"),
-    "cpu_us_per_executed_request": _Words("Execution", "{value} of execution"),
-    "disk_mb_s": _Words("Disk rate", "{value} disks"),
-    "disk_sync_ms": _Words("Sync time", "{value} syncs"),
-    "warmup_s": _Words("Warm-up"),
-    "client_actors": _Words("Client processes"),
-    "kv_keys": _Words("Keys", "{value} key{s}"),
-    "kv_get_fraction": _Words("Share of reads", "{value} reads"),
-    "kv_conflict_fraction": _Words("Hot key", "{value} for one key"),
-    "kv_zipf_skew": _Words("Zipf skew", "Zipf skew {value}"),
-    "kv_reads": _Words("Kind of reads", "{value} reads"),
-    "reads_from": _Words("Reads"),
-    "accept_to": _Words("Votes go to", "votes to {value}"),
-    "faults": _Words("Fault", "{value}"),
-    "slow_hosts": _Words("Slow hosts", "{value}"),
-    "backend": _Words("Where", "{value}"),
-    "protocol_options": _Words("Options", "{value}"),
-    "own_files": _Words("Code", "{value}"),
-    "tuned": _Words("Settings", "{value}"),
-    **{key: _Words(key.title(), "{value}") for key in ("case", "folder", "protocol", "region")},
-    **{key: _Words(key.title(), "{value}") for key in ("suite", "workload")},
-}
-"""The other settings get their words from their names."""
 
 _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("arrival_rate_rps", 0): "closed loop",
@@ -90,7 +53,6 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
 
 _UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
 _UNITS |= {"rps": "requests/s"}
-_SILENT_PARTS = {*_UNITS, "bytes", "max", "fraction", "kv"}
 _BYTE_UNITS = (("MB", 1000**2), ("kB", 1000), ("MiB", 1024**2), ("KiB", 1024))
 
 
@@ -101,7 +63,12 @@ def sized_item(services: Iterable[str]) -> str:
 
 def heading(key: str, services: Iterable[str] = ()) -> str:
     """Return the name of a setting for a table or an axis, without a unit."""
-    return _words(key).heading.format(Item=sized_item(services).title())
+    return _label(key).heading.format(Item=sized_item(services).title())
+
+
+def title(key: str) -> str:
+    """Return the heading of a setting with its unit, such as "Request size (bytes)"."""
+    return f"{heading(key)} ({unit(key)})" if unit(key) else heading(key)
 
 
 def noun(key: str, services: Iterable[str] = ()) -> str:
@@ -116,26 +83,39 @@ def unit(key: str) -> str:
     return name if name == "bytes" else _UNITS.get(name, "")
 
 
-def value_texts(key: str, values: Iterable[Any]) -> dict[Any, str]:
-    """Return each of some values of a setting with its unit. No two texts are equal."""
+def value_texts(
+    key: str, values: Iterable[Any], points: pd.DataFrame | None = None
+) -> dict[Any, str]:
+    """Return each of some values of a setting with its unit. No two texts are equal.
+
+    `points` give the context for a value whose meaning depends on other settings.
+    """
     if key == "faults":
         return fault_names(values)
-    return {value: _value_text(key, value) for value in values}
+    texts = {value: _value_text(key, value) for value in values}
+    if key == "disk" and "none" in texts and points is not None:
+        texts["none"] = _storage_without_preset(points) or texts["none"]
+    return texts
 
 
-def phrases(key: str, values: Iterable[Any], services: Iterable[str] = ()) -> dict[Any, str]:
+def phrases(
+    key: str,
+    values: Iterable[Any],
+    services: Iterable[str] = (),
+    points: pd.DataFrame | None = None,
+) -> dict[Any, str]:
     """Return each of some values of a setting in words that are clear without a heading."""
     services = set(services)
     words = {"noun": noun(key, services), "item": sized_item(services)}
     result = {}
-    for value, text in value_texts(key, values).items():
+    for value, text in value_texts(key, values, points).items():
         if (key, value) in _SPECIAL_VALUES:
             result[value] = text
         elif value in (CHOSEN, AUTO) and key != "case":
             result[value] = f"{words['noun']} {text}"
         else:
             ending = "" if value == 1 else "s"
-            result[value] = _words(key).phrase.format(value=text, s=ending, **words)
+            result[value] = _label(key).phrase.format(value=text, s=ending, **words)
     return result
 
 
@@ -146,11 +126,24 @@ def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     return phrases(key, [value], services)[value]
 
 
-def _words(key: str) -> _Words:
-    if key in _WORDS:
-        return _WORDS[key]
-    name = " ".join(part for part in key.split("_") if part not in _SILENT_PARTS)
-    return _Words(name.capitalize().replace("Cpu", "CPU"))
+def _label(key: str) -> Label:
+    """Return the label of a setting, or of another column such as the folder or the region."""
+    if key in DECLARED:
+        return DECLARED[key].label
+    return Label(key.replace("_", " ").capitalize(), "{value}")
+
+
+def _storage_without_preset(points: pd.DataFrame) -> str:
+    """Describe where the points with `disk = "none"` keep their log, or "" if that varies."""
+    baseline = points[points["disk"] == "none"]
+    is_durable = baseline["crash_model"] == "full"
+    if not is_durable.any():
+        return "memory (no sync)"
+    if not is_durable.all() or baseline[["disk_sync_ms", "disk_mb_s"]].any(axis=None):
+        return ""
+    if (baseline["backend"] == "simulation").all():
+        return f"unmodelled (0\N{EN DASH}{1e3 * DISK_SYNC_MAX_S:g} ms sync)"
+    return "real disk" if (baseline["backend"] == "ray").all() else ""
 
 
 def _value_text(key: str, value: Any) -> str:

@@ -5,7 +5,8 @@ with 7, this name would be wrong, so the case gets one that lists its settings.
 
 A name is taken to *describe* the first settings of its case: as many as distinguish it from all
 other cases. Here that is `replicas`. Further settings, such as `clients`, only go with them, and
-overriding those keeps the name.
+overriding those keeps the name. A baseline such as "equal" is distinguished by a setting that it
+lacks, so its name describes the default of that setting.
 """
 
 from collections.abc import Mapping, Sequence
@@ -13,7 +14,7 @@ from typing import Any
 
 from experiments.errors import InputError
 from experiments.suite.overrides import as_list
-from experiments.suite.run_config import IMPLIED, check_setting, format_value, implied
+from experiments.suite.run_config import IMPLIED, RunConfig, check_setting, format_value, implied
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""
@@ -56,7 +57,7 @@ def _name_still_fits(name: str, cases: Cases, values: Mapping[str, Any]) -> bool
     if _changed_implied_keys(name, cases, values):
         return False
     overridden = [key for key in _described_keys(name, cases) if key in values]
-    return all(_has_value(key, cases[name][key], values[key]) for key in overridden)
+    return all(_has_value(key, _value_in(cases[name], key), values[key]) for key in overridden)
 
 
 def _name_from_settings(name: str, cases: Cases, values: Mapping[str, Any]) -> str:
@@ -69,7 +70,7 @@ def _name_from_settings(name: str, cases: Cases, values: Mapping[str, Any]) -> s
     distinguishing = _differing_keys(_without_overridden(cases[name], values), similar_cases)
     keys = dict.fromkeys([*described, *_changed_implied_keys(name, cases, values), *distinguishing])
     settings = {**cases[name], **values}
-    return ", ".join(f"{key} = {_format_values(settings[key])}" for key in keys)
+    return ", ".join(f"{key} = {_format_values(settings[key])}" for key in keys if key in settings)
 
 
 def _changed_implied_keys(name: str, cases: Cases, values: Mapping[str, Any]) -> list[str]:
@@ -81,7 +82,7 @@ def _changed_implied_keys(name: str, cases: Cases, values: Mapping[str, Any]) ->
     for described_key in _described_keys(name, cases):
         if described_key in values:
             continue
-        for key, value in _implied_by(described_key, cases[name][described_key]).items():
+        for key, value in _implied_by(described_key, _value_in(cases[name], described_key)).items():
             if key in values and not _has_value(key, value, values[key]):
                 changed_keys.append(key)
     return changed_keys
@@ -106,7 +107,13 @@ def _described_keys(name: str, cases: Cases) -> list[str]:
         lookalikes = [case for case in lookalikes if case.get(key) == value]
         if not lookalikes:
             break
-    return keys
+    for case in lookalikes:  # Each has all settings of this case, and may add some.
+        keys += [key for key in case if key not in cases[name]][:1]
+    return list(dict.fromkeys(keys))
+
+
+def _value_in(case: Mapping[str, Any], key: str) -> Any:
+    return case.get(key, getattr(RunConfig(), key, None))
 
 
 def _differing_keys(case: Mapping[str, Any], others: Sequence[Mapping[str, Any]]) -> list[str]:

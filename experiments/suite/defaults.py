@@ -7,6 +7,7 @@ from typing import Any
 import msgspec
 
 from experiments.suite.definition import Suite
+from experiments.suite.revisions import MEASURED_SINCE
 from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
 
 
@@ -17,10 +18,11 @@ def defaults(*names: str) -> Mapping[str, Any]:
     These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
     `names` has their values in that order, and the last ones may be left out. In the result, the
     presets themselves keep their global defaults, so that a chosen preset counts as a change.
+    Derived defaults are left out, because they depend on more than the presets.
     """
     chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
     try:
-        config = next(Suite(name="defaults", base=chosen).points())
+        config = next(Suite(name="defaults", base=chosen, revision=MEASURED_SINCE - 1).points())
     except (KeyError, ValueError):  # The name is from another version.
         config = RunConfig()
     global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}

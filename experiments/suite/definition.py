@@ -15,8 +15,11 @@ import msgspec
 import tomli_w
 from msgspec.structs import replace
 
+from actors.systems.registry import find_protocol
+from experiments.suite.derived import SOURCES, derived_defaults
 from experiments.suite.revisions import (
     BALANCED_SINCE,
+    MEASURED_SINCE,
     PLANNED_SINCE,
     REVISION,
     former_leaders,
@@ -61,6 +64,16 @@ def split_description(description: str) -> tuple[str, str]:
     """Return the first line of a suite's description, and its introduction as one paragraph."""
     summary, _, introduction = description.strip().partition("\n")
     return summary, " ".join(introduction.split())
+
+
+def _with_derived_defaults(config: RunConfig, stated: Collection[str]) -> RunConfig:
+    """Apply the derived defaults that the suite leaves open and that the protocol supports."""
+    defaults = derived_defaults({key: getattr(config, key) for key in SOURCES})
+    if "crash_model" in defaults:
+        protocol = find_protocol(config.protocol)
+        if defaults["crash_model"] not in protocol.crash_models or not protocol.is_replicated:
+            del defaults["crash_model"]
+    return replace(config, **{key: value for key, value in defaults.items() if key not in stated})
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -140,7 +153,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
         """Return the given settings of a point, with the defaults that apply in this suite."""
         # A name such as a `profile` implies other settings. Those that are given take precedence.
-        config = msgspec.convert(implied(settings) | settings | {"case": case}, RunConfig)
+        stated = implied(settings) | settings | {"case": case}
+        config = msgspec.convert(stated, RunConfig)
+        if self.revision >= MEASURED_SINCE:
+            config = _with_derived_defaults(config, stated)
 
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))

@@ -1,14 +1,17 @@
 """Reads ranges of numbers: `3..7`, `3..11:2` with a step, and `1..1024:x4` with a factor."""
 
+import logging
 import math
 import re
 from typing import Any
 
 from msgspec.inspect import FloatType, IntType
 
-from actors.plugins.spelling import parse_number, plain
+from actors.plugins.spelling import UNITS, counted, parse_number, plain
 from experiments.errors import InputError
 from experiments.suite.run_config import KINDS, setting_unit
+
+_log = logging.getLogger(__name__)
 
 VALUES_MAX = 10_000
 
@@ -27,6 +30,9 @@ def with_ranges_expanded(key: str, value: Any) -> Any:
         lists = [expand(key, item) if is_range(key, item) else [item] for item in items]
     except ValueError as error:
         raise InputError(f"{key} = {value!r}: {error}") from error
+    for item, values in zip(items, lists, strict=True):
+        if is_range(key, item) and (remark := _remark(key, item, len(values))):
+            _log.warning("%s = %s: %s", key, item, remark)
     return [item for values in lists for item in values]
 
 
@@ -59,10 +65,45 @@ def expand(key: str, text: str) -> list[float]:
             raise ValueError("a range with a factor must begin above 0, and the factor exceed 1")
         values = [first * step**index for index in _indices(math.log(last / first, step))]
     elif step > 0:
+        _refuse_ambiguous_step(match, unit, last - first)
         values = [first + step * index for index in _indices((last - first) / step)]
     else:
         raise ValueError("the step of a range must exceed 0")
     return [_as_typed(value) for value in values]
+
+
+def _step_in_unit_of_ends(match: re.Match[str], unit: str) -> str:
+    """Return a bare step with the unit of the range's end, or "" if that changes nothing."""
+    step = (match["step"] or "").strip()
+    if match["times"] or not step or _has_unit(step):
+        return ""
+    with_unit = step + re.split(r"\d", match["last"])[-1].strip()
+    return with_unit if parse_number(with_unit, unit) != parse_number(step, unit) else ""
+
+
+def _refuse_ambiguous_step(match: re.Match[str], unit: str, span: float) -> None:
+    """Refuse a bare step that gives one value or thousands, but suits the unit of the ends."""
+    if not (with_unit := _step_in_unit_of_ends(match, unit)):
+        return
+    as_read, as_meant = parse_number(match["step"], unit), parse_number(with_unit, unit)
+    if as_read < as_meant <= span or as_meant <= span < as_read:
+        raise ValueError(
+            f"the step needs a unit, as in {match['first']}..{match['last']}:{with_unit}"
+        )
+
+
+def _remark(key: str, text: str, value_count: int) -> str:
+    """Say how a valid range was read, if its author may have meant something else."""
+    match = _RANGE.fullmatch(plain(text).strip())
+    assert match is not None
+    unit = setting_unit(key)
+    if _step_in_unit_of_ends(match, unit):
+        unit_name = next((name for name, size in UNITS[unit].items() if size == 1), "")
+        step = f"{match['step']} {unit_name}".strip()
+        return f"the step is read as {step}, which gives {counted(value_count, 'value')}"
+    if value_count == 1 and match["first"].strip() != match["last"].strip():
+        return "the step exceeds the range, which leaves only its first value"
+    return ""
 
 
 def _has_unit(number: str) -> bool:

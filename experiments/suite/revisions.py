@@ -1,7 +1,7 @@
 """Keeps old results and suites readable after the meaning of a setting has changed.
 
 Every stored run and suite carries a *revision*. The functions here translate its settings into
-those that describe the same run today. Three meanings have changed so far.
+those that describe the same run today.
 
 Revision 1 changed the option `elections` of the Raft protocols. There are three election rules:
 
@@ -19,12 +19,18 @@ returns to its first host ("balanced", the default), or stays with the host that
 Revision 3 plans the windows that a suite does not set, which had been 2. And a simulation whose
 length is not set lasts until it is steady, instead of 7.3 seconds.
 
+Revision 4 derives defaults from other settings (`derived.py`): a modelled disk makes the log
+durable, and each region has clients. Windows and lengths that are not set are measured.
+
 The module also lists which settings each release had. Older results lack the later settings.
 """
 
+import re
+from typing import Any
+
 from actors.protocols.config import GroupLeaders
 
-REVISION = 3
+REVISION = 4
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
 BALANCED_SINCE = 2
@@ -32,6 +38,9 @@ BALANCED_SINCE = 2
 
 PLANNED_SINCE = 3
 """The first revision in which windows and lengths that are not set depend on the run."""
+
+MEASURED_SINCE = 4
+"""The first revision with derived defaults, and with windows chosen by pilot simulations."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
@@ -98,6 +107,18 @@ def unless_stated(suite_text: str) -> dict[str, int]:
     gets no default here, so the current revision applies.
     """
     return {"revision": 0} if SUITE_DIGEST in suite_text else {}
+
+
+def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
+    """Return a stored suite with the current revision, if that describes the same runs.
+
+    A disk or regions that the user adds later then get the current defaults.
+    """
+    # A profile can set a disk, too, so search the values as well as the keys.
+    settings = repr([suite.get(table) for table in ("base", "axes", "cases")])
+    if suite.get("revision") == PLANNED_SINCE and not re.search("disk|regions", settings):
+        return suite | {"revision": MEASURED_SINCE}
+    return suite
 
 
 def with_defaults_of(revision: int, protocol: str, options: str) -> str:

@@ -32,6 +32,7 @@ from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, Config, Worklo
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
 from actors.protocols.speeds import parse_slow_hosts
+from actors.protocols.traits import Label
 from actors.protocols.traits import Trait as Trait  # noqa: PLC0414 # Dashboards import no actors.
 from actors.runtime.metrics import BIN_S as BIN_S  # noqa: PLC0414 # As above.
 from actors.services.registry import SERVICES
@@ -82,21 +83,25 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
 
     warmup_s: Annotated[
         float,
+        Label("Warm-up"),
         Meta(ge=0, le=3600, description="time under load before the measurement window"),
         Trait.TUNED | Trait.THROTTLE | Trait.OPEN_LOOP,
     ] = 2.0
     duration_s: Annotated[
         float,
+        Label("Duration"),
         Meta(ge=BIN_S, le=86_400, description="length of the measurement window"),
         Trait.TUNED | Trait.THROTTLE | Trait.OPEN_LOOP,
     ] = 5.0
     cooldown_s: Annotated[
         float,
+        Label("Cool-down"),
         Meta(ge=0, le=3600, description="time under load after the measurement window"),
         Trait.TUNED | Trait.OPEN_LOOP,
     ] = 0.3
     run_length: Annotated[
         RunLength,
+        Label("Run length"),
         Meta(
             description="use warmup_s and duration_s in full (fixed), as upper bounds (as_needed, "
             "the default with a precision of at least 5%), or not at all (until_steady, the "
@@ -106,30 +111,34 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = "fixed"
     placement: Annotated[
         Literal["spread", "strict_spread"],
+        Label("Placement"),
         Meta(description="place hosts on distinct nodes: if possible, or strictly"),
     ] = "spread"
-    host_labels: Annotated[str, Meta(description="node labels for hosts; separate hosts by ;")] = (
-        "paxoscope!=client_actor"
-    )
-    client_labels: Annotated[str, Meta(description="node labels for client actors")] = (
-        "paxoscope!=host"
-    )
+    host_labels: Annotated[
+        str, Label("Host labels"), Meta(description="node labels for hosts; separate hosts by ;")
+    ] = "paxoscope!=client_actor"
+    client_labels: Annotated[
+        str, Label("Client labels"), Meta(description="node labels for client actors")
+    ] = "paxoscope!=host"
     pairing: Annotated[
         Literal["in_turn", "duet"],
+        Label("Pairing"),
         Meta(
             description="on Ray, run one at a time (in_turn), or the protocols of a point at the "
             "same time, with a node for each host (duet)"
         ),
     ] = "in_turn"
     case: Annotated[
-        str, Meta(title="Case", description="name of the case; set by [cases] only")
+        str, Label("Case", "{value}"), Meta(description="case name; set by [cases] only")
     ] = ""
     faults: Annotated[
         str,
+        Label("Fault", "{value}"),
         Meta(description="fault schedule, such as 2 kill host leader; empty = none"),
     ] = ""
     backend: Annotated[
         Literal["ray", "simulation", "null_actor"],
+        Label("Backend", "{value}"),
         Meta(
             description="Ray actors (ray), the deterministic simulator (simulation), or calls to "
             "an empty Ray actor, as a baseline (null_actor)"
@@ -137,16 +146,22 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = "ray"
     own_files: Annotated[
         str,
+        Label("Code", "{value}"),
         Meta(description="digests of your own protocol, service and trace; set by Paxoscope"),
     ] = ""
     tuned: Annotated[
-        str, Meta(description="settings that the peak search chose; set by Paxoscope")
+        str,
+        Label("Settings", "{value}"),
+        Meta(description="settings that the peak search chose; set by Paxoscope"),
     ] = ""
     planned: Annotated[
-        str, Meta(description="windows that were left to the planner; set by Paxoscope")
+        str,
+        Label("Automatic windows"),
+        Meta(description="windows that were chosen automatically; set by Paxoscope"),
     ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at"],
+        Label("Role in the peak search"),
         Meta(description="trial of a peak search, or load below or at the peak; set by Paxoscope"),
     ] = ""
 
@@ -485,7 +500,7 @@ def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield what the runs of a duet would have to share: cores, files, or the moment of the end."""
     obstacles = {
         "modelled hosts": config.is_limited,
-        "a real system": is_system(config.protocol),
+        "an external system": is_system(config.protocol),
         "faults": bool(config.faults),
         "slow_hosts": bool(config.slow_hosts),
         "cores_per_host": config.cores_per_host > 0,

@@ -67,7 +67,12 @@ def split_numbers(text: str, unit: str, *, are_whole: bool) -> Reading:
 
 
 def split_texts(text: str) -> list[str]:
-    """Return the values in a list of texts of the form."""
+    """Return the values in a text field of the form: `a | b`, or `[a, b]` as in `--set`."""
+    text = text.strip()
+    if text.startswith("[") and text.endswith("]"):
+        return [
+            name[1:-1] if re.fullmatch(QUOTED, name) else name for name in split_names(text) if name
+        ]
     return [item.strip() for item in text.split(TEXT_SEPARATOR) if item.strip()]
 
 

@@ -14,6 +14,16 @@
         }
     }
 
+    // Match the typed words in any order. Settings whose name matches come first.
+    (globalThis.dashMantineFunctions ??= {}).matchAllWords = ({ options, search }) => {
+        const words = search.toLowerCase().split(/\s+/);
+        const matches = (text) => words.every((word) => text.toLowerCase().includes(word));
+        const matchesName = (option) => matches(option.label.split(":")[0]);
+        return options
+            .filter((option) => matches(option.label))
+            .sort((one, other) => matchesName(other) - matchesName(one));
+    };
+
     const clientside = (globalThis.dash_clientside ??= {});
     clientside.sweepForm = {
         // Ask for a review after a pause. The inputs themselves report each change at once, so that

@@ -38,9 +38,9 @@ SEARCH = "form-search"
 _ABOUT_LISTS = (
     "A field takes one value or several, and the sweep runs every combination. An empty field "
     "keeps its default.",
-    'Separate numbers by a comma and a space, as in "64, 128". They may have units, as in "512 B, '
-    f'2 kB". Separate texts, such as fault schedules, by "{TEXT_SEPARATOR}".',
-    "Below each field, you see how its values were read.",
+    'Separate numbers with a comma and a space, as in "64, 128". Units are allowed, as in "512 B, '
+    f'2 kB". Separate text values, such as fault schedules, with "{TEXT_SEPARATOR}".',
+    "The line below each field shows how its values were read.",
 )
 
 _SHORT_DESCRIPTIONS = {
@@ -64,7 +64,7 @@ def sections(origin: Origin, entries: Mapping[str, Entry], marked: Collection[st
     parts = [_section(title, fields(keys)) for title, keys in COMMON.items()]
     further = [key for key in dict.fromkeys([*marked, *entries]) if key in FIELDS]
     further = [key for key in further if key not in COMMON_KEYS]
-    parts.append(_section("Further settings", _search(), fields(further, id=FURTHER)))
+    parts.append(_section("More settings", _search(), fields(further, id=FURTHER)))
     if origin.suite.cases:
         parts.append(_section("Cases", _cases(origin, entries[CASES])))
     parts.append(_section("Results", _name_and_description(entries)))
@@ -81,6 +81,8 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
     """Return the input for a key of `FIELDS`, with the place for its reading."""
     declared = FIELDS[key]
     description = _SHORT_DESCRIPTIONS.get(key, declared.description)
+    if key not in COMMON_KEYS:  # Error messages and the manual use this name.
+        description += f" ({key})"
     props: Any = {
         "id": {"entry": key},
         "label": declared.label,
@@ -121,7 +123,7 @@ def _text_input(**props: Any) -> Any:
 def _placeholder(key: str) -> str:
     if key in SUITE_FIELDS or is_number_field(key):
         return ""
-    return f"Separate several values by {TEXT_SEPARATOR}"
+    return f"Separate values with {TEXT_SEPARATOR}"
 
 
 def _choice_label(key: str, value: str) -> str:
@@ -141,13 +143,17 @@ def _section(title: str, *content: Any) -> Any:
 
 def _search() -> Any:
     keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing a field that is there already leads to it.
-    data = [{"value": key, "label": f"{key}: {FIELDS[key].description}"} for key in keys]
+    data = [
+        {"value": key, "label": f"{FIELDS[key].label} ({key}): {FIELDS[key].description}"}
+        for key in keys
+    ]
     return dmc.Select(
         id=SEARCH,
         data=data,
         searchable=True,
+        filter={"function": "matchAllWords"},
         placeholder="Add a setting: search for batch, disk, faults, regions…",
-        nothingFoundMessage="No setting has these words",
+        nothingFoundMessage="No matching setting",
         maxDropdownHeight=320,
         **{"aria-label": "Add a setting"},
     )
@@ -169,7 +175,7 @@ def _cases(origin: Origin, chosen: Entry) -> Any:
 
 
 def _name_and_description(entries: Mapping[str, Entry]) -> Any:
-    name = _text_input(id={"entry": NAME}, label="Name of the folder", value=entries.get(NAME, ""))
+    name = _text_input(id={"entry": NAME}, label="Folder name", value=entries.get(NAME, ""))
     description = _text_input(
         id={"entry": DESCRIPTION}, label="Description", value=entries.get(DESCRIPTION, "")
     )

@@ -10,6 +10,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 
 from experiments.results.estimates import variants
 from experiments.results.estimates.peaks import as_asked
@@ -22,6 +23,7 @@ from experiments.results.estimates.points import (
 )
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
 from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS, RunConfig
 
@@ -102,8 +104,12 @@ class Variation:
         self._codes = {key: pd.factorize(table[key])[0] for key in differing}
         if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
             del self._codes["suite"]
-        self.keys = [key for key in wanted if key in self._codes]
-        """The columns that differ."""
+        self.keys = [
+            key
+            for key in wanted
+            if key in self._codes and not has_derived_default(table, key).all()
+        ]
+        """The columns that differ, except those that only follow their derived default."""
 
     def count(self, *keys: str) -> int:
         """Return how many combinations of values these settings have."""
@@ -125,6 +131,15 @@ class Variation:
         if umbrella in _SET_BY_PRESET:
             return key in _SET_BY_PRESET[umbrella] and self.follows(key, umbrella, *within)
         return self.follows(key, umbrella, PROTOCOL, *within)
+
+
+def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
+    """Return for each row whether a setting has the default that its other settings imply."""
+    if key not in DERIVED or not all(source in table for source in SOURCES):
+        return np.zeros(len(table), bool)
+    fallback = getattr(RunConfig(), key)
+    rows = table[[key, *SOURCES]].to_dict("records")
+    return np.array([row[key] == derived_defaults(row).get(key, fallback) for row in rows], bool)
 
 
 def usual_load(points: pd.DataFrame) -> str:

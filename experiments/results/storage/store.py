@@ -63,6 +63,7 @@ from experiments.suite.revisions import (
     former_leaders,
     options_today,
     unless_stated,
+    upgraded,
 )
 from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
 
@@ -391,7 +392,7 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
             text = content
         elif stored_digest.decode().strip() != digest(text):
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
-        return unless_stated(prefix.decode()) | tomllib.loads(text.decode())
+        return upgraded(unless_stated(prefix.decode()) | tomllib.loads(text.decode()))
 
 
 # --- Checksums of the tables of a run -----------------------------------------------------------

@@ -1,6 +1,6 @@
 import pytest
 
-from dashboards.style.setting_labels import label, non_default_settings
+from dashboards.style.setting_labels import non_default_settings
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
 
@@ -24,23 +24,5 @@ def test_an_unknown_profile_is_listed_unchanged() -> None:
     }
 
 
-@pytest.mark.parametrize(
-    ("key", "value", "words"),
-    [
-        ("replicas", 3, "3 hosts"),
-        ("arrival_rate_rps", 0.0, "closed loop"),
-        ("arrival_rate_rps", 20_000.0, "20.0 k requests/s offered"),
-        ("request_bytes", 20, "request size = 20 bytes"),
-        ("duration_s", 3.0, "duration_s = 3"),
-        ("protocol", "spaxos", "S-Paxos"),
-        ("case", "", "none"),
-        ("service", "<b>", "service = &lt;b&gt;"),
-    ],
-)
-def test_a_setting_has_a_readable_label(key: str, value: object, words: str) -> None:
-    assert label(key, value) == words
-
-
-def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
-    assert "record" in label("request_bytes", 1000, ["kv"])
-    assert "record" not in label("request_bytes", 1000, ["kv", "null"])
+def test_overriding_a_derived_default_is_listed() -> None:
+    assert "crash_model" in non_default_settings(point(disk="ssd", crash_model="crash_stop"))

@@ -86,3 +86,11 @@ def test_every_setting_has_a_field_that_reads_its_default() -> None:
     for key in FIELDS.keys() & set(RunConfig.__struct_fields__):
         default = getattr(RunConfig(), key)
         assert read_entry(key, entry_of(key, [default])) == [default], key
+
+
+def test_a_field_accepts_the_list_that_its_error_message_suggests() -> None:
+    values = ["follower link 25%", "leader link 50%"]
+    with pytest.raises(ValueError, match="write") as error:
+        read_entry("slow_hosts", ", ".join(values))
+    assert read_entry("slow_hosts", str(error.value).rpartition("write ")[2]) == values
+    assert read_entry("slow_hosts", '["", "leader link 50%"]') == ["", values[1]]

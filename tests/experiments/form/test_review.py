@@ -161,3 +161,15 @@ def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
     assert "memory" in result.errors[WHOLE_SWEEP]
     for name in shipped_suites():
         size.check_memory(load_suite(name).points())
+
+
+@pytest.mark.parametrize("key", ["warmup_s", "duration_s", "window"])
+def test_a_default_that_the_run_chooses_shows_no_number(key: str, tmp_path: Path) -> None:
+    remark = explanations.reading(edited(EXAMPLE, tmp_path), key).remark
+    assert remark
+    assert not any(map(str.isdigit, remark))
+
+
+def test_a_fixed_length_run_shows_its_default_duration(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, warmup_s="1")
+    assert "5 s" in explanations.reading(result, "duration_s").remark

@@ -56,3 +56,34 @@ def test_a_case_takes_no_range() -> None:
 def test_the_times_of_a_fault_are_no_range() -> None:
     faults = "0.5..1.5 kill host leader"
     assert parse({"name": "a", "base": {"faults": faults}}).base == {"faults": faults}
+
+
+@pytest.mark.parametrize(
+    ("key", "text", "value_count"),
+    [
+        ("loss_fraction", "0%..5%:1", 6),
+        ("network_delay_ms", "100us..500us:100", 5),
+        ("request_bytes", "1kB..4kB:1", 4),
+    ],
+)
+def test_an_ambiguous_step_is_refused_with_the_range_that_was_meant(key, text, value_count) -> None:
+    with pytest.raises(InputError) as error:
+        parse({"name": "a"}, [f"{key}={text}"])
+    suggested = str(error.value).split()[-1]
+    assert len(parse({"name": "a"}, [f"{key}={suggested}"]).axes[key]) == value_count
+
+
+@pytest.mark.parametrize(
+    ("key", "text", "value_count", "remark_count"),
+    [
+        ("request_bytes", "1kB..4kB:500", 7, 1),
+        ("loss_fraction", "0%..5%:0.01", 6, 1),
+        ("clients", "1..5:10", 1, 1),
+        ("network_delay_ms", "1ms..3ms:1", 3, 0),
+    ],
+)
+def test_a_surprising_step_keeps_its_meaning_and_is_reported(
+    key, text, value_count, remark_count, caplog
+) -> None:
+    assert len(parse({"name": "a", "axes": {key: text}}).axes[key]) == value_count
+    assert len(caplog.records) == remark_count

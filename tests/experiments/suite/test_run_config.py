@@ -1,6 +1,5 @@
 """Values of settings: as people write them, and as Paxoscope shows them."""
 
-from html import unescape
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,7 @@ from actors.host_limits.profiles import DISKS, PROFILES
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.services.workloads import WORKLOADS
-from dashboards.style.setting_labels import format_html
+from experiments.overview.setting_words import value_texts
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, check_setting, format_value
 
@@ -58,9 +57,9 @@ def test_every_value_is_accepted_as_it_is_shown(
         shown = format_value(value)
         assert parse({"name": "x", "base": {key: shown}}).base[key] == pytest.approx(value)
         assert parse({"name": "x"}, [f"{key}={shown}"]).base[key] == pytest.approx(value)
-        in_figures = unescape(format_html(key, value))
-        if "\u2026" not in in_figures:  # A long one lacks its middle.
-            check_setting(key, in_figures)
+        if value and not isinstance(value, str):
+            in_figures = value_texts(key, [value])[value]
+            assert check_setting(key, in_figures) == pytest.approx(value)
 
 
 @pytest.mark.parametrize(

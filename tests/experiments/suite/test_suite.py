@@ -12,7 +12,7 @@ from actors.host_limits.profiles import PROFILES
 from actors.services.workloads import WORKLOADS
 from actors.systems.registry import SYSTEMS
 from experiments.errors import InputError
-from experiments.suite import Suite, expand, load_suite, shipped_suites
+from experiments.suite import Suite, expand, load_suite, parse, shipped_suites
 from experiments.suite.run_config import RunConfig
 
 SUITE = """
@@ -665,3 +665,18 @@ def test_finished_runs_of_a_fixed_length_count_with_a_precision() -> None:
     exact = replace(fixed, precision=5.0)
     assert {(run.run_id,) for run in expand(fixed)} < {run.earlier_ids for run in expand(exact)}
     assert not {run.run_id for run in expand(fixed)} & {run.run_id for run in expand(exact)}
+
+
+@pytest.mark.parametrize(
+    ("slow_hosts", "name"),
+    [
+        ("follower link 50%", "slow_hosts = follower link 50%"),
+        ("follower link 25%", "slow"),
+        ("none", "equal"),
+    ],
+)
+@pytest.mark.parametrize("case", ["equal", "slow"])
+def test_a_baseline_case_keeps_its_name_only_with_the_default(case, slow_hosts, name) -> None:
+    cases = {"equal": {}, "slow": {"slow_hosts": "follower link 25%"}}
+    suite = parse({"name": "a", "cases": cases}, {"case": case, "slow_hosts": slow_hosts})
+    assert list(suite.cases) == [name]

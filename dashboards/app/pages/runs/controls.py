@@ -29,6 +29,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import LATENCIES
 from dashboards.plots.grid import facts_of
+from experiments.overview import setting_words
 from experiments.suite.run_config import DECLARED
 
 _LABELS = {
@@ -112,13 +113,17 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     points, swept = swept_points(results, state.folders)
     if swept is None:
         return {key: {} for key in CHOICES}
-    settings = {key: _name(key) for key in swept.settings}
+    settings = {key: setting_words.heading(key) for key in swept.settings}
     measures = {key: metric.title for key, metric in METRICS.items()}
     numbers = {key: axis.title for key, axis in SETTINGS.items() if key in (*settings, state.y)}
 
     def places(chosen: str) -> dict[str, str]:
         """Return the settings for a place. A link may name one that does not vary."""
-        return _AUTOMATIC | settings | ({chosen: _name(chosen)} if chosen in DECLARED else {})
+        return (
+            _AUTOMATIC
+            | settings
+            | ({chosen: setting_words.heading(chosen)} if chosen in DECLARED else {})
+        )
 
     return {
         "figure": {key: CATALOGUE[key].plot.title for key in CATALOGUE if can_draw(key, points)},
@@ -137,7 +142,7 @@ def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict
     """Return the `ADAPTED` properties for the figure of this name, or for none if it is ""."""
     _, swept = swept_points(results, state.folders)
     keys = [*(swept.settings if swept else ()), state.x_axis]
-    x_options = _AUTOMATIC | {key: _name(key) for key in keys if key in DECLARED}
+    x_options = _AUTOMATIC | {key: setting_words.heading(key) for key in keys if key in DECLARED}
     if name == CUSTOM:
         x_options |= {key: metric.title for key, metric in METRICS.items()}
     choices = CATALOGUE[name].choices if name else ()
@@ -163,7 +168,12 @@ def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
         )
         drawn = filter_text(key, printed["value"])
         if len(names) > 1 and drawn in names:
-            yield _select({"printed": key, "drawn": drawn}, f"{_name(key)} shown", names, drawn)
+            yield _select(
+                {"printed": key, "drawn": drawn},
+                f"{setting_words.heading(key)} shown",
+                names,
+                drawn,
+            )
 
 
 def folder_options(results: ResultIndex) -> list[dict[str, str]]:
@@ -176,7 +186,10 @@ def _filter(results: ResultIndex, state: RunsState) -> Any:
     _, swept = swept_points(results, state.folders)
     by_setting = {key: swept.options(key) for key in swept.settings} if swept else {}
     groups: Any = [
-        {"group": _name(key), "items": [{"value": v, "label": text} for v, text in names.items()]}
+        {
+            "group": setting_words.heading(key),
+            "items": [{"value": v, "label": text} for v, text in names.items()],
+        }
         for key, names in by_setting.items()
     ]
     known = {value for names in by_setting.values() for value in names}
@@ -192,11 +205,6 @@ def _filter(results: ResultIndex, state: RunsState) -> Any:
         size="xs",
         comboboxProps=_MENU,
     )
-
-
-def _name(key: str) -> str:
-    """Return the title of a setting without its unit."""
-    return DECLARED[key].title.partition(" (")[0] if key in DECLARED else key
 
 
 def _select(control_id: Mapping[str, str], label: str, names: Mapping[str, str], value: str) -> Any:

@@ -7,7 +7,6 @@ filters. They must also pass the control "Filter".
 import json
 import shlex
 from dataclasses import replace
-from html import unescape
 from typing import Any, NamedTuple
 
 import pandas as pd
@@ -21,10 +20,10 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import PERCENTILES
 from dashboards.plots.failures import Failure, attempt
 from dashboards.style import theme
-from dashboards.style.setting_labels import label
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.errors import InputError
 from experiments.overview import tags
+from experiments.overview.setting_words import phrase
 from experiments.results.comparison.variation import KEYS, swept_settings
 from experiments.results.estimates.points import is_valid, varying_settings
 from experiments.results.rows import cell, points_in
@@ -129,7 +128,7 @@ def _comparison(chosen: Selection) -> Any:
     differing = varying_settings(chosen.points, swept_settings(all_points, KEYS))
     headings = []
     for point in points:
-        labels = [unescape(label(key, cell(point, key))) for key in differing]
+        labels = [phrase(key, cell(point, key)) for key in differing]
         headings.append(", ".join(text for text in labels if text))
     return components.table(["", *headings, "second relative to first"], table.compare(*points))
 

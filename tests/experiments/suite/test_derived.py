@@ -1,0 +1,67 @@
+"""A disk makes the log durable, and regions get clients, unless the suite says otherwise."""
+
+from pathlib import Path
+
+import pytest
+
+import paxoscope
+from experiments.overview.setting_words import value_texts
+from experiments.results.comparison.variation import swept_settings
+from experiments.results.storage import store
+from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.suite import Suite
+from experiments.suite.run_config import RunConfig, first_conflict
+
+SHORT = {"backend": "simulation", "clients": 1, "window": 2, "warmup_s": 0.1, "duration_s": 0.1}
+
+
+def point(**base) -> RunConfig:
+    return next(Suite(name="a", base=base).points())
+
+
+def run(folder: Path, **settings):
+    file = folder / "a.toml"
+    file.write_text(Suite(name="a", base=SHORT | {"network_delay_ms": 1}).to_toml())
+    paxoscope.run(file, out=folder / "out", **settings)
+    return store.runs(folder / "out")
+
+
+@pytest.mark.parametrize("disk", [{"disk": "ssd"}, {"disk_sync_ms": 1}, {"disk_mb_s": 10}])
+def test_a_disk_makes_the_log_durable_unless_the_crash_model_is_set(disk) -> None:
+    assert point(**disk).crash_model == "full"
+    assert point(**disk, crash_model="crash_stop").crash_model == "crash_stop"
+
+
+def test_a_protocol_without_a_durable_log_still_runs_in_a_disk_sweep() -> None:
+    assert not first_conflict(point(disk="ssd", protocol="unreplicated", replicas=1))
+
+
+def test_regions_need_no_other_setting() -> None:
+    config = point(regions="aws-2021", backend="simulation")
+    assert config.client_actors == 5
+    assert not first_conflict(config)
+    assert point(regions="aws-2021", clients=2).client_actors == 2
+    assert point(regions="aws-2021", client_actors=1).client_actors == 1
+
+
+def test_each_disk_adds_its_sync_time_and_is_the_only_varied_setting(tmp_path: Path) -> None:
+    runs = run(tmp_path, disk=["none", "ssd", "cloud-volume"])
+    latency_ms = runs.set_index("disk")["latency_ms_mean"].to_dict()
+    assert latency_ms == pytest.approx({"none": 4, "ssd": 4.5, "cloud-volume": 6}, rel=0.02)
+    assert swept_settings(runs) == ["disk"]
+    assert len(paxoscope.load(tmp_path / "out").table()) == 3
+    assert "no sync" in value_texts("disk", ["none"], runs)["none"]
+    assert "2 ms" in value_texts("disk", ["none"], runs.assign(crash_model="full"))["none"]
+
+
+def test_an_older_folder_keeps_its_runs_and_their_meaning(tmp_path: Path) -> None:
+    before = run(tmp_path, disk="ssd", revision=3)
+    after = run(tmp_path, disk="ssd")
+    assert list(after["run_id"]) == list(before["run_id"])
+    assert list(after["crash_model"]) == ["crash_stop"]
+
+
+def test_the_first_disk_in_an_older_folder_is_used(tmp_path: Path) -> None:
+    run(tmp_path, revision=3)
+    suite = with_defaults_of_folder(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out")
+    assert next(suite.points()).crash_model == "full"
