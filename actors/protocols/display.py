@@ -1,4 +1,4 @@
-"""How a protocol shows its own log and messages in the playground. See docs/guides/display.md.
+"""How a protocol shows its own log and messages in the playground. See docs/guides/lecture.md.
 
 The playground is the page that animates a simulated run. Each of these parts is optional, and only
 used while such a run is recorded:

@@ -23,15 +23,15 @@ _WIDTH_OF_PANELS_CM = 20.0
 
 
 class Example(NamedTuple):
-    """A figure of what the first command of a page has measured."""
+    """A figure of what the first command of a page, or of one of its sections, has measured."""
 
     page: str
     figure: str
     where: Mapping[str, Any] | None = None
+    section: str = ""
 
 
 EXAMPLES = {
-    "first-experiment.png": Example("start/first-experiment.md", "throughput_by_replicas"),
     "failover.png": Example("guides/failover.md", "faults_over_time"),
     "peaks.png": Example("guides/peaks.md", "latency_by_throughput"),
     "regions.png": Example("guides/regions.md", "latency_by_region"),
@@ -39,11 +39,14 @@ EXAMPLES = {
     "service_by_host.png": Example(
         "guides/slow-host.md", "service_by_host", {"case": "left behind", "protocol": "spaxos"}
     ),
-    "tuning.png": Example("guides/tuning.md", "best_settings"),
+    "tuning.png": Example("guides/peaks.md", "best_settings", section="Tune for a latency bound"),
     "workloads.png": Example("guides/workloads.md", "reads_and_writes"),
 }
 
-BREAKDOWN = Example("guides/breakdown.md", "latency_breakdown")
+WIDE_EXAMPLES = {
+    "breakdown.png": Example("guides/breakdown.md", "latency_breakdown"),
+    "first-experiment.png": Example("start/first-experiment.md", "latency_breakdown"),
+}
 
 
 def store(folder: Path) -> None:
@@ -53,7 +56,7 @@ def store(folder: Path) -> None:
     assert peaks is not None, f"{folder} has no valid peak"
     assert designs is not None, f"{folder} has no valid run of a design"
     with_panels = {
-        "breakdown.png": draw_example(BREAKDOWN, folder),
+        **{name: draw_example(each, folder) for name, each in WIDE_EXAMPLES.items()},
         "designs.png": designs,
         "raft_relief.png": paxoscope.load(folder / "raft_relief").figure("relief"),
         "slow_hosts.png": paxoscope.load(folder / "slow_hosts").figure("throughput"),
@@ -64,10 +67,11 @@ def store(folder: Path) -> None:
 
 
 def draw_example(example: Example, parent: Path) -> go.Figure:
-    """Run the first command of its page in a folder below `parent`, and return the figure."""
-    folder = parent / example.page.removesuffix(".md")
+    """Run the example's command in a folder below `parent`, and return the figure."""
+    folder = parent / example.page.removesuffix(".md") / example.figure
     folder.mkdir(parents=True, exist_ok=True)
-    fences = examples.follow((_DOCS / example.page).read_text(encoding="utf-8"), folder)
+    text = (_DOCS / example.page).read_text(encoding="utf-8")
+    fences = examples.follow(text[text.index(f"# {example.section}") :], folder)
     script = next(fence.text for fence in fences if fence.language == "sh")
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     subprocess.run(script, shell=True, check=True, cwd=folder, env=os.environ | {"PATH": path})  # noqa: S602 - our own text.

@@ -18,6 +18,11 @@ def read(name: str) -> str:
     return (DOCS / name).read_text(encoding="utf-8")
 
 
+def unwrapped(name: str) -> str:
+    """Return the text of a page below docs on one line, for matching sentences."""
+    return " ".join(read(name).split())
+
+
 def name_of(page: Path) -> str:
     """Return a unique name of a page, for the id of a test."""
     return str(page.relative_to(DOCS if page.is_relative_to(DOCS) else ROOT))

@@ -6,9 +6,10 @@ from pathlib import Path
 import pytest
 
 import paxoscope
-from tests.docs.pages import read
+from tests.docs.pages import read, unwrapped
 
 FINDINGS_PAGE = read("explanations/findings.md")
+FINDINGS_TEXT = unwrapped("explanations/findings.md")
 GAIN_ROW = re.compile(
     r"^\| (\d+ Gbit/s) \| ([\d,]+) bytes \| (\w+) \| ([\d.]+) \| ([\d.]+) \|$", re.MULTILINE
 )
@@ -34,7 +35,7 @@ def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None
 @pytest.mark.long
 def test_the_latencies_at_low_load(tmp_path: Path) -> None:
     (stated,) = re.findall(
-        r"takes ([\d.]+) ms with Raft,\s([\d.]+) ms with relays and ([\d.]+) ms", FINDINGS_PAGE
+        r"takes ([\d.]+) ms with Raft, ([\d.]+) ms with relays and ([\d.]+) ms", FINDINGS_TEXT
     )
     found = peaks("raft_relief", tmp_path, "protocol", case="low load", replicas=5)
     means_ms = found.loc[["raft", "pigraft", "sraft"], "latency_ms_mean"]
@@ -43,7 +44,7 @@ def test_the_latencies_at_low_load(tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
-    (gain,) = re.findall(r"relays give\s([\d.]+) times the peak", FINDINGS_PAGE)
+    (gain,) = re.findall(r"relays give ([\d.]+) times the peak", FINDINGS_TEXT)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
     found = peaks("raft_relief", tmp_path, "protocol", protocol=["raft", "pigraft"], **settings)
     rates = found["throughput_rps"]
@@ -52,7 +53,7 @@ def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_the_gain_if_any_replica_answers_reads(tmp_path: Path) -> None:
-    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak\sthroughput if", FINDINGS_PAGE)
+    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak throughput if", FINDINGS_TEXT)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)
     rates = found["throughput_rps"]
     assert rates["any_replica"] / rates["log"] == pytest.approx(float(gain), abs=0.1)

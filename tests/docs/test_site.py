@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
+from dashboards.app.manual import redirects
 from tests.dashboards.app.browsing import CHROMIUM, chromium
 from tests.docs.pages import DOCS, ROOT
 from tests.support import shared_browser
@@ -73,7 +74,7 @@ QUESTIONS = {
     "how do I export results to CSV": "guides/results",
     "how do I simulate a network partition": "guides/failover",
     "how do I benchmark etcd": "guides/real-system",
-    "how do I get confidence intervals": "guides/precision",
+    "how do I get confidence intervals": "guides/suites.html#get-confidence-intervals",
     "how do I install it": "start/install",
     "how do I debug a violation": "guides/check",
     "how do I reproduce a run exactly": "guides/suites",
@@ -81,8 +82,8 @@ QUESTIONS = {
     "packet loss": "guides/hosts",
     "watch a running experiment live": "guides/dashboard.html#watch-a-running-sweep",
     "resume interrupted run": "guides/suites.html#resume-a-sweep",
-    "change batch size": "guides/tuning.html#change-the-batch-size",
-    "dashboard remote server": "guides/remote-dashboard",
+    "change batch size": "guides/peaks.html#change-the-batch-size",
+    "dashboard remote server": "guides/dashboard.html#use-the-dashboard-on-a-remote-server",
 }
 
 
@@ -106,12 +107,38 @@ def test_a_search_for_a_name_finds_its_reference(page: Page, name: str, found: s
     assert page.url.endswith(f"/docs/reference/{found}.html#{name.replace('_', '-')}")
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("form.html", "dashboard.html#start-a-sweep"),
+        ("tuning.html#change-the-batch-size", "peaks.html#change-the-batch-size"),
+        ("lecture.html#the-picture", "lecture.html#read-the-log"),
+        ("failover.html#what-verbs", "faults.html#what-verbs"),
+    ],
+)
+def test_an_old_link_opens_the_new_section(page: Page, manual: Path, old: str, new: str) -> None:
+    page.goto(f"{manual.as_uri()}/docs/guides/{old}", wait_until="commit")
+    expect(page.locator(":target")).to_be_in_viewport(timeout=TIMEOUT_MS)
+    assert page.url.endswith(new)
+
+
+@pytest.mark.long
+def test_every_redirect_has_its_target_in_the_site(manual: Path) -> None:
+    """Sphinx spells anchors with apostrophes or underscores differently from the dashboard."""
+    for name, targets in redirects().items():
+        for target in targets.values():
+            file, _, anchor = target.partition("#")
+            html = ((manual / name).parent / file).with_suffix(".html").read_text()
+            assert not anchor or f'id="{anchor}"' in html, target
+
+
 def test_a_link_to_a_missing_page_anchor_or_file_fails_the_build(tmp_path: Path) -> None:
     shutil.copytree(DOCS / "site", tmp_path / "docs" / "site")
     shutil.copy(DOCS / "conf.py", tmp_path / "docs")
-    for name in ("README", "CONTRIBUTING", "CHANGELOG"):
-        (tmp_path / f"{name}.md").write_text("# Title\n")
-    (tmp_path / "docs" / "contents.md").write_text("# All pages\n")
+    (tmp_path / "README.md").write_text("# Title\n")
+    contents = "# All pages\n\n## Project\n\n- [a](../README.md)\n- [b](contents.md)\n"
+    (tmp_path / "docs" / "contents.md").write_text(contents)
     links = "[a](lost.md) [b](../README.md#gone) [c](../absent.py) [d](../README.md#title)"
     (tmp_path / "docs" / "index.md").write_text(f"# Manual\n\n{links}\n")
     ended = build(tmp_path, tmp_path / "build", "dummy")

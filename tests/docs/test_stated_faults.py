@@ -8,7 +8,7 @@ import pytest
 import paxoscope
 from experiments.results.model.capacity import capacity
 from experiments.suite import load_suite
-from tests.docs.pages import blocks, read, rows, section
+from tests.docs.pages import blocks, read, rows, section, unwrapped
 
 pytestmark = [pytest.mark.slow, pytest.mark.long]
 
@@ -111,7 +111,7 @@ def test_the_throughput_with_one_broken_link(tmp_path: Path):
 
 
 def test_only_helped_elections_end_a_constrained_election(tmp_path: Path):
-    (stated_s,) = re.findall(r"clients wait for ([\d.]+) s", read("explanations/raft.md"))
+    (stated_s,) = re.findall(r"clients wait for ([\d.]+) s", unwrapped("explanations/raft.md"))
     options = ["", "elections=helped"]
     settings = {"case": "constrained election", "protocol": "raft", "protocol_options": options}
     runs = paxoscope.run("partial_partitions", out=tmp_path, parallel=1, **settings).runs

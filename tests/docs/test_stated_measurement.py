@@ -43,7 +43,7 @@ def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
 
 
 def test_the_main_ratio_of_modelled_hosts_stands_on_one_page() -> None:
-    table = rows(section(read("explanations/findings.md"), "S-Paxos against JPaxos"))
+    table = rows(section(read("explanations/findings.md"), "S-Paxos vs. JPaxos"))
     (ratio,) = (row[-1] for row in table if row[0] == "peak, 11 hosts")
     stated = re.compile(rf"\b{re.escape(ratio)}(?: times| \|)|ratio of {re.escape(ratio)}")
     manual = [page for page in PAGES if page.name != "CHANGELOG.md"]

@@ -9,7 +9,7 @@ import pytest
 import paxoscope
 from actors.protocols.config import WorkloadConfig
 from actors.services.kv_filling import filling_requests
-from tests.docs.pages import blocks, read, rows, section
+from tests.docs.pages import blocks, read, rows, section, unwrapped
 
 
 def runs_of(suite_text: str, folder: Path) -> pd.DataFrame:
@@ -41,7 +41,7 @@ def test_the_settings_that_change_the_costs_of_designs(number: int, tmp_path: Pa
 
 
 def test_the_requests_that_fill_a_store() -> None:
-    page = " ".join(read("internals/statistics.md").split())
+    page = unwrapped("internals/statistics.md")
     stated = re.findall(r"(\d+),000 (?:requests )?at (\d+)%", page)
     assert len(stated) == 2
     for thousands, percent in stated:

@@ -28,11 +28,25 @@ def test_every_link_leads_to_a_served_file_and_heading() -> None:
     files = manual.files()
     pages = {name: manual.render(path) for name, path in files.items() if path.suffix == ".md"}
     for name, page in pages.items():
-        for link in re.findall(r'<(?:a href|img src)="([^"]*)"', page.partition("<main>")[2]):
+        for link in re.findall(r'<(?:a href|img src)="([^"]*)"', page.split("<main")[1]):
             target = urlsplit(urljoin(name, link))
             if not target.scheme:
                 assert target.path in files, (name, link)
                 assert not target.fragment or f'id="{target.fragment}"' in pages[target.path], link
+
+
+@pytest.mark.parametrize(
+    ("page", "target"),
+    [("form.md", "dashboard.md#start-a-sweep"), ("lecture.md", "lecture.md#read-the-log")],
+)
+def test_a_page_with_moved_sections_loads_the_redirect_script(
+    client: FlaskClient, page: str, target: str
+) -> None:
+    html = client.get(f"{manual.PATH}docs/guides/{page}").text
+    ((script_url, targets),) = re.findall(r'<script src="(.+?)" data-targets="(.+?)"', html)
+    assert target in targets
+    with client.get(script_url) as script:
+        assert script.mimetype == "text/javascript"
 
 
 @pytest.mark.parametrize("name", ["pyproject.toml", "docs/conf.py", "docs/../pyproject.toml"])
