@@ -11,12 +11,12 @@ from experiments.results.estimates.estimate import format_rounded
 from experiments.results.model.model_errors import Statistic
 from experiments.results.word_lists import listed
 
-_MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the requests."
+_MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the request count."
 
 _HOW_TO_MEASURE = {
     Quantity.LINK: "Measure it with iperf3 between two hosts.",
-    Quantity.REQUEST: "Measure it: divide the bytes that a follower receives by the requests.",
-    Quantity.CPU: "Measure it: divide the leader's CPU time, less a follower's, by the requests.",
+    Quantity.REQUEST: "Measure it: divide the bytes that a follower receives by the request count.",
+    Quantity.CPU: "Measure it: (leader CPU time - follower CPU time) / request count.",
     Quantity.EXECUTION: _MEASURE_EXECUTION,
     Quantity.CPU_IS_EXECUTION: _MEASURE_EXECUTION,
     Quantity.CORES: "Count the cores that your leader keeps busy at its peak.",
@@ -34,9 +34,11 @@ def assumption_notes(decision: Decision) -> Iterator[str]:
     if question.disk is None and not question.has_disk:
         assumed.append("no disk")
     if assumed:
-        yield f"Assumed, since you did not say: {listed(assumed)}."
+        yield f"Assumed by default: {listed(assumed)}."
     if decision.subject.design.tuning:
-        yield "Windows and batches were chosen for these hosts. Your system may need them, too."
+        yield (
+            "Windows and batch sizes were tuned for these hosts. Your system may need tuning, too."
+        )
     for doubt in decision.doubts:
         quantity = doubt.outcome.quantity
         condition = describe_quantity(quantity, doubt.outcome.value)
@@ -70,17 +72,17 @@ def model_errors(decision: Decision) -> str:
     if accuracy.peak or accuracy.latency:
         sentences.append("Errors are relative to external systems; positive means too high.")
     if decision.question.has_disk:
-        sentences.append("Measurements have not confirmed the model of a disk.")
+        sentences.append("Measurements have not confirmed the disk model.")
     return " ".join(sentences)
 
 
 def _describe_peak_errors(accuracy: Accuracy, name: str) -> Iterator[str]:
     if peak := accuracy.peak:
-        yield f"Where {peak.situation.in_words}, the model's peak erred by {peak.errors.span}."
+        yield f"Where {peak.situation.in_words}, the model's peak was off by {peak.errors.span}."
     if accuracy.lacks_cpu_calibration:
         yield (
             f"The peak of {name} rests on CPU costs that were not fitted to your system, so its "
-            "error there is unknown. Calibrate the model to learn it."
+            "error there is unknown. Calibrate the model to find out."
         )
     elif not peak:
         yield f"The peak of {name} has not been validated on external systems with this bottleneck."
@@ -94,8 +96,11 @@ def _describe_latency_errors(accuracy: Accuracy) -> Iterator[str]:
     name = "mean latency" if accuracy.statistic is Statistic.MEAN else accuracy.statistic.value
     if latency := accuracy.latency:
         situation = latency.situation.in_words
-        yield f"Where {situation}, the model's {name} erred by {latency.errors.span}."
+        yield f"Where {situation}, the model's {name} was off by {latency.errors.span}."
     else:
-        yield f"The model's {name} was not compared with external systems for this load and limit."
+        yield (
+            f"The model's {name} was not compared with external systems for this load and "
+            "bottleneck."
+        )
     if accuracy.real_p99_ms_max:
         yield f"So yours may be up to {format_rounded(accuracy.real_p99_ms_max)} ms: measure it."

@@ -35,7 +35,7 @@ def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
         else:
             designs.append(_computed_design(question, candidate))
     if for_peaks := [key for key in _ONLY_FOR_PEAKS if key in question.settings]:
-        notes.append(f"Only the runs for peaks have your {listed(for_peaks)}.")
+        notes.append(f"Only the peak runs use your {listed(for_peaks)}.")
     return designs, notes
 
 

@@ -32,15 +32,15 @@ HEADINGS = (
 """The released names of the columns of `text_rows`."""
 
 MEANINGS: Mapping[Standing, str] = {
-    Verdict.ENOUGH: "it has met your need in the simulation",
-    Verdict.NO_RESERVE: "the model has overestimated such peaks by more than is spare",
-    Reservation.SMALL_GAIN: "it beats a simpler row by less than the model may err",
+    Verdict.ENOUGH: "it met your targets in the simulation",
+    Verdict.NO_RESERVE: "its headroom is smaller than the model's past error for similar peaks",
+    Reservation.SMALL_GAIN: "its gain over a simpler design is within the model's error",
     Reservation.UNTESTED: "its peak is high enough, but it has not run under this load",
     Verdict.TOO_CLOSE: "the margin is within the noise of a short simulation",
     Verdict.TOO_SLOW: "its latency is too high",
     Verdict.OVERLOADED: "it cannot serve the load",
     Reservation.EXCLUDED: "it tolerates too few crashes, or lacks the total order that you need",
-    Verdict.FAILED: "its simulation ended with an error, which a note gives",
+    Verdict.FAILED: "its simulation ended with an error, which the notes explain",
 }
 """What each value of the column `verdict` says about a design."""
 
@@ -88,7 +88,7 @@ def _setting_cell(value: float) -> str:
 
 _NAME = Column("design", lambda row: row.design.name)
 PEAK = Column("peak req/s", lambda row: row.design.peak)
-LIMIT = Column("limited by", lambda row: row.design.limit)
+LIMIT = Column("bottleneck", lambda row: row.design.limit)
 _GUARANTEES = (
     Column("crashes tolerated", lambda row: str(row.design.crashes_tolerated)),
     Column("total order", lambda row: "yes" if row.design.total_order else "no"),
@@ -101,8 +101,8 @@ _TUNING = (
 )
 _COSTS = (
     Column("latency ms at low load", _latency_cell),
-    Column("wait s after leader crash", partial(_wait_cell, "leader_wait_s")),
-    Column("wait s after follower crash", partial(_wait_cell, "follower_wait_s")),
+    Column("downtime s, leader crash", partial(_wait_cell, "leader_wait_s")),
+    Column("downtime s, follower crash", partial(_wait_cell, "follower_wait_s")),
 )
 _VERDICT = Column("verdict", lambda row: row.standing.value)
 
@@ -216,32 +216,37 @@ def _legend_of_peaks(decision: Decision) -> Iterator[str]:
     )
     has_bounds = any(design.is_lower_bound for design in designs)
     if has_computed:
-        yield f"{COMPUTED} computed from the limits of the hosts, and not simulated."
+        yield f"{COMPUTED} computed from host limits, not simulated."
     if has_bounds:
         yield f"{AT_LEAST} a setting limited the simulation, so the peak is higher."
     if any(design.simulated_rps for design in designs):
         yield f"Peaks {'without a mark ' if has_computed or has_bounds else ''}are simulated."
     if names := [row.design.name for row in decision.assessments if row.is_peak_overestimated]:
-        yield f"Where a CPU limits {listed(names, 'or')}, real systems stayed below such peaks."
+        yield (
+            f"Where {listed(names, 'or')} is CPU-bound, external systems fell short of the "
+            "modelled peak."
+        )
     if decision.best_setting is not baseline:
-        yield f"The best setting, by its peak and its simplicity, is {decision.best_setting.name}."
+        yield (
+            f"The best setting, by peak throughput and simplicity, is {decision.best_setting.name}."
+        )
     if baseline.is_lower_bound:
-        yield "Gains are at most as shown. One in parentheses compares two bounds."
+        yield "Gains are upper bounds. A gain in parentheses compares two bounds."
     if decision.question.regions and not baseline.tuning:  # As earlier releases have stored them.
-        yield "Peaks are those in one region. Between regions they need larger windows."
+        yield "Peaks assume a single region. Across regions, they need larger windows."
 
 
 def _legend_of_costs(designs: Sequence[Design]) -> Iterator[str]:
     if any(design.leader_wait_s for design in designs):
-        yield "Latency is the mean. A wait is the longest latency after that host falls silent."
+        yield "Latency is the mean. Downtime is the longest latency after that host hangs."
     if any(design.cut_short for design in designs):
-        yield f"A wait with {AT_LEAST} lasted until its simulation ended."
+        yield f"Downtime marked {AT_LEAST} lasted until its simulation ended."
 
 
 def _legend_of_load(decision: Decision) -> Iterator[str]:
     designs = decision.designs
     if any(design.degraded for design in designs):
-        yield "The hosts that are down are those whose loss hurts most, and the failover is over."
+        yield "Hosts down: the worst-case hosts have failed, and failover is complete."
     if steered := [design.name for design in designs if design.needs_successor]:
         yield (
             f"A crashed leader is replaced by the best host in these rows: {listed(steered)}. "

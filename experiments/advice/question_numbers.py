@@ -31,10 +31,10 @@ NUMBERS: Mapping[str, Number] = {
         _highest("arrival_rate_rps"),
         "requests/s",
         "rps",
-        if_zero="leave it out if you need no particular load",
+        if_zero="leave it out if you have no throughput target",
     ),
     "p99_ms": Number(
-        0.001, P99_MS_MAX, "ms", "ms", if_zero="leave it out if you need no particular latency"
+        0.001, P99_MS_MAX, "ms", "ms", if_zero="leave it out if you have no latency target"
     ),
 }
 """The numeric fields of a `Question`."""

@@ -44,7 +44,7 @@ _USES = {
 
 _SMALLEST_SHOWN_SHARE = 0.005
 
-_NONE_IS_FASTER = "no design with the guarantees that you need is clearly faster"
+_NONE_IS_FASTER = "no design with the required guarantees is clearly faster"
 
 
 def headline(decision: Decision) -> str:
@@ -58,7 +58,7 @@ def headline(decision: Decision) -> str:
             crashes, hosts = decision.question.crashes, conclusion.needed_hosts
             return f"No design tolerates {crashes} crashes here: that needs {hosts} hosts."
         case PeaksUnknown():
-            return "These peaks cannot be computed, so the recommendation needs their simulation."
+            return "These peaks cannot be computed, so a recommendation requires simulating them."
         case SimulationFailed(design=failed):
             return f"There is no answer, because the simulation of {failed.name} has failed."
         case _:
@@ -92,7 +92,7 @@ def reasons(decision: Decision) -> list[str]:
 def _action(decision: Decision, recommended: Recommended) -> str:
     chosen = recommended.chosen.design
     if chosen is decision.baseline.design:
-        return "Keep your one leader"
+        return "Keep your single leader"
     if recommended.aim is Aim.PEAK:
         return f"For the highest peak, {describe_change(chosen)}"
     if chosen.needs_building:
@@ -121,7 +121,7 @@ def _how_it_meets_need(question: Question, chosen: Assessment) -> str:
     hosts_down = _also_with_hosts_down(chosen.design)
     if chosen.design.under_load and chosen.is_simulated:
         p99_ms = format_significant(chosen.highest_p99_ms)
-        return f"it serves {load} with a 99th percentile of {p99_ms} ms{hosts_down}"
+        return f"it serves {load} with a p99 of {p99_ms} ms{hosts_down}"
     proviso = ", but its latency has yet to be simulated" if question.p99_ms else ""
     return f"its peak of {chosen.design.peak} requests/s is enough for {load}{hosts_down}{proviso}"
 
@@ -134,7 +134,7 @@ def _compare_peaks(chosen: Design, rival: Design, baseline: Design) -> str:
     if rival is not baseline:
         return f"{peak}, or {gain.in_words} the peak with the best setting, {rival.name}"
     limit = baseline.peak_limit
-    whose_limit = f", whose {limit.cause} is the limit" if limit.is_peak else ""
+    whose_limit = f", whose {limit.cause} is the bottleneck" if limit.is_peak else ""
     return f"{peak}, or {gain.in_words} the peak of one leader{whose_limit}"
 
 
@@ -154,15 +154,19 @@ def _describe_costs(recommended: Recommended, baseline: Design) -> Iterator[str]
         loss = chosen.loss_against(baseline)
         yield f"This {loss.in_words if loss else 'keeps all guarantees'}."
         if chosen.needs_building:
-            yield "It is another protocol, which you would have to build."
+            yield "It is a different protocol, which you would have to build."
         if chosen.latency_ms and rival.latency_ms:
-            of_rival = "" if rival is baseline else f" with the quickest setting ({rival.name})"
+            of_rival = (
+                "" if rival is baseline else f" with the lowest-latency setting ({rival.name})"
+            )
             yield f"{capitalized(_compare_latencies(chosen, rival))}{of_rival}."
     if chosen.needs_successor:
-        yield "If the leader's host fails, you must move the leader again: an election picks any."
+        yield "If the leader's host fails, you must move the leader again: any host can win."
     if (wait_s := recommended.longest_wait_s) is not None:
         bound = "at least" if wait_s.may_be_higher else "up to"
-        yield f"When a host falls silent, clients wait for {bound} {format_wait(wait_s.value)} s."
+        yield (
+            f"When a host stops responding, clients wait for {bound} {format_wait(wait_s.value)} s."
+        )
 
 
 def _describe_reserve(decision: Decision, recommended: Recommended) -> Iterator[str]:
@@ -170,14 +174,17 @@ def _describe_reserve(decision: Decision, recommended: Recommended) -> Iterator[
     chosen = recommended.chosen
     if recommended.aim is Aim.PEAK:
         safe_rps = format_rounded(recommended.baseline_safe_rps)
-        yield f"Below about {safe_rps} requests/s, your one leader is enough."
-        yield "Give your load to learn the least change for it."
+        yield f"Below about {safe_rps} requests/s, your single leader is enough."
+        yield "Specify your load to find the smallest design change that serves it."
     if recommended.aim is not Aim.NEED:
         return
     if decision.question.load_rps:
         yield f"Its peak is {_describe_peaks(chosen)}."
     if not chosen.has_reserve:
-        yield f"That leaves no safe reserve, which would be {chosen.reserve_share:.0%} of the load."
+        yield (
+            f"That leaves less than the recommended headroom of {chosen.reserve_share:.0%} of the "
+            "load."
+        )
     if chosen is not decision.baseline:
         yield from _describe_baseline(decision.question, decision.baseline)
 
@@ -185,18 +192,18 @@ def _describe_reserve(decision: Decision, recommended: Recommended) -> Iterator[
 def _describe_baseline(question: Question, baseline: Assessment) -> Iterator[str]:
     facts = []
     if not baseline.has_reserve:
-        reserve = "" if baseline.is_overloaded else ", which leaves no safe reserve"
+        reserve = "" if baseline.is_overloaded else ", which leaves too little headroom"
         facts.append(f"a peak of {_describe_peaks(baseline)}{reserve}")
     if question.p99_ms and not baseline.is_overloaded:
-        facts.append(f"a 99th percentile of {_describe_p99(baseline)}")
+        facts.append(f"a p99 of {_describe_p99(baseline)}")
     if facts:
-        yield f"As it is, your one leader has {', and '.join(facts)}."
+        yield f"Today, your single leader has {', and '.join(facts)}."
 
 
 def _describe_setting_to_try(recommended: Recommended) -> Iterator[str]:
     if setting := recommended.setting_to_try:
-        yield f"Before you build it, you may try to {describe_change(setting)}."
-        yield "That has met your need in the simulation, but within the error of the model."
+        yield f"Before you build it, try to {describe_change(setting)}."
+        yield "That met your targets in the simulation, but the margin is within the model's error."
 
 
 # --- If none is enough ----------------------------------------------------------------------------
@@ -206,7 +213,7 @@ def _none_is_enough(question: Question, nearest: Assessment) -> str:
     clearly = "clearly " if nearest.verdict.meets_need or nearest.is_too_close else ""
     needed = describe_load(question)
     if question.p99_ms:
-        needed += f" with a 99th percentile of {question.p99_ms:,.10g} ms"
+        needed += f" with a p99 of {question.p99_ms:,.10g} ms"
     return f"None of these is {clearly}enough for {needed}{_also_with_hosts_down(nearest.design)}."
 
 
@@ -216,15 +223,15 @@ def _describe_shortfall(question: Question, shortfall: NoneIsEnough) -> Iterator
     name = nearest.design.name
     match shortfall.nearness:
         case Nearness.PASSED:
-            yield f"The simulation of {name} has met your need."
+            yield f"In the simulation, {name} met your targets."
             yield f"Its peak is {_describe_peaks(nearest)}."
             if question.p99_ms:
-                yield f"Its 99th percentile is {_describe_p99(nearest)}."
+                yield f"Its p99 is {_describe_p99(nearest)}."
         case Nearness.LATENCY:
             verb = "is" if nearest.is_simulated else "may be"
             yield (
-                f"{_with_needed_guarantees(nearest.design)}, the lowest 99th percentile under your "
-                f"load {verb} that of {name}: {_describe_p99(nearest)}."
+                f"{_with_needed_guarantees(nearest.design)}, the lowest p99 under your load "
+                f"{verb} reached with {name}: {_describe_p99(nearest)}."
             )
             yield f"Its peak is {_describe_peaks(nearest)}."
         case Nearness.PEAK:
@@ -236,13 +243,13 @@ def _describe_shortfall(question: Question, shortfall: NoneIsEnough) -> Iterator
     if nearest.is_too_close:
         yield "That is too close to call."
     if nearest.verdict.meets_need and not nearest.is_clear_gain:
-        yield "Its gain over a lesser change is within the error of the model."
+        yield "Its gain over a smaller change is within the model's error."
 
 
 def _describe_highest_peak(shortfall: NoneIsEnough) -> Iterator[str]:
     highest, nearest = shortfall.highest.design, shortfall.nearest.design
     conditions = _with_needed_guarantees(highest)
-    yield f"{conditions}, the highest peak is that of {highest.name}: {_both_peaks(highest)}."
+    yield f"{conditions}, the highest peak is reached with {highest.name}: {_both_peaks(highest)}."
     if nearest is not highest:
         yield f"The peak of {nearest.name} is {_both_peaks(nearest)}."
 
@@ -250,9 +257,9 @@ def _describe_highest_peak(shortfall: NoneIsEnough) -> Iterator[str]:
 def _with_needed_guarantees(design: Design) -> str:
     """Return the conditions under which designs are ranked, to begin a sentence."""
     if design.degraded is None:
-        return "With the guarantees that you need"
+        return "With the required guarantees"
     hosts = counted(design.degraded.hosts_down, "host")
-    return f"With the guarantees that you need and up to {hosts} down"
+    return f"With the required guarantees and up to {hosts} down"
 
 
 def _describe_remedies(question: Question, shortfall: NoneIsEnough) -> Iterator[str]:
@@ -265,10 +272,10 @@ def _describe_remedies(question: Question, shortfall: NoneIsEnough) -> Iterator[
         return
     options = ", or ".join(_describe_remedy(remedy, nearest) for remedy in remedies.outcomes)
     if remedies.is_latency_known:
-        yield f"By computation, it would be enough to have {options}."
+        yield f"The capacity model suggests {options}."
     else:
-        yield f"By computation, the load could be served with {options}."
-        yield "Ask again with such hosts to learn its latency."
+        yield f"According to the capacity model, the load could be served with {options}."
+        yield "Rerun with that hardware to get its latency."
     if remedies.one_thread_rps:
         yield describe_single_thread(remedies.one_thread_rps)
 
@@ -293,7 +300,7 @@ def _describe_obstacle(
             least = format_significant(shortfall.least_ms)
             yield f"Faster links or CPUs would not help: its {causes} take {least} ms."
         case Obstacle.TOO_FAR:
-            yield "Ten times the links, the cores and the disks would not be enough either."
+            yield "Ten times the bandwidth, cores and disk speed would not be enough either."
         case _:
             assert_never(obstacle)
 
@@ -318,7 +325,7 @@ def _describe_alternatives(decision: Decision) -> Iterator[str]:
     baseline = decision.baseline.design
     if placed := decision.alternatives.better_placed:
         comparison = _compare_latencies(placed, baseline)
-        yield f"If the latency is all that matters, {describe_change(placed)}: {comparison}."
+        yield f"If latency is all that matters, {describe_change(placed)}: {comparison}."
     if faster := decision.alternatives.faster:
         name, peaks = faster.design.name, _describe_peaks(faster)
         drawback = faster.design.loss_against(baseline).in_words
@@ -367,4 +374,4 @@ def _compare_latencies(design: Design, other: Design) -> str:
 def _also_with_hosts_down(design: Design) -> str:
     if design.degraded is None:
         return ""
-    return f", also while {describe_hosts_down(design.degraded.hosts_down)}"
+    return f", even while {describe_hosts_down(design.degraded.hosts_down)}"

@@ -18,8 +18,8 @@ from experiments.results.word_lists import listed
 EXPLANATIONS = {
     candidates.ONE_LEADER: "The leader serves all clients, and sends each request to all hosts.",
     candidates.READS_AT_LEADER: "The leader answers reads under a lease, without the log.",
-    candidates.READS_AT_FOLLOWERS: "Every host answers the reads of its clients, after it has "
-    "asked a quorum how far the log goes.",
+    candidates.READS_AT_FOLLOWERS: "Every host answers its own clients' reads, after asking a "
+    "quorum for the latest log position.",
     candidates.RELAYS: "The leader sends each request to a few followers, which pass it on.",
     candidates.SHARED_DISSEMINATION: "Every host serves clients and sends their requests to the "
     "others, so the leader only orders ids.",
@@ -93,7 +93,7 @@ def describe_quantity(quantity: Quantity, value: float) -> str:
         Quantity.HOSTS: f"{number} hosts",
         Quantity.HOSTS_DOWN: f"{hosts} that may be down",
         Quantity.CPU_IS_EXECUTION: f"about {number} µs or more of your CPU time spent on execution",
-        Quantity.ALL_HARDWARE: f"{number} times the links, the cores and the disks",
+        Quantity.ALL_HARDWARE: f"{number} times the bandwidth, cores and disk speed",
     }
     return phrases[quantity]
 

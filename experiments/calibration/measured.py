@@ -133,7 +133,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
         must_be_equal += ["protocol_options", "system_version"]
     for key in must_be_equal:
         if usable[key].nunique() > 1:
-            raise InputError(f"has runs with different {key}; calibrate each kind by itself")
+            raise InputError(f"has runs with different {key}; calibrate each kind separately")
     return usable
 
 
@@ -154,7 +154,7 @@ def hosts_of(runs: pd.DataFrame) -> Hosts:
     first, *other_hosts = map(_hosts_of_run, runs_in(alike))
     limit_keys = set(HostLimits.__struct_fields__) - {"profile", "disk", "dilation"}
     if any(hosts != first for hosts in other_hosts) or varying_settings(runs, limit_keys):
-        raise InputError("has runs on hosts with different limits; calibrate each kind by itself")
+        raise InputError("has runs on hosts with different limits; calibrate each kind separately")
     return first
 
 

@@ -110,7 +110,9 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
 
     costs = model.fit(fitted)
     if not costs:
-        raise InputError("its runs have no usage of a single leader, so there is nothing to fit")
+        raise InputError(
+            "its runs have no resource usage for a single leader, so there is nothing to fit"
+        )
     without_disk: Settings = {**model.limits(costs, fitted), "protocol": model.protocol}
     costs |= fit_disk(points[~is_held_out], without_disk)
     left_out = [point for point in highest if point not in usable]
@@ -162,43 +164,46 @@ def _notes(
             note += " Measure with --peak to include them."
         yield note
     if unsettled := [key for key, cost in costs.items() if cost.is_open]:
-        yield f"These costs are open; the report has their ranges: {', '.join(unsettled)}."
+        yield f"These costs are undetermined; the report has their ranges: {', '.join(unsettled)}."
     if costs.keys().isdisjoint(MESSAGE_COSTS):
-        yield "Its batches are unknown, so the costs of requests include those of messages."
+        yield "Its batch sizes are unknown, so per-request costs include per-message costs."
     if "cpu_us_per_client_request" in costs:
         yield from _notes_on_cpu(model.hosts.usable_cores(fitted), fitted)
     if "overhead_bytes_per_reply" not in costs:
-        yield "The runs have no usage of the network, so the system's own bytes are not modelled."
+        yield "The runs recorded no network usage, so the system's wire overhead is not modelled."
     if "disk_sync_ms" not in costs and "disk_mb_s" not in costs:
         yield (
             "No disk is modelled. Its sync time is fitted if a run with clients = 1 and "
             "crash_model = full is slower than the model without a disk."
         )
     elif "disk_mb_s" not in costs:
-        yield "No run saturated the disk, so disk_mb_s is open, and a sync includes its writes."
+        yield (
+            "No run saturated the disk, so disk_mb_s is undetermined, and a sync includes its "
+            "writes."
+        )
     elif "disk_sync_ms" not in costs:
-        yield "disk_sync_ms is open. To determine it, add a run with clients = 1."
+        yield "disk_sync_ms is undetermined. To determine it, add a run with clients = 1."
 
 
 def _notes_on_cpu(cores: float, fitted: Sequence[Measured]) -> Iterator[str]:
     if len({point.shape["replicas"] for point in fitted}) == 1:
         yield (
-            "All fitted points have the same number of hosts, so the CPU time that a follower "
-            "costs the leader is only bounded, and the fit takes the middle. Measure a second "
-            "number of hosts to determine it."
+            "All fitted points have the same number of hosts, so the leader's CPU time per "
+            "follower is only bounded, and the fit takes the midpoint. Measure a second cluster "
+            "size to determine it."
         )
     if len({point.shape["request_bytes"] for point in fitted}) == 1:
         yield (
-            "All fitted points have the same request_bytes, so the CPU time of a byte is not "
+            "All fitted points have the same request_bytes, so CPU time per byte is not "
             "modelled. Measure a second size before you predict others."
         )
     if all(point.row["limited_by"] != Cause.CPU for point in fitted):
         yield (
-            "The CPU limited no fitted point. Systems batch more under load, so the CPU time of a "
-            "request is probably lower where it does limit."
+            "No fitted point was CPU-bound. Systems batch more under load, so CPU time per "
+            "request is probably lower at saturation."
         )
     if cores != 1:
         yield (
-            f"The system could use {cores:g} cores of a host. The profile models them as one core, "
+            f"The system could use {cores:g} cores per host. The profile models them as one core, "
             f"so its CPU times are the fitted ones divided by {cores:g}."
         )

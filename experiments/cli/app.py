@@ -27,10 +27,10 @@ from experiments.terminal import Terminal, visible
 
 # The headings of the commands in the help.
 _START = "Start here"
-_RUN = "Run more"
+_RUN = "Run experiments"
 _READ = "Read results"
 _PAPER = "Write a paper"
-_CHECK = "Check more"
+_CHECK = "Verify protocols"
 _TEACH = "Teach"
 _CLUSTER = "Use Ray clusters"
 
@@ -75,8 +75,9 @@ def reproduce(
     evaluation: Annotated[
         Literal["spaxos", "measured", "family", "validation"],
         typer.Argument(
-            help="The S-Paxos paper on modelled hosts, the same measured on real hosts, all "
-            "protocols that offload the leader, or the model vs. stored measurements."
+            help="spaxos: the S-Paxos paper on modelled hosts. measured: the same on emulated "
+            "hosts or a cluster. family: all protocols that offload the leader. validation: "
+            "the model vs. stored measurements."
         ),
     ] = "spaxos",
     figure: Annotated[
@@ -93,7 +94,7 @@ def reproduce(
     ] = None,
     backend: Annotated[
         Literal["ray", "simulation"] | None,
-        typer.Option(help="Backend for all suites. Default: that of each suite."),
+        typer.Option(help="Backend for all suites. Default: each suite's own."),
     ] = None,
     precision: Annotated[
         float | None,
@@ -118,17 +119,20 @@ def reproduce(
         given = options.given(
             figure=figure, claim=claim, quick=quick, backend=backend, precision=precision
         )
-        options.refuse(given, "is not for the validation")
+        options.refuse(given, "does not apply to the validation")
         show_validation(validate(out, console, address), console)
         return 0
     if evaluation == "measured":
         from experiments.cli.measure import measure
 
-        options.refuse(options.given(backend=backend, precision=precision), "is not for real hosts")
+        options.refuse(
+            options.given(backend=backend, precision=precision),
+            "does not apply to `reproduce measured`",
+        )
         return measure(figure or [], claim or [], out=out, quick=quick, address=address)
     wanted = wanted_figures(evaluation, figure or [], claim or [], quick=quick)
     if address and not suites_of(wanted):
-        options.note("--address is ignored, because no suite runs. This machine counts messages")
+        options.note("--address is ignored, because messages are counted on this machine")
     result = reproduction.reproduce(
         evaluation,
         figure or [],
@@ -158,8 +162,8 @@ def run(
     peak: Annotated[
         bool | None,
         typer.Option(
-            help="Find the peak throughput of each protocol. Choose the clients, windows and "
-            "batch sizes that the suite does not set.",
+            help="Find each protocol's peak throughput by tuning the client count, windows and "
+            "batch sizes that the suite leaves unset.",
             show_default=False,
         ),
     ] = None,
@@ -167,7 +171,7 @@ def run(
     dry_run: Annotated[
         bool,
         typer.Option(
-            "--dry-run", help="List the points, their planned settings and the time. Run nothing."
+            "--dry-run", help="List the points and estimate the time, without running them."
         ),
     ] = False,
 ) -> int:
@@ -191,17 +195,17 @@ def dashboard(
     port: options.Port = 8050,
     prefix: Annotated[
         str | None,
-        option("PATH", "Path at which a proxy shows the dashboard, such as /user/anna/proxy/8050."),
+        option("PATH", "URL prefix behind a reverse proxy, such as /user/anna/proxy/8050."),
     ] = None,
     allow_host: Annotated[
         list[str] | None,
-        option("NAME", "Answer requests for this host name, such as that of a proxy. Repeatable."),
+        option("NAME", "Accept requests for this host name, such as a proxy's. Repeatable."),
     ] = None,
     follow_links: Annotated[
         bool, typer.Option("--follow-links", help="Also show results behind symbolic links.")
     ] = False,
 ) -> None:
-    """Choose a design, and explore results, in a browser."""
+    """Start sweeps, and explore and compare their results, in a browser."""
     from dashboards.app import server
     from dashboards.app.access import Access
 
@@ -225,25 +229,25 @@ def submit(
     out: options.Out = None,
     settings: options.Settings = None,
     follow: Annotated[
-        bool, typer.Option("--follow", help="Print the log of the job, then fetch the results.")
+        bool, typer.Option("--follow", help="Stream the job's log, then fetch the results.")
     ] = False,
     dependencies: Annotated[
         Literal["auto", "pinned", "cluster"],
         typer.Option(
-            help="Install the package versions of this machine (pinned), use those of the cluster, "
-            "or install them only if they differ (auto)."
+            help="Install this machine's package versions (pinned), use the cluster's (cluster), "
+            "or install only if they differ (auto)."
         ),
     ] = "auto",
     remote_dir: Annotated[str, option("DIR", "Result folder on the head node.")] = "~/paxoscope",
     parallel: options.Parallel = None,
     quick: Annotated[
-        bool, typer.Option("--quick", help="Of a reproduction: use fewer and shorter runs.")
+        bool, typer.Option("--quick", help="For a reproduction: use fewer and shorter runs.")
     ] = False,
     figure: Annotated[
-        list[str] | None, option("ID", "Of a reproduction: only this figure. Repeatable.")
+        list[str] | None, option("ID", "For a reproduction: only this figure. Repeatable.")
     ] = None,
     claim: Annotated[
-        list[str] | None, option("ID", "Of a reproduction: only this claim. Repeatable.")
+        list[str] | None, option("ID", "For a reproduction: only this claim. Repeatable.")
     ] = None,
 ) -> int:
     """Run a suite, or the reproduction, as a job on a Ray cluster. Finished runs are skipped."""
@@ -253,7 +257,9 @@ def submit(
     from experiments.suite import load_suite
 
     if suite in EVALUATIONS:
-        options.refuse(options.given(set=settings, parallel=parallel), "is not for a reproduction")
+        options.refuse(
+            options.given(set=settings, parallel=parallel), "does not apply to a reproduction"
+        )
         return submit_reproduction(
             suite,
             figure or [],
@@ -283,42 +289,50 @@ def submit(
 
 @app.command(rich_help_panel=_START)
 def advise(
-    replicas: Annotated[
-        int | None, option("N", "Number of hosts, which is odd. Default: 3.")
-    ] = None,
+    replicas: Annotated[int | None, option("N", "Number of hosts (odd). Default: 3.")] = None,
     link: Annotated[
-        str | None, option("RATE", "Of each host, in Mbit/s. Default: 1 Gbit/s.")
+        str | None, option("RATE", "Bandwidth per host, in Mbit/s. Default: 1 Gbit/s.")
     ] = None,
-    request: Annotated[str | None, option("SIZE", "Such as 2 kB. Default: 1,000 bytes.")] = None,
+    request: Annotated[
+        str | None, option("SIZE", "Request size, such as 2 kB. Default: 1,000 bytes.")
+    ] = None,
     cpu: Annotated[
-        str | None, option("TIME", "To serve a request, in µs. Default: 12.7 µs.")
+        str | None, option("TIME", "CPU time to serve a request, in µs. Default: 12.7 µs.")
     ] = None,
     execution: Annotated[
-        str | None, option("TIME", "To execute a request at each replica, in µs. Default: 1.4 µs.")
+        str | None,
+        option("TIME", "CPU time per replica to execute a request, in µs. Default: 1.4 µs."),
     ] = None,
-    cores: Annotated[str | None, option("N", "Of each host. Default: 1.")] = None,
+    cores: Annotated[str | None, option("N", "Cores per host. Default: 1.")] = None,
     delay: Annotated[
-        str | None, option("TIME", "Of the network, one way, in ms. Default: 0.1 ms.")
+        str | None, option("TIME", "One-way network delay, in ms. Default: 0.1 ms.")
     ] = None,
     disk: Annotated[str | None, option("NAME", "ssd or cloud-volume. Default: none.")] = None,
-    regions: Annotated[str | None, option("NAME", "Such as aws-2020, or a file.")] = None,
-    workload: Annotated[str | None, option("NAME", "Such as ycsb-a, or a file of YCSB.")] = None,
-    profile: Annotated[str | None, option("FILE", "Hosts as `calibrate` has fitted them.")] = None,
+    regions: Annotated[
+        str | None, option("NAME", "Region table, such as aws-2020, or a CSV file.")
+    ] = None,
+    workload: Annotated[
+        str | None, option("NAME", "Workload, such as ycsb-a, or a YCSB file.")
+    ] = None,
+    profile: Annotated[
+        str | None, option("FILE", "Host profile from `paxoscope calibrate`.")
+    ] = None,
     one_order: Annotated[
         bool | None,
-        typer.Option(help="Whether all requests need one order.", show_default=False),
+        typer.Option(help="Whether all requests need a total order.", show_default=False),
     ] = None,
-    crashes: Annotated[int | None, option("N", "Crashes that must be tolerated.", min=0)] = None,
-    load: Annotated[str | None, option("RATE", "Requests/s that must be served.")] = None,
+    crashes: Annotated[int | None, option("N", "Number of crashes to tolerate.", min=0)] = None,
+    load: Annotated[str | None, option("RATE", "Throughput target, in requests/s.")] = None,
     p99: Annotated[
-        str | None, option("TIME", "Highest 99th percentile of the latency, in ms or such as 2s.")
+        str | None, option("TIME", "p99 latency target, in ms or with a unit, such as 2s.")
     ] = None,
     settings: Annotated[
-        list[str] | None, option("KEY=VALUE", "Change a setting of all runs. Repeatable.", "--set")
+        list[str] | None,
+        option("KEY=VALUE", "Override a setting in all runs. Repeatable.", "--set"),
     ] = None,
     out: Annotated[Path | None, option("DIR", "Result folder. Default: results/advise-...")] = None,
 ) -> int:
-    """Recommend the least change that serves your load, and say what it costs."""
+    """Find the smallest design change that meets your throughput and latency targets."""
     from experiments.cli import advise as command
 
     question = {
@@ -432,11 +446,11 @@ def check(
 def list_all(
     what: Annotated[
         Literal["settings", "columns"] | None,
-        typer.Argument(help="Describe the settings of suites, or the columns of results."),
+        typer.Argument(help="Describe suite settings or result columns."),
     ] = None,
     everything: Annotated[bool, typer.Option("--all", help="Describe every suite.")] = False,
 ) -> None:
-    """List suites, protocols and services, or settings, or columns."""
+    """List suites, protocols and services, or describe settings or result columns."""
     from experiments.cli import listing
 
     if what and everything:
@@ -452,9 +466,7 @@ def list_all(
 @app.command(rich_help_panel=_RUN)
 def tune(
     suite: options.SuiteName,
-    p99_ms: Annotated[
-        float, options.quantity("MS", "Limit on the 99th percentile latency.", unit="ms", min=0.001)
-    ],
+    p99_ms: Annotated[float, options.quantity("MS", "p99 latency limit.", unit="ms", min=0.001)],
     trials: Annotated[int, option("N", "Points to try for each protocol and case.", min=1)] = 40,
     out: options.Out = None,
     settings: options.Settings = None,
@@ -474,13 +486,14 @@ def calibrate(
         Path | None, option("DIR", "Folder for profile and report. Default: DIR-calibration.")
     ] = None,
     system: Annotated[
-        str | None, option("NAME", "Fit the runs of this protocol. Default: the real system.")
+        str | None, option("NAME", "Fit the runs of this protocol. Default: the external system.")
     ] = None,
     like: Annotated[
         str | None, option("NAME", "Protocol that stands in for it in the simulator.")
     ] = None,
     hold_out: Annotated[
-        list[str] | None, option("KEY=VALUE", "Only test the fit with these points. Repeatable.")
+        list[str] | None,
+        option("KEY=VALUE", "Exclude these points from the fit, and test on them. Repeatable."),
     ] = None,
     settings: Annotated[
         list[str] | None,
@@ -491,7 +504,7 @@ def calibrate(
         ),
     ] = None,
 ) -> None:
-    """Fit the model to runs of a real system, and predict what offloading would gain."""
+    """Fit the model to an external system, and predict the gain from offloading its leader."""
     from experiments.calibration import calibrate as calibration
     from experiments.cli.scorecards import show_calibration
     from experiments.suite.overrides import selection
@@ -560,7 +573,7 @@ def compare(
         float,
         options.quantity(
             "PERCENT",
-            "Accepted loss of throughput, and accepted rise of the 99th percentile latency.",
+            "Tolerated regression in throughput and p99 latency.",
             unit="precision",
         ),
     ] = 5.0,
@@ -583,9 +596,9 @@ def figure(
         Path | None, option("FILE", "PDF, SVG or PNG file to write. Default: NAME.pdf.")
     ] = None,
     x: Annotated[
-        str | None, option("KEY", "Setting along the lines. For the figure custom, also a measure.")
+        str | None, option("KEY", "Setting on the x axis. The custom figure also takes a metric.")
     ] = None,
-    y: Annotated[str | None, option("KEY", "Measure on the y axis of the figure custom.")] = None,
+    y: Annotated[str | None, option("KEY", "Metric on the y axis of the custom figure.")] = None,
     rows: Annotated[str | None, option("KEY", "Setting with a row of panels per value.")] = None,
     columns: Annotated[
         str | None, option("KEY", "Setting with a column of panels per value.")
@@ -595,7 +608,7 @@ def figure(
         option("KEY=VALUE", "Draw only this value, or these: 'replicas=[3, 5]'. Repeatable."),
     ] = None,
     percentile: Annotated[
-        str | None, option("NAME", "Percentile of the latency: p50, p95, p99, p99.9 or mean.")
+        str | None, option("NAME", "Latency percentile: p50, p95, p99, p99.9 or mean.")
     ] = None,
     log_x: Annotated[
         bool | None, typer.Option("--log-x/--linear-x", help="Scale of the x axis.")
@@ -673,17 +686,15 @@ def bundle(
 
 @app.command(rich_help_panel=_CHECK)
 def judge(
-    file: Annotated[
-        Path, argument("FILE", "History of registers: Jepsen's EDN or JSON, or its log.")
-    ],
+    file: Annotated[Path, argument("FILE", "Jepsen register history, as EDN, JSON or a log.")],
     initial: Annotated[
-        str, option("VALUE", "First value of every register, such as 0, nil or a string.")
+        str, option("VALUE", "Initial value of every register, such as 0, nil or a string.")
     ] = "nil",
     failed_cas: Annotated[
         Literal["ignored", "observed"],
         typer.Option(
-            help="A compare-and-set that fails without an error had no effect (ignored), "
-            "or has also found another value (observed)."
+            help="A compare-and-set that fails without an error had no effect (ignored), or also "
+            "observed a different value (observed)."
         ),
     ] = "ignored",
 ) -> int:
@@ -757,7 +768,7 @@ def grade(
         Path | None, option("FILE", "Also write the grades as CSV.", "--csv", dir_okay=False)
     ] = None,
 ) -> int:
-    """Grade solutions of the exercises. Exit with 1 if one fails."""
+    """Grade exercise solutions. Exit with 1 if one fails."""
     from experiments.cli import grade as command
     from experiments.teaching.exercises.limited_judge import Limits
 
@@ -772,14 +783,14 @@ def site(
         list[Path] | None, option("DIR", "Include the report of this result folder. Repeatable.")
     ] = None,
     offline: Annotated[
-        bool, typer.Option("--offline", help="Include Pyodide, the Python for browsers (10 MB).")
+        bool, typer.Option("--offline", help="Include the Pyodide runtime (10 MB).")
     ] = False,
 ) -> None:
     """Write the playground and the exercises as a static web site."""
     from dashboards.playground.site import build
 
     size = build.write(folder, results=results or [], offline=offline)
-    print(visible(f"site: {folder / 'index.html'}, {size / 1e6:.1f} MB in all"))
+    print(visible(f"site: {folder / 'index.html'}, {size / 1e6:.1f} MB in total"))
     print(visible(f"to try it: python3 -m http.server --bind 127.0.0.1 --directory {folder}"))
 
 

@@ -43,7 +43,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
     """Run the benchmark and print it; return the exit code."""
     suite = load_suite("bench", overrides)
     unplanned = options.given(peak=suite.peak, precision=bool(suite.precision))
-    options.refuse_settings(overrides, [*unplanned, "p99_ms_max"], "is not for bench")
+    options.refuse_settings(overrides, [*unplanned, "p99_ms_max"], "does not apply to bench")
     options.note_unused(suite, overrides)
     if json_file is not None:
         _prepare_to_write(json_file)  # Before the runs, which take minutes.
@@ -109,7 +109,7 @@ def _memory_columns(row: Run, folder: Path) -> dict[str, float]:
 
 
 def _usage_table(rows: Sequence[Run]) -> Table:
-    title = "CPU of all hosts, and MB of the largest actor: after warm-up -> at the end"
+    title = "CPU: all hosts. MB: largest actor, after warm-up -> at the end"
     headings = numbers("clients", "CPU µs/req", "warm-up s", *ROLES)
     table = titled_table(title, "protocol", *headings)
     for row in rows:

@@ -55,7 +55,7 @@ def grade(
     Raises InputError and OSError.
     """
     if json_file and csv_file and json_file.resolve() == csv_file.resolve():
-        raise ArgumentError("csv", csv_file, "must be another file than that of --json")
+        raise ArgumentError("csv", csv_file, "must differ from the --json file")
     chosen_exercise = None if exercise is None else _look_up_exercise(exercise)
     hand_ins, skipped = collect(files, chosen_exercise)
     for path in filter(None, (json_file, csv_file)):

@@ -93,8 +93,8 @@ def _overview() -> _Tables:
         "For --set protocol= and service=": shipped_by_kind,
         "In this folder": in_this_folder,
         "More": {
-            "paxoscope list --all": "Describe each of these, and the suites of papers",
-            "paxoscope list settings": "Describe the settings; columns: those of results",
+            "paxoscope list --all": "Describe every suite, protocol and service",
+            "paxoscope list settings": "Describe the settings (or: list columns)",
         },
     }
 

@@ -74,8 +74,9 @@ def _print_plan(plan: Plan, console: Terminal) -> None:
     console.print(table)
     if plan.hardware.has_quota and are_too_small(plan.hardware.host_cores, least_slowness()):
         console.print(
-            f"Hosts with {plan.hardware.host_cores:g} cores are too small on this machine. They "
-            "spend much of that on being alive, so the gain for CPUs will be too low.\n",
+            f"Hosts with {plan.hardware.host_cores:g} cores are too small on this machine. Idle "
+            "overhead takes much of that quota, so the CPU-bound speedup will be "
+            "underestimated.\n",
             style="yellow",
         )
     reasons = why_not_testable(plan.hardware)

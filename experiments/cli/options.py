@@ -118,13 +118,13 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
     if "repeats_max" in settings and not suite.precision:
         note("--set repeats_max is ignored, because the suite has no precision")
     if "loads_below_peak" in settings and not suite.peak:
-        note("--set loads_below_peak is ignored, because no peak is searched")
+        note("--set loads_below_peak is ignored, because there is no peak search")
     elif "loads_below_peak" in settings and all("clients" in given for _, given in suite.asked()):
         note("--set loads_below_peak is ignored, because the suite sets its clients")
     if suite.subject and suite.subject not in suite.varying_settings:
         note(f"subject = {suite.subject} is ignored, because the suite has no such axis")
     if parallel and all(point.backend != "simulation" for point in suite.points()):
-        note("--parallel is ignored, because no run is simulated. Runs on Ray take turns")
+        note("--parallel is ignored, because no run is simulated. Ray runs execute one at a time")
 
 
 def refuse_settings(settings: "Overrides", keys: Collection[str], reason: str) -> None:
@@ -204,7 +204,7 @@ Address = Annotated[
     str | None,
     option(
         "HOST:6379",
-        "Ray cluster to use, or local. Default: that of RAY_ADDRESS or of `ray submit`, or else "
+        "Ray cluster to use, or local. Default: RAY_ADDRESS, the cluster of `ray submit`, or "
         "this machine.",
     ),
 ]

@@ -87,7 +87,7 @@ def _latencies_table(validation: Validation) -> Table:
 def _faults_table(validation: Validation) -> Table:
     """Return the errors for each fault. The report has the values, too."""
     columns = numbers(*(measure.name.lower() for measure in FaultMeasure))
-    title = "Errors of the throughput around a fault, and of the longest wait"
+    title = "Model error in throughput and downtime around a fault"
     table = titled_table(title, "fault", *columns, padding=(0, 1, 0, 0))
     for study in validation.studies:
         for name, costs in study.faults_by_name.items():

@@ -15,12 +15,12 @@ from experiments.testbed.network import RATE_MBIT_S_MAX, SUDO_PAXOSCOPE, Limits
 
 app = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
 
-_Hosts = Annotated[int, option("N", "Number of hosts, beside the head.", min=1, max=100)]
+_Hosts = Annotated[int, option("N", "Number of hosts, excluding the head.", min=1, max=100)]
 _Rate = Annotated[
     float,
     quantity(
         "MBIT",
-        "Bandwidth of a host in each direction. 0 means no limit.",
+        "Bandwidth per host in each direction. 0 means no limit.",
         "--rate-mbit-s",
         unit="mbit",
         min=0,
@@ -31,7 +31,7 @@ _Cores = Annotated[
     float,
     option(
         "N",
-        "CPU quota of a host, if this machine has cgroups. 0 means no limit.",
+        "CPU quota per host, if this machine has cgroups. 0 means no limit.",
         min=0,
         max=cgroups.CORES_MAX,
     ),
@@ -58,9 +58,7 @@ def up(hosts: _Hosts = 3, rate: _Rate = 100.0, cores: _Cores = 1.0) -> None:
 def run(  # noqa: PLR0917 # Each option is a parameter.
     context: typer.Context,
     command: Annotated[list[str], argument("COMMAND", "Command to run.")],
-    on: Annotated[
-        int | None, option("N", "Number of the test bed. Default: a temporary one.")
-    ] = None,
+    on: Annotated[int | None, option("N", "Test bed number. Default: a temporary one.")] = None,
     hosts: _Hosts = 3,
     rate: _Rate = 100.0,
     cores: _Cores = 1.0,
@@ -72,7 +70,7 @@ def run(  # noqa: PLR0917 # Each option is a parameter.
     if shutil.which(command[0], path=testbed.command_path()) is None:
         raise InputError(f"{command[0]}: there is no such command")
     if on is not None:
-        reason = "cannot be combined with --on, whose test bed keeps the hosts that it has"
+        reason = "cannot be combined with --on, which uses an existing test bed as it is"
         refuse(typed(context) & {"hosts", "rate-mbit-s", "cores"}, reason)
         return testbed.find(on).run(command)
     bed = testbed.create(hosts, Limits(rate, cores))
@@ -95,7 +93,7 @@ def show() -> None:
 @app.command()
 def down(
     numbers: Annotated[
-        list[int] | None, argument("N", "Numbers of the test beds. Default: the only one.")
+        list[int] | None, argument("N", "Test bed numbers. Default: the only one.")
     ] = None,
     everything: Annotated[bool, typer.Option("--all", help="Remove all test beds.")] = False,
 ) -> None:
@@ -103,7 +101,7 @@ def down(
     from experiments.testbed import testbed
 
     if numbers and everything:
-        raise InputError("--all cannot be combined with numbers of test beds; give one of the two")
+        raise InputError("--all cannot be combined with test bed numbers; give one of the two")
     chosen = [testbed.find(number) for number in numbers] if numbers else testbed.list_testbeds()
     if len(chosen) > 1 and not (numbers or everything):
         names = ", ".join(str(bed.number) for bed in chosen)

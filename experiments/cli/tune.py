@@ -41,7 +41,9 @@ def run(
     """Tune each protocol and case of a suite, and print the best settings; return the exit code."""
     suite = load_suite(path_or_name, overrides)
     if suite.peak:
-        options.refuse_settings(overrides, ["peak"], "is not for tune; use `paxoscope run --peak`")
+        options.refuse_settings(
+            overrides, ["peak"], "does not apply to tune; use `paxoscope run --peak`"
+        )
     if "p99_ms_max" in overrides:
         options.note("--set p99_ms_max is ignored, because --p99-ms replaces it")
     options.note_unused(replace(suite, peak=False), overrides)
@@ -85,7 +87,7 @@ def _describe_trial(trial: Trial) -> str:
 
 
 def _best_settings_table(searches: Sequence[Search], p99_ms: float) -> Table:
-    title = f"Highest throughput found with a 99th percentile of at most {p99_ms:g} ms"
+    title = f"Highest throughput found with a p99 of at most {p99_ms:g} ms"
     measure_columns = numbers(*(MEASURES[key].brief for key in _SHOWN_MEASURES))
     table = titled_table(
         title, "protocol", *measure_columns, Column("settings", overflow="fold"), "tried"
@@ -107,5 +109,5 @@ def _best_settings_table(searches: Sequence[Search], p99_ms: float) -> Table:
             f"{trial_count:,} of {combination_count:,}",
         )
         if trial_count < combination_count:
-            table.caption = "Points that were not tried may be better. Raise --trials to try more."
+            table.caption = "Untried points may be better. Raise --trials to try more."
     return table

@@ -80,29 +80,29 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A set of runs: each combination of the values of `axes`, over `base`, for each of `cases`."""
 
     name: str
-    """It names the result folder. By default it is the name of the file."""
+    """The name of the result folder; by default, the file name."""
     description: str = ""
-    """One line. Further lines are an introduction for readers of its output and its report."""
+    """A one-line title. Any further lines introduce the output and the report."""
     subject: str = ""
-    """The varied setting that its table compares along; by default the first. It changes no run."""
+    """The varied setting that the table compares; by default the first. Affects only display."""
     measure: str = ""
-    """The measure that its table compares, such as `latency_ms_p99`. It changes no run."""
+    """The metric that the table compares, such as `latency_ms_p99`. Affects only display."""
     percentile: str = "p99"
-    """The percentile of the latency that results show beside the median. It changes no run."""
+    """The latency percentile shown beside the median. Affects only display."""
     repeats: int = 1
-    """The number of runs of each point."""
+    """The number of runs per point."""
     precision: float = 0.0
-    """How far the 95% intervals of a point may reach from its medians, in percent; 0 = any."""
+    """Target half-width of a point's 95% intervals, in percent of its medians; 0 = no target."""
     repeats_max: int = 30
-    """With a `precision`, the most runs of a point. `repeats` is then the least."""
+    """With a `precision`, the maximum number of runs per point. `repeats` is then the minimum."""
     peak: bool = False
-    """Whether each point runs at its peak, for which all settings but those given are chosen."""
+    """Whether to find each point's peak throughput by tuning the settings that are not given."""
     loads_below_peak: int = 4
-    """How many smaller numbers of clients are measured with the settings of each peak."""
+    """The number of lower client counts to measure with each peak's settings."""
     p99_ms_max: float = math.inf
-    """The highest 99th percentile of the latency that `paxoscope tune` accepts."""
+    """The highest p99 latency that `paxoscope tune` accepts."""
     revision: int = REVISION
-    """What its settings mean. Only suites in older result folders have another revision."""
+    """The version of the defaults. Only suites in older result folders have an earlier one."""
     base: dict[str, Value] = {}
     """The settings of all runs."""
     axes: dict[str, list[Value]] = {}

@@ -47,7 +47,7 @@ def group_conflicts(config: WorkloadConfig) -> Iterator[tuple[str, str]]:
 def _why_only_one_group(name: str) -> str:
     """Return why a protocol cannot form groups, or nothing."""
     if is_system(name):
-        return "which is a real system"
+        return "which is an external system"
     protocol = find_protocol(name)
     if not protocol.is_replicated:
         return "which has a single host"

@@ -95,7 +95,7 @@ def _check_profile(name: str, values: dict[str, Any]) -> Profile:
     for key in values:
         if key not in (*LIMITS, _ERROR_KEY):
             hint = did_you_mean(key, LIMITS) or "; `paxoscope list settings` lists the limits"
-            raise ValueError(f"{key} is not a limit of a host{hint}")
+            raise ValueError(f"{key} is not a host limit{hint}")
     try:
         error_percent = msgspec.convert(values.pop(_ERROR_KEY, None), float | None, strict=False)
         limits = msgspec.convert(values, HostLimits, strict=False)

@@ -39,7 +39,7 @@ SUBJECTS = (
     Subject("This machine", ("bench", "throughput", "transport")),
     Subject("Settings", ("tuning", "ethernet_100mbit")),
     Subject("The S-Paxos paper", folder="srds12"),
-    Subject("Validation of the model", folder="validation"),
+    Subject("Model validation", folder="validation"),
 )  # fmt: skip
 
 _OTHERS = Subject("Other suites")

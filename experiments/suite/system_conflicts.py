@@ -14,7 +14,7 @@ _USE_TESTBED = (
     'use `sudo "$(which paxoscope)" testbed run --rate-mbit-s RATE --cores CORES '
     "-- paxoscope run SUITE`"
 )
-_OWN_SOCKETS = "its sockets are its own; use a cluster that has such a network"
+_OWN_SOCKETS = "it manages its own sockets; run it on a cluster with that network"
 
 _NOT_MODELLED_LIMITS = ("dilation", "cores_per_host")
 """The fields of `HostLimits` that are exempt from the rule against modelled limits.
@@ -33,7 +33,7 @@ def system_conflicts(
     """Yield each setting that the real system of a run cannot have, and what it must be."""
     system = SYSTEMS.find(config.protocol)
     defaults = WorkloadConfig()
-    reason = f"{config.protocol} is a real system"
+    reason = f"{config.protocol} is an external system"
     if backend != "ray":
         yield "backend", f"must be ray: {reason}; to simulate it, use `paxoscope calibrate`"
     if config.dilation != 1:
@@ -49,7 +49,7 @@ def system_conflicts(
         if getattr(config, key) != getattr(defaults, key):
             yield key, f"must be left out: {reason}, and {_OWN_SOCKETS}"
     if config.lagging_replicas != defaults.lagging_replicas:
-        yield "lagging_replicas", f"must be left out: {reason}, which has its own rule for them"
+        yield "lagging_replicas", f"must be left out: {reason}, which has its own flow control"
     if config.service not in system.services:
         yield "service", f"must be {' or '.join(system.services)} with protocol = {config.protocol}"
     for index, event in enumerate(schedule.parse(faults)):

@@ -198,7 +198,7 @@ def _refuse_leading_zeros(items: Sequence[str]) -> None:
 
 def _two_readings(as_few: Sequence[str], as_many: Sequence[str]) -> str:
     few, many = (", ".join(map(without_thousands, items)) for items in (as_few, as_many))
-    return f'has two readings: write "{few}" or "{many}"'
+    return f'is ambiguous: write "{few}" or "{many}"'
 
 
 def without_thousands(number: str) -> str:

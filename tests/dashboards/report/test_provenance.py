@@ -31,7 +31,7 @@ def test_the_limits_of_every_profile_are_listed() -> None:
     ethernet = runs(profile="ethernet-100mbit", egress_mbit_s=100.0, cpu_us_per_client_request=0.0)
     table = pd.concat([runs(), ethernet], ignore_index=True)
     rows = provenance.limits(table, ["srds12", "ethernet-100mbit"])
-    assert ["Uplink of a host (Mbit/s)", "1,000", "100"] in rows
+    assert ["Uplink (Mbit/s)", "1,000", "100"] in rows
     assert ["CPU per client request (µs)", "12.7", theme.MISSING_VALUE] in rows
 
 

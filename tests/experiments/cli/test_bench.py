@@ -70,7 +70,7 @@ def test_rows_contain_the_settled_and_the_final_memory_of_each_role(bench: Bench
 def test_the_memory_table_shows_when_memory_had_settled(bench: Bench) -> None:
     def lines(*options: str) -> list[list[str]]:
         out = bench.run(*ONE, *options).stdout
-        table = out[out.index("the largest actor") :].splitlines()
+        table = out[out.index("largest actor") :].splitlines()
         return [line.split("  ") for line in table if "spaxos" in line]
 
     (short,), (long,) = lines(), lines("--seconds", "12")

@@ -156,6 +156,6 @@ def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
         expect(page.locator("#design-bars .simulated")).to_have_count(5)
         expect(simulate).to_be_enabled()
         findings = site.open("/")
-        expect(findings.get_by_role("heading", level=1)).to_contain_text("Keep your one leader")
+        expect(findings.get_by_role("heading", level=1)).to_contain_text("Keep your single leader")
         expect(findings.locator("#design-bars .simulated")).to_have_count(5)
         expect(findings.get_by_text("Warnings")).to_have_count(0)
