@@ -123,14 +123,14 @@ def test_each_point_has_a_row_and_columns_are_named_by_axes(points: pd.DataFrame
     table = figure_to_table(throughput_by_clients(points).to_dict())
     assert list(table) == [
         "trace",
-        "Clients (count)",
+        "Clients",
         "Throughput (requests/s)",
         "Throughput (requests/s), low",
         "Throughput (requests/s), high",
     ]
     jpaxos = table[table["trace"] == "JPaxos"]
     found = points[points["protocol"] == "jpaxos"]
-    assert jpaxos["Clients (count)"].tolist() == found["clients"].tolist()
+    assert jpaxos["Clients"].tolist() == found["clients"].tolist()
     columns = ["Throughput (requests/s)", "Throughput (requests/s), low"]
     measures = ["throughput_rps", "throughput_rps_low"]
     assert jpaxos[columns].to_numpy() == pytest.approx(found[measures].to_numpy())
@@ -142,7 +142,7 @@ def test_panels_have_names_and_inner_axes_use_the_outer_titles(
     table = figure_to_table(latency_by_clients(points).to_dict())
     latency = ["Latency (ms)", "Latency (ms), high", "Latency (ms), low"]
     x, *y = sorted({*table} - {"panel", "trace"})
-    assert (x, y) == ("Clients (count)", latency)
+    assert (x, y) == ("Clients", latency)
     assert list(table["panel"].unique()) == ["p50", "p95", "p99", "p99.9"]
     assert table.notna().all(axis=None)
 
@@ -151,7 +151,7 @@ def test_a_grid_with_own_scales_is_exported_with_the_settings_of_every_point() -
     points = aggregate_repeats(grid_runs(request_bytes=(20, 200), window=(2, 5, 8)))
     table = figure_to_table(throughput_by_clients(points).to_dict())
     assert list(table)[:5] == [
-        "window", "panel", "trace", "Clients (count)", "Throughput (requests/s)"
+        "window", "panel", "trace", "Clients", "Throughput (requests/s)"
     ]  # fmt: skip
     assert len(table.dropna().drop_duplicates(list(table)[:4])) == len(points) / 3
 

@@ -39,7 +39,7 @@ def test_a_swept_limit_is_listed_with_its_range() -> None:
     swept = runs("srds12_split", cpu_us_per_client_request=8.46, cpu_us_per_executed_request=5.64)
     table = pd.concat([runs(), swept.iloc[:2]], ignore_index=True)
     rows = provenance.limits(table, ["srds12"])
-    assert ["CPU per executed request (µs)", "1.4 (swept: 1.4 to 5.64)"] in rows
+    assert ["Execution time (µs)", "1.4 (swept: 1.4 to 5.64)"] in rows
     fit = provenance.fit(table)
     assert fit is not None
     assert fit.leader_us == "14.1"
