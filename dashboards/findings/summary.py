@@ -133,7 +133,7 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     sustainable = [point for point in points if not is_unsustainable(point)]
     best, *tied = leading(sustainable or points, measure)
     fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
-    others = f", level with {count([len(tied)], 'other row')}" if tied else ""
+    others = f", with no clear lead over {count([len(tied)], 'other row')}" if tied else ""
     superlative = "highest" if measure == THROUGHPUT else "lowest"
     if 0 < len(sustainable) < len(points):
         superlative += " sustainable"

@@ -298,6 +298,13 @@ def _study_entry(
     return Entry(plot, read, of_study=of_study, **further)
 
 
+def _headline_entry(
+    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], *options: str
+) -> Entry:
+    """Return the entry of a first-screen figure. At least its hover labels show a percentile."""
+    return _study_entry(plot, of_study, options=("subject", *options), follows=_LATENCY_LINES)
+
+
 def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
     """Read the latency by region, which is the only argument of the figures of regions."""
     return [read_regions(folder, runs)]
@@ -313,17 +320,10 @@ def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
 
 _ENTRIES = (
     # The first screen of a folder chooses among these, so `suits` is always False.
-    _study_entry(headline.throughput, _of_throughput, options=("subject",)),
-    _study_entry(
-        headline.latency,
-        lambda study: [study.points_by_region],
-        options=("subject",),
-        follows=_LATENCY_LINES,
-    ),
-    _study_entry(headline.longest_wait, lambda study: [study.points], options=("subject",)),
-    _study_entry(
-        headline.request_cost, lambda study: [study.points], options=("subject", "measure")
-    ),
+    _headline_entry(headline.throughput, _of_throughput),
+    _headline_entry(headline.latency, lambda study: [study.points_by_region]),
+    _headline_entry(headline.longest_wait, lambda study: [study.points]),
+    _headline_entry(headline.request_cost, lambda study: [study.points], "measure"),
     Entry(
         faults_over_time,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),

@@ -1,7 +1,8 @@
 """Marks where the lines of two protocols cross, if each of them clearly leads somewhere."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
+from typing import NamedTuple
 
 import numpy as np
 import plotly.graph_objects as go
@@ -11,10 +12,18 @@ from dashboards.plots.guides import guide, legend_entry
 from dashboards.style import theme
 from experiments.results.comparison.cells import Cell, Ratio
 from experiments.results.comparison.table import is_latency, load_of
+from experiments.results.estimates.precision import Floats
 
-NAME = "lead changes"
+NAME = "crossover"
 
 _CROSS = {"symbol": "x-thin", "size": 11, "line": {"width": 2, "color": theme.MUTED}}
+
+
+class _Polyline(NamedTuple):
+    """A line's corners in axis coordinates, in which its segments are straight."""
+
+    x: Floats
+    y: Floats
 
 
 def marks(
@@ -23,22 +32,15 @@ def marks(
     """Yield a cross between each two clear leads of different lines, given by their x."""
     compared = ((x, Ratio.of(cell, other[x])) for x, cell in one.items() if x in other)
     ratios = [(x, ratio) for x, ratio in compared if ratio and _is_comparable(ratio)]
-    clear = [i for i, (_, each) in enumerate(ratios) if each.direction.is_clear]
-    for first, last in pairwise(clear):
-        if ratios[first][1].direction == ratios[last][1].direction:
+    leads = [(x, ratio.direction) for x, ratio in ratios if ratio.direction.is_clear]
+    for (start, before), (end, after) in pairwise(leads):
+        if before == after:
             continue
-        (x_a, a), (x_b, b) = next(
-            (left, right)
-            for left, right in pairwise(ratios[first : last + 1])
-            if (left[1].difference > 0) != (right[1].difference > 0)
-        )
-        # Between two points, their ratio changes more evenly than their difference.
-        before, after = np.log([a.times.value, b.times.value])
-        share = before / (before - after)
-        x = _between(x_axis, x_a, x_b, share)
-        y = _between(y_axis, a.cell.estimate.value, b.cell.estimate.value, share)
-        cross = guide([x], [y], NAME, marker=_CROSS).update(meta=NAME, showlegend=False)
-        yield cross.to_plotly_json()
+        lines = (_as_drawn(line, start, end, x_axis, y_axis) for line in (one, other))
+        if crossing := _first_intersection(*lines):
+            x, y = map(_value_at, (x_axis, y_axis), crossing)
+            cross = guide([x], [y], NAME, marker=_CROSS).update(meta=NAME, showlegend=False)
+            yield cross.to_plotly_json()
 
 
 def _is_comparable(ratio: Ratio) -> bool:
@@ -49,11 +51,33 @@ def _is_comparable(ratio: Ratio) -> bool:
 
 def explanation() -> tuple[go.Scatter, str]:
     """Return the entry of the legend, and a sentence for the caption."""
-    return legend_entry(NAME, marker=_CROSS), "A cross marks a change of the lead."
+    return legend_entry(NAME, marker=_CROSS), "A cross marks where one line overtakes the other."
 
 
-def _between(axis: Json, start: float, end: float, share: float) -> float:
-    """Return the value at a share of the way between two others, as the page shows that."""
+def _as_drawn(
+    line: Mapping[float, Cell], start: float, end: float, x_axis: Json, y_axis: Json
+) -> _Polyline:
+    xs = [x for x in line if start <= x <= end]
+    return _Polyline(_places(x_axis, xs), _places(y_axis, [line[x].estimate.value for x in xs]))
+
+
+def _first_intersection(one: _Polyline, other: _Polyline) -> tuple[float, float] | None:
+    """Return where two lines first meet, or None if they swap places only within a gap."""
+    xs = np.union1d(one.x, other.x)
+    gaps = np.interp(xs, *one) - np.interp(xs, *other)
+    for (left, before), (right, after) in pairwise(zip(xs, gaps, strict=True)):
+        if before * after <= 0 and before != after:
+            x = left + (right - left) * before / (before - after)
+            return float(x), float(np.interp(x, *one))
+    return None
+
+
+def _places(axis: Json, values: Sequence[float]) -> Floats:
+    places: Floats = np.array(values, float)
     if axis.get("type") == "log":
-        return float(start * (end / start) ** share)
-    return float(start + share * (end - start))
+        places = np.log10(np.where(places > 0, places, np.nan))
+    return places
+
+
+def _value_at(axis: Json, place: float) -> float:
+    return 10**place if axis.get("type") == "log" else place

@@ -57,6 +57,8 @@ class Curve:
     """The same rows as dicts. To save time, `split_into_curves` converts all curves at once."""
     label: str = ""
     """A name for the legend that replaces the protocol and the settings, as HTML."""
+    percentile: str = "p99"
+    """The latency that hover labels show beside the median."""
 
     @classmethod
     def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:

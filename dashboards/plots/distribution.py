@@ -161,6 +161,7 @@ def latency_distribution(
         tickvals=[1 / (1 - share) for share in _LABELLED_SHARES],
         ticktext=[f"{100 * share:g}" for share in _LABELLED_SHARES],
         range=[0, np.log10(_RARITY_MAX)],
+        fixedrange=True,  # Zooming could not label the values between these ticks.
         col=1,
     )
     latency_axis = theme.padded_log_axis("Latency (ms)", buckets["latency_ms"], theme.PLAIN_TICKS)

@@ -487,7 +487,13 @@ def _curve_bars(
     if number_of:
         rows = rows.assign(number=[*map(number_of, curve.records)])
     hovers = [
-        hover_text(f"{curve.name}, {figure_text(cell(point, 'x_label'))}", point, measure=measure)
+        hover_text(
+            f"{curve.name}, {figure_text(cell(point, 'x_label'))}",
+            point,
+            {},
+            measure,
+            curve.percentile,
+        )
         for point in curve.records
     ]
     names = {"name": curve.name, "legendgroup": curve.name, "offsetgroup": curve.name}

@@ -6,9 +6,10 @@ from typing import Any
 
 import pandas as pd
 
+from dashboards.plots.curves import LATENCIES, Curve
 from dashboards.style import setting_labels, theme
 from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.comparison.question import MEDIAN, P99
+from experiments.results.comparison.question import MEDIAN
 from experiments.results.estimates.estimate import in_words
 from experiments.results.measures import MEASURES, THROUGHPUT
 from experiments.results.rows import Point, RunOrPoint
@@ -23,21 +24,35 @@ def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, A
     return {"hovertext": texts, "hoverinfo": "text", "customdata": points.index.tolist()}
 
 
-def hover_text(name: str, row: Point, further: Mapping[str, str] = {}, measure: str = "") -> str:
-    """Return a point's hover label: its name, throughput, latency and bottleneck.
+def hover_text(
+    name: str,
+    row: Point,
+    further: Mapping[str, str] = {},
+    measure: str = "",
+    percentile: str = "p99",
+) -> str:
+    """Return a point's hover label: its name, throughput, median, `percentile` and bottleneck.
 
     The plotted `measure` gets a line if it is none of these. The lines in `further` come last.
     """
+    latencies = {MEDIAN: "median"}
+    if percentile in LATENCIES:  # Points have no p90.
+        latencies.setdefault(LATENCIES[percentile], percentile)
     facts = {
         "Throughput": in_words(row, THROUGHPUT),
-        "Latency": f"median {in_words(row, MEDIAN)}, p99 {in_words(row, P99)}",
+        "Latency": ", ".join(f"{label} {in_words(row, key)}" for key, label in latencies.items()),
     }
-    if measure in MEASURES and measure not in (THROUGHPUT, MEDIAN, P99):
+    if measure in MEASURES and measure not in (THROUGHPUT, *latencies):
         facts[MEASURES[measure].label] = in_words(row, measure)
     if row["limited_by"]:
-        facts["Limited by"] = limit_name(row)
+        facts["Bottleneck"] = limit_name(row)
     parts = dict.fromkeys([*name.split(", "), *setting_labels.hosts_and_load(row)])
     return theme.hover(", ".join(parts), {**facts, **further})
+
+
+def curve_hovers(curve: Curve, measure: str) -> list[str]:
+    """Return the hover label of each point of a curve."""
+    return [hover_text(curve.name, point, {}, measure, curve.percentile) for point in curve.records]
 
 
 def cpu_per_request(row: RunOrPoint) -> str:

@@ -41,7 +41,7 @@ from experiments.errors import InputError
 from experiments.overview.places import PLACES, place_name
 from experiments.results.bottlenecks.limits import measures_latency
 from experiments.results.comparison.variation import LOADS, usual_load
-from experiments.results.estimates.estimate import SAME_SHARE, leading
+from experiments.results.estimates.estimate import SAME_SHARE, contrast, leading
 from experiments.results.estimates.points import is_valid
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, WAIT
@@ -100,7 +100,7 @@ def latency_by_throughput(
     percentile = view.percentile or percentile
     further = latency_axis(percentile).column
     percentiles = list(dict.fromkeys([_KNEE_PERCENTILE, percentile]))  # They may be the same.
-    layout = place_settings(points, view, x=usual_load(points))
+    layout = place_settings(points, replace(view, percentile=percentile), x=usual_load(points))
     has_knees = layout.x in LOADS and layout.is_x_numeric
     meanings = {
         percentile: f"Small markers on dotted lines show the {percentile} latency.",
@@ -436,7 +436,8 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         protocols = sorted(point["protocol"] for point in (best, *tied))
         names = ", ".join(theme.label(protocol) for protocol in protocols)
         if tied:
-            names = f"tie: {names}"
+            verdicts = {contrast(best, other, "latency_ms_p50").verdict for other in tied}
+            names = f"{'tie' if verdicts == {'equal'} else 'inconclusive'}: {names}"
         labels[str(region)] = f"{names}<br>{theme.measured(best, 'latency_ms_p50', 'ms')}"
         colours.append(theme.MUTED if tied else theme.colour(best["protocol"]))
         winners.append(best)

@@ -5,6 +5,7 @@ same rules as the others, so that results of every release have it.
 """
 
 import math
+from dataclasses import replace
 from typing import Any
 
 import pandas as pd
@@ -64,7 +65,7 @@ def latency_under_load(
         points = points_with(runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)}), _P90)
     else:  # This saves going through the histograms of all runs.
         points = points_with(runs.assign(**{_P90: math.nan}), _P90)
-    layout = place_settings(points, view, x=usual_load(points))
+    layout = place_settings(points, replace(view, percentile=percentile), x=usual_load(points))
     return lines(
         f"{latency_under_load.title}, {percentile}",
         layout,
@@ -99,4 +100,4 @@ def _hover_text(name: str, point: Point) -> str:
     # Runs record only whether the next higher percentile is a lower bound.
     may_be_higher = is_lower_bound(point, "latency_ms_p95")
     p90 = Estimate.of(point, _P90)._replace(is_lower_bound=may_be_higher)
-    return hover_text(name, point, {"Latency p90": p90.text("ms")})
+    return hover_text(name, point, {"Latency p90": p90.text("ms")}, percentile="p90")

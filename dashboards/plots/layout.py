@@ -200,12 +200,15 @@ def place_settings(
         shown.sort(key=lambda position: x_order(sweep.column(x)[position]))
     x_labels = [sweep.labels(x)[sweep.column(x)[position]] if x else "" for position in shown]
     drawn = table.iloc[shown].assign(x_label=x_labels)
+    percentile = view.percentile or suite_order.named(points).percentile
     return Layout(
         x=x,
         rows=rows,
         columns=columns,
         printed=printed,
-        panels=_panels(sweep, shown, drawn, rows, columns, can_wrap=len(directions) > 1),
+        panels=_panels(
+            sweep, shown, drawn, rows, columns, percentile=percentile, can_wrap=len(directions) > 1
+        ),
         points=drawn,
         x_labels=list(dict.fromkeys(x_labels)),
         is_x_numeric=bool(x) and sweep.has_scale(x, shown),
@@ -403,6 +406,7 @@ def _panels(
     rows: str,
     columns: str,
     *,
+    percentile: str,
     can_wrap: bool,
 ) -> list[Panel]:
     """Split the `drawn` points into panels and curves. `shown` are their positions in the sweep."""
@@ -429,7 +433,9 @@ def _panels(
             indices = [i for i in members[cell] if sweep.contenders[shown[i]] == contender]
             if indices:
                 own = [records[index] for index in indices]
-                curves.append(Curve(contender[0], "", rank, drawn.iloc[indices], own, name))
+                curves.append(
+                    Curve(contender[0], "", rank, drawn.iloc[indices], own, name, percentile)
+                )
         settings = dict(zip(keys, cell, strict=True))
         labels = [sweep.labels(key)[value] for key, value in settings.items()]
         spelled = {key: _spelled(value) for key, value in settings.items()}

@@ -14,7 +14,7 @@ from dashboards.plots import bound_marks, crossings
 from dashboards.plots.curves import Curve
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
-from dashboards.plots.hover import hover_text, marker_attributes
+from dashboards.plots.hover import curve_hovers, marker_attributes
 from dashboards.plots.layout import Layout, Panel
 from dashboards.plots.measure_axes import SettingAxis, measure_axes
 from dashboards.style import theme
@@ -144,7 +144,7 @@ class _Drawing:
 
     def _curve_traces(self, curve: Curve, y: Json) -> Iterator[Json]:
         cells = self._cells(curve)
-        hovers = [hover_text(curve.name, point, measure=self._measure) for point in curve.records]
+        hovers = curve_hovers(curve, self._measure)
         yield {
             **self._values(curve, self._measure, y),
             **(self._bars(curve, cells) if self._has_bars else self._markers(curve, cells)),

@@ -1,7 +1,6 @@
-"""Marks the throughputs that are not known to be peaks, in a figure that also has peaks."""
+"""Marks the throughputs that are bounds: unsustainable ones, and peaks that a search missed."""
 
 from collections.abc import Sequence
-from functools import partial
 from typing import Any
 
 import plotly.graph_objects as go
@@ -15,9 +14,10 @@ from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
 from experiments.results.bottlenecks.limits import Limit
-from experiments.results.comparison.variation import LOADS
 from experiments.results.estimates.bounds import Bound
+from experiments.results.estimates.peaks import AT
 from experiments.results.measures import THROUGHPUT
+from experiments.results.rows import Point, points_in
 
 _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
 
@@ -25,28 +25,24 @@ _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
 def throughput_lines(
     title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
 ) -> go.Figure:
-    """Plot the throughput as `lines` does, with hollow markers where it is no known peak."""
-    if bounds := _bounds_to_mark(layout):
+    """Plot the throughput as `lines` does, with hollow markers where it is only a bound."""
+    if bounds := set(map(_bound, points_in(layout.points))) - {"exact"}:
         explained = bound_marks.explanations(bounds, has_bars=False)
         notes = [*notes, *(sentence for _, sentence in explained)]
-        options["draw"] = partial(_marked_line, bounds)
+        options["draw"] = _marked_line
     return lines(title, layout, _MEASURES, notes=notes, **options)
 
 
-def _bounds_to_mark(layout: Layout) -> set[Bound]:
-    """Return which bounds get a mark. Lower ones need none along a load, or if all points are."""
-    curves = [curve for panel in layout.panels for curve in panel.curves]
-    bounds = {Limit.of(point).bound for curve in curves for point in curve.records}
-    if layout.x in LOADS or len(bounds) == 1:
-        bounds.discard("at least")
-    return bounds - {"exact"}
+def _bound(point: Point) -> Bound:
+    """Return a marker's bound. A throughput at a load that the user chose is no lower bound."""
+    bound = Limit.of(point).bound
+    return "exact" if bound == "at least" and point["peak_role"] != AT else bound
 
 
-def _marked_line(to_mark: set[Bound], curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
+def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     trace = measured_line(curve, x, y)
     shape = trace["marker"]["symbol"]
-    bounds = (Limit.of(point).bound for point in curve.records)
-    symbols = [bound_marks.symbol(shape, each) if each in to_mark else shape for each in bounds]
+    symbols = [bound_marks.symbol(shape, _bound(point)) for point in curve.records]
     outline = {"width": 2, "color": theme.colour(curve.protocol)}
     marked = trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}
     if symbols[0] == shape:

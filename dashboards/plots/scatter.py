@@ -63,7 +63,7 @@ def custom(
     is_against_measure = x == LATENCY or x in MEASURES
     along = view.x if is_against_measure else view.x or x
     columns = view.columns or ("" if facet == along else facet)
-    layout = place_settings(points, replace(view, x=along, columns=columns))
+    layout = place_settings(points, replace(view, x=along, columns=columns, percentile=percentile))
     x_axis = axis_of(x, percentile) if is_against_measure else setting_axis(layout)
     y_axis = axis_of(y, percentile)
     return lines(f"{y_axis.name} against {x_axis.name}", layout, [Shown(y_axis)], x=x_axis)

@@ -10,7 +10,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.plots.curves import Curve
-from dashboards.plots.hover import hover_text, marker_attributes
+from dashboards.plots.hover import curve_hovers, marker_attributes
 from dashboards.style import theme
 
 CELLS_AXIS = {**theme.CATEGORY_AXIS, "showline": False}
@@ -29,7 +29,7 @@ def measured_line(curve: Curve, x: str, y: str, hovers: Sequence[str] = ()) -> d
     """
     # A dict, because Plotly would validate a go.Scatter twice.
     rows = curve.rows
-    texts = list(hovers) or [hover_text(curve.name, row, measure=y) for row in curve.records]
+    texts = list(hovers) or curve_hovers(curve, y)
     return {
         "type": "scatter",
         "x": rows[x].tolist(),

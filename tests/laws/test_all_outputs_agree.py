@@ -89,4 +89,4 @@ def test_the_map_and_the_table_have_the_same_ties(draw: Draw, tmp_path: Path) ->
     _, results = stored(tmp_path, base | {"warmup_s": 1}, axes={"protocol": protocols})
     labels = [each.text for each in results.figure("latency_map").layout.annotations]
     clear = results.table()["vs_protocol_direction"].isin(["better", "worse"])
-    assert clear.sum() == 3 - sum("tie" in text for text in labels)
+    assert clear.sum() == 3 - sum("tie" in text or "inconclusive" in text for text in labels)

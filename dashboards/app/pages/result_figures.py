@@ -10,6 +10,7 @@ from dashboards.app.components import bare_graph, error_alert
 from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
+from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import facts_of
 from dashboards.report import first_screen
@@ -48,7 +49,8 @@ def draw_first(
     """
     figures = []
     for place in first_screen.places(results.study(name), table.question):
-        options = {"percentile": choices.percentile} if place.has_percentiles else {}
+        takes_percentile = "percentile" in CATALOGUE[place.name].choices
+        options = {"percentile": choices.percentile} if takes_percentile else {}
         drawn = _draw(results, name, place, options)
         where = choices.values_among(drawn.printed)
         narrowed = _draw(results, name, place, {**options, "where": where}) if where else drawn

@@ -6,6 +6,8 @@ import plotly.graph_objects as go
 import pytest
 
 from dashboards.plots import crossings, headline
+from dashboards.plots.latency import latency_by_throughput
+from dashboards.plots.view import View
 from experiments.overview.study import Study
 from tests.dashboards.result_set import legend_of, with_data
 from tests.support.sweeps import below_peak, gain_by_hosts, study_of, sweep_of
@@ -60,8 +62,37 @@ def test_only_a_bound_has_a_hollow_marker() -> None:
 
 def test_a_change_of_the_lead_is_marked_where_the_lines_cross() -> None:
     (cross,) = along_windows(200, 200, 50).select_traces({"meta": crossings.NAME})
-    assert 2 < cross.x[0] < 3
+    assert (cross.x[0], cross.y[0]) == pytest.approx((2 + 100 / 150, 100))
     assert crossings.NAME not in legend_of(along_windows(200, 200, 97)), "that is a tie"
+
+
+@pytest.mark.parametrize(
+    ("log_x", "log_y", "clients"),
+    [(False, False, 18.18), (True, False, 12.33), (False, True, 55), (True, True, 31.62)],
+)
+def test_the_crossover_is_on_both_lines_on_any_scale(
+    log_x: bool, log_y: bool, clients: float
+) -> None:
+    """A line from 10 to 1,000 passes 100 after 1/11 of the way, or halfway on a log axis."""
+
+    def results(protocol: str, clients: int) -> dict[str, Any]:
+        return {"throughput_rps": clients**2 / 10 if protocol == "spaxos" else 100.0}
+
+    points = study_of(results, clients=[10, 100]).points
+    figure = headline.throughput(None, points, View(log_x=log_x, log_y=log_y))
+    (cross,) = figure.select_traces({"meta": crossings.NAME})
+    assert (cross.x[0], cross.y[0]) == pytest.approx((clients, 100), rel=1e-3)
+
+
+def test_hover_labels_show_the_chosen_percentile() -> None:
+    points, view = study_of(clients=[10, 100]).points, View(percentile="p95")
+    figures = [
+        headline.throughput(None, points, view),
+        headline.latency(points, view),
+        latency_by_throughput(points, "p95"),
+    ]
+    labels = [text for each in figures for trace in with_data(each) for text in trace.hovertext]
+    assert {("p95" in text, "p99" in text) for text in labels} == {(True, False)}
 
 
 def test_the_latency_has_the_median_and_the_p99() -> None:

@@ -292,10 +292,9 @@ def test_a_map_names_each_region_and_its_fastest_protocol_with_the_most_hosts() 
 
 
 @pytest.mark.parametrize(
-    ("median_ms", "low_ms"),
-    [pytest.param(160.0, 159.0, id="close"), pytest.param(175.0, 150.0, id="within the noise")],
+    ("median_ms", "low_ms", "verdict"), [(155.0, 154.0, "tie"), (175.0, 150.0, "inconclusive")]
 )
-def test_a_map_awards_a_tie_to_no_protocol(median_ms: float, low_ms: float) -> None:
+def test_a_map_tells_a_tie_from_noise(median_ms: float, low_ms: float, verdict: str) -> None:
     of_raft = REGIONS.loc[[2]].assign(
         protocol="raft",
         latency_ms_p50=median_ms,
@@ -304,7 +303,7 @@ def test_a_map_awards_a_tie_to_no_protocol(median_ms: float, low_ms: float) -> N
     )
     figure = latency_map(pd.concat([REGIONS, of_raft], ignore_index=True))
     (tokyo,) = (note.text for note in figure.layout.annotations if "Tokyo" in note.text)
-    assert "tie: JPaxos, Raft<br>" in tokyo
+    assert f"{verdict}: JPaxos, Raft<br>" in tokyo
     assert figure.data[1].marker.color[1] == theme.MUTED
 
 

@@ -13,6 +13,7 @@ from tests.support.sweeps import sweep_of
 
 
 def with_one_below_its_peak(runs: pd.DataFrame) -> pd.DataFrame:
+    runs = runs.assign(peak_role="at", tuned="clients")
     return aggregate_repeats(runs.assign(limited_by=["clients", "CPU", "CPU", "CPU"]))
 
 
@@ -37,3 +38,10 @@ def test_the_legend_has_no_hollow_marker_for_a_protocol() -> None:
     in_legend = [trace.marker.symbol for trace in figure.data if trace.showlegend]
     first_symbols = [each if isinstance(each, str) else each[0] for each in in_legend]
     assert [each.endswith("-open") for each in first_symbols] == [False, False]
+
+
+def test_a_throughput_at_a_chosen_load_is_not_hollow() -> None:
+    searched = with_one_below_its_peak(sweep_of(replicas=[3, 5]))
+    for points, count in ((searched, 1), (searched.assign(peak_role="", tuned=""), 0)):
+        symbols = [trace.marker.symbol for trace in with_data(throughput_by_replicas(points))]
+        assert str(symbols).count("-open") == count
