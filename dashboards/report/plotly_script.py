@@ -18,7 +18,7 @@ from plotly.offline import get_plotlyjs
 TRACES = frozenset({"bar", "heatmap"})
 """Trace types of the figures, except scatter, which is part of Plotly's core."""
 
-_ADDITIONS = ("tick_labels.js", "stacked_panels.js")
+_ADDITIONS = ("tick_labels.js", "stacked_panels.js", "zoom.js")
 
 _BRACKETS = {
     'this, () => {\n"use strict";': 'this, (() => {\n"use strict";',
@@ -42,7 +42,7 @@ _TRACE_NAME = re.compile(r"\bname[:=]\"(?P<type>\w+)\"")
 
 @cache
 def text() -> str:
-    """Return the script that defines `window.Plotly`, with our additions for narrow screens."""
+    """Return the script that defines `window.Plotly`, with our additions for phones and zoom."""
     folder = Path(__file__).parent / "templates"
     additions = [(folder / name).read_text(encoding="utf-8") for name in _ADDITIONS]
     return ";\n".join([strip_unused_traces(get_plotlyjs()), *additions])

@@ -139,7 +139,7 @@
 
     // Return a figure with the conditions of its runs as the subtitle, if the page shows them.
     function withConditions(drawn) {
-        const text = document.getElementById("conditions")?.textContent;
+        const text = document.getElementById("conditions")?.innerHTML; // Plotly reads markup.
         if (!text || drawn.closest("[role=dialog]")) {
             return drawn;
         }
@@ -161,7 +161,9 @@
 
     // Return a file name made of the graph's name and the figure's title.
     function fileName(graph, layout) {
-        const words = `paxoscope ${graph} ${layout.title?.text ?? ""}`.toLowerCase();
+        const markup = (layout.title?.text ?? "").replaceAll("<br>", " ");
+        const title = new DOMParser().parseFromString(markup, "text/html").body.textContent;
+        const words = `paxoscope ${graph} ${title}`.toLowerCase();
         return [...new Set(words.match(/[a-z0-9]+/g))].join("-").slice(0, 100);
     }
 
