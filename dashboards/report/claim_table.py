@@ -16,9 +16,6 @@ from experiments.reproduction.place import place_of_hardware, place_of_reproduct
 from experiments.reproduction.real_hosts.stored import hardware_of, shipped_measurement
 from experiments.results.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
 
-ABOUT = "About these claims"
-"""The summary of the folded text below a table."""
-
 _MARK = "\N{DAGGER}"
 
 

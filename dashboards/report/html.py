@@ -1,14 +1,12 @@
 """Renders the templates of reports as self-contained HTML pages."""
 
 from collections.abc import Callable
-from typing import Any
 
 import plotly.graph_objects as go
 import plotly.io
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
-from dashboards.playground import player
 from dashboards.plots.failures import Failure
 from dashboards.report import plotly_script
 from dashboards.style import look, theme
@@ -67,8 +65,6 @@ _ENVIRONMENT.globals |= {
     "look": Markup(look.style_sheet()),  # noqa: S704 - our own style sheet.
     "result_style": Markup(look.RESULT_RULES),  # noqa: S704 - our own style sheet.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
-    "player": lambda: Markup(player.script()),  # noqa: S704 - our own script.
-    "player_style": lambda: Markup(player.style()),  # noqa: S704 - our own style sheets.
     "trailing_marks": OPEN + WARNED,
     "warnings_heading": "Warnings about runs",
 }
@@ -77,6 +73,11 @@ _ENVIRONMENT.globals |= {
 def render(template: str, **values: object) -> str:
     """Render a template as HTML. Strings in `values` are escaped."""
     return _ENVIRONMENT.get_template(template).render(values)
+
+
+def render_macro(template: str, macro: str, *arguments: object) -> str:
+    """Render one macro of a template as HTML."""
+    return str(getattr(_ENVIRONMENT.get_template(template).module, macro)(*arguments))
 
 
 def render_table(
@@ -88,5 +89,4 @@ def render_table(
 
     With `name_of`, which names a point, each row has a button for the dashboard's side panel.
     """
-    macros: Any = _ENVIRONMENT.get_template("result.html").module
-    return str(macros.table(texts, address_of, name_of))
+    return render_macro("result.html", "table", texts, address_of, name_of)

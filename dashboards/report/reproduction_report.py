@@ -189,7 +189,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         title=f"Paxoscope: {first.title}",
         opening=first,
         about=evaluation_of(folder).about,
-        about_claims=claim_table.ABOUT,
+        player=player,
         draw_evidence=draw_evidence,
         draw_cost=partial(draw_cost, folder),
         peak_table=peak_table,

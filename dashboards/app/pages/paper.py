@@ -29,16 +29,18 @@ from dashboards.app.components import (
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
+from dashboards.app.template_components import TemplateComponents
 from dashboards.plots.claim_evidence import HEIGHT_PIXELS, draw_evidence
 from dashboards.plots.failures import Failure
-from dashboards.report import claim_table, reproduction_report
+from dashboards.report import reproduction_report
 from dashboards.report.claim_figures import draw_cost
-from dashboards.report.claim_table import Row, Side, Table
+from dashboards.report.claim_table import Side, Table
+from dashboards.report.html import render_macro
 from dashboards.report.reproduction_report import Opening, missing_results_command
 from experiments.overview.tags import rule_name
 from experiments.reproduction.claims import find_claim
 from experiments.reproduction.figures import Figure
-from experiments.results.storage.reproduction_files import SCORECARD, read_scores
+from experiments.results.storage.reproduction_files import SCORECARD, Score, read_scores
 from experiments.results.storage.store import ResultsError
 
 
@@ -161,33 +163,35 @@ def _folded_sections(name: str, opening: Opening) -> Iterator[Any]:
 
 
 def _table(name: str, table: Table) -> Any:
-    head = html.Div([html.Span(heading) for heading in table.headings], className="row")
-    sources = [
-        html.Li(html.A(source.title, href=source.url, rel="noreferrer"))
-        for source in table.group.sources
+    components = TemplateComponents()
+    markup = render_macro(
+        "claims.html",
+        "claims",
+        table,
+        lambda score: components.slot(_runs_link(name, score)),
+        lambda score: components.slot(_figure_places(score)),
+    )
+    return components.convert(markup)
+
+
+def _runs_link(name: str, score: Score) -> list[Any]:
+    claim = find_claim(score["id"])
+    if not (claim and claim.suites):
+        return []
+    runs_query = RunsState(folders=_folders(name, claim.suites)).to_query()
+    return [link("See the runs", f"/runs{runs_query}")]
+
+
+def _figure_places(score: Score) -> list[Any]:
+    """Return the empty places that `draw` fills when the reader opens a row."""
+    if not score.get("evidence"):
+        return []
+    claim_id = score["id"]
+    return [
+        html.Div(id={"claim": claim_id, "part": "figure"}, style={"minHeight": HEIGHT_PIXELS}),
+        dcc.Store(id={"claim": claim_id, "part": "seen"}),
+        html.Div(id={"claim": claim_id, "part": "cost"}, className="cost"),
     ]
-    about = [html.Summary(claim_table.ABOUT), html.P(table.group.about), html.Ul(sources)]
-    footnote = html.Div([html.P(table.footnote), html.Details(about)], className="footnote")
-    return html.Div([head, *(_row(name, row) for row in table.rows), footnote], className="claims")
-
-
-def _row(name: str, row: Row) -> Any:
-    """Return a row, which unfolds to its reasons and a place for its figure."""
-    claim_id = row.score["id"]
-    cells = [*map(html.Span, row.texts), *_tags([(row.verdict, row.colour)])]
-    reasons: list[Any] = [html.P(reason) for reason in row.reasons]
-    claim = find_claim(claim_id)
-    if claim and claim.suites:
-        runs_query = RunsState(folders=_folders(name, claim.suites)).to_query()
-        reasons.append(link("See the runs", f"/runs{runs_query}"))
-    folded: list[Any] = [html.Div(reasons)]
-    if row.score.get("evidence"):
-        place = {"claim": claim_id, "part": "figure"}
-        folded.append(html.Div(id=place, style={"minHeight": HEIGHT_PIXELS}))
-        folded.append(dcc.Store(id={"claim": claim_id, "part": "seen"}))
-        folded.append(html.Div(id={"claim": claim_id, "part": "cost"}, className="cost"))
-    summary = html.Summary(cells, className="row")
-    return html.Details([summary, html.Div(folded, className="reasons")])
 
 
 def _figure_of_claim(results: ResultIndex, name: str, claim_id: str) -> Any:

@@ -1,17 +1,20 @@
 """The page with the claims of the paper. Each has a row, which unfolds to its reasons."""
 
 import json
+import re
 from collections.abc import Iterator, Sequence
 from itertools import permutations
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import msgspec
 import pytest
+from dash import html
 from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import paper
 from dashboards.app.result_index import ResultIndex
+from dashboards.report import reproduction_report
 from dashboards.report.claim_table import shipped_side
 from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
@@ -193,3 +196,13 @@ def test_a_measurement_and_a_modelled_reproduction_quote_each_other(tmp_path: Pa
             place, ratio = peaks[side]
             assert line.name.startswith(place)
             assert max(line.y) == pytest.approx(ratio)
+
+
+def test_the_page_has_the_claims_table_of_the_report(tmp_path: Path) -> None:
+    folder = write_reproduction(tmp_path)
+    table, *_ = reproduction_report.opening(folder, []).tables
+    on_page = texts(paper._table("rep", table)).replace(" | See the runs", "")
+    markup: Any = {
+        "data-markup": re.sub("<code>.*?</code>", "", reproduction_report.render(folder, []))
+    }
+    assert on_page in texts(html.Div(**markup))
