@@ -59,6 +59,8 @@ class Curve:
     """A name for the legend that replaces the protocol and the settings, as HTML."""
     percentile: str = "p99"
     """The latency that hover labels show beside the median."""
+    is_baseline: bool = False
+    """Whether it belongs to the sweep with which another one is compared."""
 
     @classmethod
     def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:

@@ -20,6 +20,7 @@ from unicodedata import east_asian_width
 
 import plotly.graph_objects as go
 
+from dashboards.plots import baseline
 from dashboards.plots.layout import Layout
 from dashboards.plots.ranges import range_for
 from dashboards.style import theme
@@ -67,7 +68,7 @@ def draw_grid(
     layout: Layout,
     subplots: Sequence[Subplot],
     *,
-    legend: Iterable[Any] = (),
+    legend: Iterable[go.Scatter] = (),
     notes: Iterable[str] = (),
     marks: Iterable[str] = (),
     panel_height: int = 0,
@@ -116,11 +117,15 @@ def draw_grid(
         place = {"x": 0, "y": 1, "xanchor": "left", "yshift": heading_height + 6, "align": "left"}
         annotations.append(_text_above(note_lines) | place | {"name": NOTES})
 
+    traces = [*_named_once(traces), *(entry.to_plotly_json() for entry in legend)]
+    if faded := _with_pale_baseline(traces, layout):
+        traces, marks = faded, [*marks, baseline.MEANING]
+
     margin_above = theme.TITLE_PIXELS + 26 + heading_height + _LINE * len(note_lines)
     facts = {"shape": [rows, columns], "panels": panels, "notes": lines, "marks": list(marks)}
     return theme.figure(
         title,
-        [*_named_once(traces), *legend],
+        traces,
         annotations=annotations,
         height=margin_above + inner_height + _MARGIN_BELOW,
         margin={"t": margin_above, "b": _MARGIN_BELOW},
@@ -274,6 +279,19 @@ def _facts(subplot: Subplot) -> Json:
         "x_title": plain_text(_title_of(subplot.x)),
         "y_title": plain_text(_title_of(subplot.y)),
     }
+
+
+def _with_pale_baseline(traces: Sequence[Json], layout: Layout) -> list[Json] | None:
+    """Return all traces with the baseline's faded, or None if it has none of its own."""
+    curves = (curve for panel in layout.panels for curve in panel.curves)
+    protocols = {curve.name: curve.protocol for curve in curves if curve.is_baseline}
+    groups = [trace.get("legendgroup", "") for trace in traces]
+    if protocols.keys().isdisjoint(groups):
+        return None
+    return [
+        baseline.fade(trace, protocols[group]) if group in protocols else trace
+        for trace, group in zip(traces, groups, strict=True)
+    ]
 
 
 def _named_once(traces: Sequence[Json]) -> Sequence[Json]:

@@ -20,6 +20,7 @@ from experiments.results.comparison.question import MEDIAN, Question
 from experiments.results.comparison.table import BELOW_PEAK, REGION, with_bounds
 from experiments.results.comparison.variation import PROTOCOL
 from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import FOLDER
 from experiments.results.estimates.variants import with_variants
 from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
 from experiments.suite.definition import MAIN_MEASURES
@@ -110,13 +111,17 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     """Return the layout of a first screen, as far as the view leaves the choices open.
 
     The x axis has the subject, or the load if that has more values. If the points are split by
-    region, it is left to the regions. With one protocol, the next setting gets shades.
+    region, it is left to the regions. With one protocol, the next setting gets shades,
+    unless they could be mistaken for a baseline.
     """
     asked = as_asked(with_variants(points))[view.is_shown(points)]
     chosen = view.x, view.rows, view.columns
     counts = {key: asked[key].nunique() for key in question.varied}
     counts[question.load] = _most_loads(asked, question)
     keys = dict.fromkeys([question.subject, *question.varied, question.load])
+    has_baseline = bool(suite_order.baseline(points))
+    if has_baseline:
+        keys.pop(FOLDER, None)  # `place_settings` overlays the two sweeps.
     free = [key for key in keys if counts.get(key, 0) > 1 and key not in chosen]
 
     x = view.x
@@ -127,7 +132,7 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     further = [key for key in free if key != x]
     has_one_protocol = len(asked.drop_duplicates(question.contender.keys)) == 1
     in_legend = []
-    if further and has_one_protocol and counts[further[0]] <= _SHADES_MAX:
+    if further and has_one_protocol and not has_baseline and counts[further[0]] <= _SHADES_MAX:
         in_legend.append(further[0])
     elif question.subject in further and not (view.rows or view.columns):
         fits = counts[question.subject] <= _SUBJECT_PANELS_MAX

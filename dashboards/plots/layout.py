@@ -4,6 +4,7 @@
 |---|---|
 | the x axis | the load, or the setting that the figure is about |
 | the colour | the protocol |
+| a paler colour | the baseline of two compared sweeps |
 | a column of panels, and a row of panels | the next two settings |
 | one value, printed in the figure | any further setting |
 
@@ -15,7 +16,7 @@ marker. `dashboards.plots.facets` draws a `Layout`.
 import math
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any, Literal, NamedTuple
 
@@ -43,7 +44,7 @@ from experiments.results.comparison.variation import (
     usual_load,
 )
 from experiments.results.estimates.peaks import BELOW, as_asked, has_peaks, without_lower_loads
-from experiments.results.estimates.points import CHOSEN
+from experiments.results.estimates.points import CHOSEN, FOLDER
 from experiments.results.estimates.variants import with_variants
 from experiments.results.rows import records_of
 from experiments.suite import AUTO
@@ -173,12 +174,17 @@ def place_settings(
     chosen = [key for key in (view.columns, view.rows) if key]
     if "clients" in (view.x, *chosen):
         at_load = None
+    baseline = "" if FOLDER in (view.x, x, *chosen) else suite_order.baseline(points)
+    overlaid = _overlaid_settings(table) if baseline else []
     if view.x or x is None or x in chosen:
-        x = view.x or _usual_x(table[is_shown], [*chosen, *(["clients"] if at_load else [])])
+        x = view.x or _usual_x(
+            table[is_shown], [*chosen, *overlaid, *(["clients"] if at_load else [])]
+        )
     table, is_shown, tuning = _loads_of_searches(table, is_shown, x, at_load)
     has_own_clients = x == "clients" or tuning == _AT_SOME_LOADS
     asked = _as_asked(table, has_own_clients=has_own_clients)
-    sweep = _Sweep(asked, find_dimensions(asked.drop(columns=list(pooled)), x, chosen, in_legend))
+    placed = asked.drop(columns=list(pooled))
+    sweep = _Sweep(asked, find_dimensions(placed, x, chosen, [*in_legend, *overlaid]), baseline)
     shown = [position for position, passes in enumerate(is_shown) if passes]
 
     free = [key for key in sweep.dimensions if key not in (PROTOCOL, x, *chosen)]
@@ -227,8 +233,11 @@ def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
 class _Sweep:
     """The settings of some rows as the user has asked for them. Rows are known by position."""
 
-    def __init__(self, asked: pd.DataFrame, dimensions: Mapping[str, Dimension]) -> None:
+    def __init__(
+        self, asked: pd.DataFrame, dimensions: Mapping[str, Dimension], baseline: str = ""
+    ) -> None:
         self.dimensions = dimensions
+        self._baseline = baseline
         self._asked = asked
         self._services = set(asked["service"]) if "service" in asked else set()
         self._columns: dict[str, list[Any]] = {}
@@ -277,6 +286,22 @@ class _Sweep:
             if key not in _UNSAID_IN_LEGENDS and not {CHOSEN, AUTO} & set(self.column(key))
         ]
 
+    @cached_property
+    def _between_sweeps(self) -> set[str]:
+        """The settings in the legend that only tell the baseline from the current sweep."""
+        if not self._baseline:
+            return set()
+        variation = Variation(self._asked)
+        return {key for key in self.in_legend if variation.follows(key, FOLDER)}
+
+    def is_baseline(self, position: int) -> bool:
+        return bool(self._baseline) and self.column(FOLDER)[position] == self._baseline
+
+    def look(self, position: int) -> tuple[Any, ...]:
+        """Return what decides a row's dashes and marker. A curve shares them with its baseline."""
+        keys = [key for key in self.dimensions[PROTOCOL].keys if key not in self._between_sweeps]
+        return tuple(self.column(key)[position] for key in keys)
+
     def legend(self, position: int) -> str:
         """Return the name of a row's curve, as plain text."""
         protocol = self.column(PROTOCOL)[position]
@@ -291,7 +316,10 @@ class _Sweep:
             if key == "case" and letters(name) in letters(value):
                 name = ""  # The case names its protocol.
             keys.append(key)
-        return ", ".join(filter(None, [name, self._words(keys, position)]))
+        if FOLDER in keys and self._between_sweeps.intersection(keys) - {FOLDER}:
+            keys.remove(FOLDER)  # The changed settings say more than the sweep's name.
+        text = ", ".join(filter(None, [name, self._words(keys, position)]))
+        return f"{text} (baseline)" if self.is_baseline(position) else text
 
     def _words(self, keys: Sequence[str], position: int) -> str:
         said = [key for key in keys if key != "tuned" or len(keys) == 1]
@@ -303,6 +331,12 @@ class _Sweep:
             short = shorten_apart(phrases.values(), _LABEL_LENGTH_MAX)
             self._phrases_by_key[key] = dict(zip(phrases, short, strict=True))
         return self._phrases_by_key[key]
+
+
+def _overlaid_settings(table: pd.DataFrame) -> list[str]:
+    """Return the settings that must not get panels, so that two compared sweeps share theirs."""
+    variation = Variation(table, [FOLDER, "backend"])
+    return [key for key in variation.keys if variation.follows(key, FOLDER)]
 
 
 def _loads_of_searches(
@@ -433,9 +467,8 @@ def _panels(
             indices = [i for i in members[cell] if sweep.contenders[shown[i]] == contender]
             if indices:
                 own = [records[index] for index in indices]
-                curves.append(
-                    Curve(contender[0], "", rank, drawn.iloc[indices], own, name, percentile)
-                )
+                curve = Curve(contender[0], "", rank, drawn.iloc[indices], own, name, percentile)
+                curves.append(replace(curve, is_baseline=sweep.is_baseline(shown[indices[0]])))
         settings = dict(zip(keys, cell, strict=True))
         labels = [sweep.labels(key)[value] for key, value in settings.items()]
         spelled = {key: _spelled(value) for key, value in settings.items()}
@@ -453,8 +486,11 @@ def _styles(sweep: _Sweep, shown: Sequence[int]) -> dict[tuple[Any, ...], tuple[
         key=lambda values: [order(value) for order, value in zip(orders, values, strict=True)],
     )
     names = number_duplicates(figure_text(sweep.legend(a_row_of[each])) for each in contenders)
-    protocols = [contender[0] for contender in contenders]
-    ranks = [protocols[:index].count(protocol) for index, protocol in enumerate(protocols)]
+    looks: defaultdict[str, dict[tuple[Any, ...], int]] = defaultdict(dict)
+    ranks = []
+    for contender in contenders:
+        of_protocol = looks[contender[0]]
+        ranks.append(of_protocol.setdefault(sweep.look(a_row_of[contender]), len(of_protocol)))
     return dict(zip(contenders, zip(names, ranks, strict=True), strict=True))
 
 

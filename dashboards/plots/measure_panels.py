@@ -10,7 +10,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.plots import bound_marks, crossings
+from dashboards.plots import baseline, bound_marks, crossings
 from dashboards.plots.curves import Curve
 from dashboards.plots.grid import Json, Subplot, draw_grid
 from dashboards.plots.guides import legend_entry
@@ -21,6 +21,7 @@ from dashboards.style import theme
 from experiments.overview.numbers import OVERLOADED, cell_text
 from experiments.results.comparison.cells import Cell
 from experiments.results.comparison.table import BELOW_PEAK
+from experiments.results.comparison.variation import PROTOCOL
 
 _PANEL_HEIGHTS_PIXELS = {1: 220, 2: 150}
 _LOW_PANEL_HEIGHT_PIXELS = 130
@@ -100,21 +101,24 @@ class _Drawing:
         for curve in panel.curves:
             names = {"legendgroup": curve.name, "showlegend": False}
             if self._x.has_groups:  # Otherwise Plotly would set each bar off its name.
-                names["offsetgroup"] = curve.name
+                names["offsetgroup"] = self._slot(curve)
             for trace in self._curve_traces(curve, y):
                 yield trace | names
-        if self._x.has_scale and len(panel.curves) == 2:
+        current = [curve for curve in panel.curves if not curve.is_baseline]
+        if self._x.has_scale and len(current) == 2:
             one, other = (
                 dict(zip(self._x.places(curve), self._cells(curve), strict=True))
-                for curve in panel.curves
+                for curve in current
             )
             yield from crossings.marks(one, other, self._x.layout, y)
 
     def legend(self) -> Iterator[go.Scatter]:
-        """Yield an entry for each name of curves. It is never hollow or pale, as a bound is."""
+        """Yield an entry for each name of curves. It never has the look of a bound."""
         for name, curve in self._by_name.items():
             colour = {"color": self._colour(curve)}
             look = {"marker": (_BAR_IN_LEGEND if self._has_bars else self._marker(curve)) | colour}
+            if self._has_bars and curve.is_baseline:
+                look["marker"] |= baseline.bar_outline(curve.protocol)
             if self._x.has_scale:
                 look["line"] = _LINE | colour
             yield legend_entry(name, **look).update(legendgroup=name)
@@ -166,9 +170,13 @@ class _Drawing:
         _, columns = self._layout.shape
         bars = columns * len(self._layout.x_labels)
         if self._x.has_groups:
-            bars *= len(self._by_name)
+            bars *= len(set(map(self._slot, self._curves)))
         longest = max(len(cell_text(cell)) for c in self._curves for cell in self._cells(c))
         return bars * longest <= _CHARACTERS_ABOVE_BARS_MAX
+
+    def _slot(self, curve: Curve) -> str:
+        """Return a curve's place in a group of bars. A group per protocol needs none for others."""
+        return f"{curve.rank} {curve.is_baseline}" if self._layout.x == PROTOCOL else curve.name
 
     def _cells(self, curve: Curve) -> list[Cell]:
         return [

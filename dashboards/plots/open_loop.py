@@ -85,12 +85,12 @@ def _load_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     colour = theme.colour(curve.protocol)
     symbols = ["circle" if kept_up else "circle-open" for kept_up in curve.rows["kept_up"]]
     marker = {"color": colour, "size": 9, "symbol": symbols, "line": {"width": 2, "color": colour}}
-    hovers = [*map(_load_hover_text, curve.records)]
+    hovers = [_load_hover_text(curve.name, point) for point in curve.records]
     kind = None if curve.rows["kept_up"].all() else _OVERLOADED
     return [measured_line(curve, x, y, hovers) | {"marker": marker, "meta": kind}]
 
 
-def _load_hover_text(row: Point) -> str:
+def _load_hover_text(name: str, row: Point) -> str:
     # By chance, more requests can arrive than on average.
     share = min(1.0, row["throughput_rps"] / row["arrival_rate_rps"])
     facts = {
@@ -100,4 +100,4 @@ def _load_hover_text(row: Point) -> str:
         "In flight": f"{row['in_flight']:,.0f} requests",
     }
     state = "" if cell(row, "kept_up") else ", overloaded"
-    return hover_text(f"{theme.label(row['protocol'])}{state}", row, facts)
+    return hover_text(f"{name}{state}", row, facts)

@@ -45,13 +45,13 @@ def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     page: Page, tmp_path: Path
 ) -> None:
     figure = page.locator(".pair .js-plotly-plot").first
-    ticks_kib = figure.locator(".xtick")
+    ticks_kib = figure.locator(".xtick text")
     expect(ticks_kib).to_have_text(["1", "8", "64"])
     figure.locator(".legendtoggle").first.click()
     expect(figure.locator(".scatterlayer .js-line")).to_have_count(1)
     zoom_into_the_middle(figure)
     expect(ticks_kib).to_have_text(["6", "8", "10", "12"])
-    assert figure.locator(".ytick").count() >= 3
+    assert figure.locator(".ytick text").count() >= 3
     zoomed = figure.evaluate(RANGES)
 
     replace_file(tmp_path / "one" / RUNS_FILE, RUNS.to_parquet())

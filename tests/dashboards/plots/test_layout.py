@@ -85,7 +85,7 @@ def test_a_case_has_one_place_for_all_its_settings() -> None:
 def test_settings_that_change_together_without_a_name_are_both_named() -> None:
     together = [{"replicas": 3, "window": 1}, {"replicas": 5, "window": 8}]
     first, _ = place_settings(grid(*together, clients=[1, 10])).panels
-    assert first.labels == ["3 hosts, window 1"]
+    assert first.labels == ["3 hosts, ordering window 1"]
 
 
 @pytest.mark.parametrize(
