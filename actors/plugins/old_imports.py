@@ -121,7 +121,7 @@ MOVED = {
     "experiments.results.reproduction_files": "experiments.results.storage.reproduction_files",
     "experiments.results.request_sizes": "experiments.results.model.request_sizes",
     "experiments.results.run_metrics": "experiments.results.metrics.run_metrics",
-    "experiments.results.steady_window": "experiments.results.metrics.steady_window",
+    "experiments.results.steady_window": "experiments.results.metrics.stopping_rule",
     "experiments.results.store": "experiments.results.storage.store",
     "experiments.results.table_files": "experiments.results.storage.table_files",
     "experiments.results.tables": "experiments.results.storage.tables",

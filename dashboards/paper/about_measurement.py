@@ -5,6 +5,7 @@ It takes a table of runs, and yields whole sentences, or none if the subject doe
 module `methods` joins them.
 """
 
+from collections import Counter
 from collections.abc import Iterator
 
 import pandas as pd
@@ -25,9 +26,10 @@ from experiments.results.estimates.precision import (
     why_repeats_cannot_tell,
 )
 from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.metrics.until_steady import CHANGE_MAX
-from experiments.results.rows import runs_in
+from experiments.results.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
+from experiments.results.rows import Run, runs_in
 from experiments.results.word_lists import listed
+from experiments.suite.revisions import MEASURED_SINCE
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
@@ -37,8 +39,8 @@ _TUNED_SETTINGS = {
     "^clients": "the number of clients",
     "(?:^| )window": "the window",
     "(?:^| )batch_bytes_max": "the batch size",
-    "(?:^| )batch_delay_ms": "the delay of batches",
-    "protocol_options": "the options of the protocol",
+    "(?:^| )batch_delay_ms": "the batch delay",
+    "protocol_options": "the protocol options",
 }
 """The words for each setting that a search for the peak may adjust.
 
@@ -62,7 +64,7 @@ def peaks(runs: pd.DataFrame) -> Iterator[str]:
     ]
     yield (
         f"For each protocol and configuration, we searched for the peak throughput by adjusting "
-        f"{listed([*adjusted, 'timeouts'])} until a resource of a host was at least "
+        f"{listed([*adjusted, 'timeouts'])} until a host resource was at least "
         f"{SATURATED_SHARE:.0%} utilized, and the throughput was near the computed capacity or no "
         "longer grew."
     )
@@ -88,32 +90,36 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
 
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:
     """Describe when the warm-up and the measurement ended, in runs without a fixed length."""
-    if count := int((runs["run_length"] == "until_steady").sum()):
-        opening = "Each run" if count == len(runs) else f"Each of {count} runs"
+    adaptive = runs[runs["run_length"] != "fixed"]
+    # An `as_needed` run that never converged has no `window_s`. Old tables lack the column.
+    has_no_window = adaptive.reindex(columns=["window_s"])["window_s"].isna()
+    fell_back = has_no_window & (adaptive["run_length"] == "as_needed")
+    for rule, count in Counter(map(_run_length_rule, runs_in(adaptive[~fell_back]))).items():
+        opening = "Each run" if count == len(runs) else f"{count} of {len(runs)} runs"
+        yield f"{opening} {rule}."
+    if fell_back.any():
         yield (
-            f"{opening} lasted until omitting any third of its measurement changed the throughput "
-            f"and the percentiles by at most {CHANGE_MAX:.0%}, or until a limit of its cost."
-        )
-    adaptive_runs = runs[runs["run_length"] == "as_needed"]
-    # A run that never became steady has no `window_s`. The table may lack the whole column.
-    windows_s = adaptive_runs.reindex(columns=["window_s"])["window_s"]
-    unsteady_count = int(windows_s.isna().sum())
-    steady_count = len(adaptive_runs) - unsteady_count
-    if steady_count:
-        opening = (
-            "The" if steady_count == len(runs) else f"In {steady_count} of {len(runs)} runs, the"
-        )
-        yield (
-            f"{opening} warm-up lasted at least until the throughput was steady by White's "
-            f"marginal standard error rule{cite('white1997')}, and the measurement until omitting "
-            "any third of it changed the throughput and the 99th percentile by at most "
-            f"{WINDOW_ERROR_MAX:.0%}."
-        )
-    if unsteady_count:
-        yield (
-            f"In {unsteady_count} of {len(runs)} runs, the results had not converged within the "
+            f"In {fell_back.sum()} of {len(runs)} runs, the results had not converged within the "
             "time limit, so we used the fixed warm-up and duration."
         )
+
+
+def _run_length_rule(run: Run) -> str:
+    """Return how long a run lasted, by the stopping rule of the release that stored it."""
+    criterion = "until omitting any third of the measurement changed the throughput and the"
+    if run["revision"] >= MEASURED_SINCE:
+        change_share = CHANGE_SHARE_MAX if run["backend"] == "simulation" else WINDOW_ERROR_MAX
+        return (
+            f"lasted, up to a time limit, {criterion} percentiles by at most "
+            f"{change_share:.0%}, and the 95% batch-means interval of the 99th percentile "
+            f"was within {INTERVAL_SHARE_MAX:.0%}"
+        )
+    if run["run_length"] == "until_steady":
+        return f"lasted, up to a time limit, {criterion} percentiles by at most 2%"
+    return (
+        "warmed up until the throughput was steady by White's marginal standard error "
+        f"rule{cite('white1997')}, and lasted {criterion} 99th percentile by at most 5%"
+    )
 
 
 def intervals(runs: pd.DataFrame) -> Iterator[str]:
@@ -136,7 +142,7 @@ def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
     if not precision or points["repeats"].max() == 1:
         return
     yield (
-        "We repeated a point until the intervals of its throughput and of its 99th percentile were "
+        "We repeated a point until the intervals of its throughput and 99th percentile were "
         f"within {precision:g}% of the median."
     )
     yield (

@@ -17,14 +17,9 @@ from actors.services.kv_filling import filling_requests
 from experiments.planning import margins
 from experiments.planning.load import Load, expected_load
 from experiments.planning.windows import with_planned_windows
-from experiments.results.metrics import until_steady
-from experiments.results.metrics.steady_window import (
-    BINS_MAX,
-    BURST_SHARE_MAX,
-    PARTS,
-    ROUND_TRIPS_MIN,
-    SLOWER_MIN,
-)
+from experiments.results.metrics.compaction import CYCLES_MIN, compaction_cycle_s
+from experiments.results.metrics.p99_interval import THIRDS
+from experiments.results.metrics.stopping_rule import Needs
 from experiments.results.model.capacity import batch_settings, open_batches
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -68,8 +63,8 @@ CPU_S = Work(
 FIXED_S = 0.05
 """CPU time to set up a run and to make its tables."""
 
-AS_NEEDED_S_MIN = 1.5
-"""The least virtual time that is assumed for a run that stops once its results are steady."""
+VIRTUAL_S_MAX = 1000.0
+"""The limit of a run that never converges, however cheap it is. Its tables grow with its length."""
 
 
 def run_s(config: RunConfig) -> float:
@@ -91,7 +86,7 @@ def longest_s(config: RunConfig) -> float:
     affordable_s = margins.UNTIL_STEADY_CPU_S_MAX / _cpu_s_per_virtual_s(
         config, expected_load(config)
     )
-    return min(max(2 * BIN_S, end_of_bin_s(affordable_s)), BINS_MAX * BIN_S)
+    return min(max(2 * BIN_S, end_of_bin_s(affordable_s)), VIRTUAL_S_MAX)
 
 
 def _cpu_s_per_virtual_s(config: RunConfig, load: Load) -> float:
@@ -187,26 +182,15 @@ def _load_duration_s(config: RunConfig, load: Load) -> float:
     # Some workloads first write each key of the store once, which may prolong the warm-up.
     loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
     loading_s = config.kv_keys / load.rate_rps if loads_store else 0.0
-    if config.run_length == "until_steady":
-        needs = until_steady.Needs.of(config)
-        latencies_s = until_steady.LATENCIES_MIN * load.latency_s
-        window_s = max(
-            latencies_s,
-            _window_s(load, needs.requests, needs.batch_requests, until_steady.BURST_SHARE_MAX),
-        )
-        filling_s = filling_requests(config) / load.rate_rps
-        steady_s = filling_s + end_of_bin_s(window_s) + end_of_bin_s(window_s / PARTS)
-        return loading_s + min(steady_s, longest_s(config))
-    full_s = config.load_s + max(0.0, loading_s - config.warmup_s)
+    limit_s = config.load_s - min(loading_s, config.warmup_s)
     if config.run_length == "fixed":
-        return full_s
-    # The run ends once it is steady. These are the rules of `steady_window`.
-    warmup_s = max(loading_s, ROUND_TRIPS_MIN * load.latency_s)
-    window_s = _window_s(load, 100 * SLOWER_MIN, open_batches(config)[0], BURST_SHARE_MAX)
-    return min(full_s, max(AS_NEEDED_S_MIN, warmup_s + window_s))
-
-
-def _window_s(load: Load, requests: int, batch_requests: int, burst_share: float) -> float:
-    """Return the shortest measurement of so many requests, of which a burst is at most a share."""
-    burst_s = min(max(1, batch_requests) / load.rate_rps, load.latency_s)
-    return max(requests / load.rate_rps, burst_s / burst_share)
+        return loading_s + limit_s
+    if config.run_length == "until_steady":
+        limit_s = longest_s(config)
+    filling_s = filling_requests(config) / load.rate_rps
+    window_s = Needs.of(config).window_s(load.rate_rps, load.latency_s, load.latency_s)
+    cycles_s = CYCLES_MIN * compaction_cycle_s(config, load.rate_rps)
+    if filling_s + cycles_s + cycles_s / THIRDS <= limit_s:
+        window_s = max(window_s, cycles_s)
+    converged_s = filling_s + end_of_bin_s(window_s) + end_of_bin_s(window_s / THIRDS)
+    return loading_s + min(converged_s, limit_s)

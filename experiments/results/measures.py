@@ -163,7 +163,7 @@ DIAGNOSTICS = (
     "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
-    "starved_share", "clock_error_ms",
+    "starved_share", "clock_error_ms", "p99_interval_share", "compaction_cycle_s",
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
 )  # fmt: skip

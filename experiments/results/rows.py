@@ -76,6 +76,8 @@ class RunOrPoint(SettingColumns, _Measures):
     precision: float
     lower_bound_percentile: float
     unanswered: float
+    p99_interval_share: float
+    compaction_cycle_s: float
     unrecovered: float
     outage: str
     limited_by: str
@@ -174,6 +176,7 @@ class Point(RunOrPoint):
     noise_share: float
     throughput_noise_share: float
     latency_noise_share: float
+    p99_noise_share: float
     observed_ms_p50: float
     observed_ms_p99: float
     name: NotRequired[str]

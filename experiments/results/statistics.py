@@ -58,7 +58,6 @@ from experiments.results.metrics.run_metrics import (
     WRITE_PERCENTILES,
     run_metrics,
 )
-from experiments.results.metrics.steady_window import steady_from
 from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.rows import Run, RunOrPoint
 
@@ -113,9 +112,11 @@ __all__ = [
 
 
 def enough_warmup_s(run: Run, timeline: pd.DataFrame) -> float | None:
-    """Return when the throughput of a run became steady, or None."""
-    bins = steady_from(replies_by_bin(timeline, 0.0, sum(measured_window(run))))
-    return None if bins is None else bins / BINS_PER_S
+    """Return when the throughput became steady by the marginal standard error rule, or None."""
+    replies = replies_by_bin(timeline, 0.0, sum(measured_window(run)))
+    half = len(replies) // 2
+    bins = min(range(half + 1), key=lambda first: replies[first:].var() / (len(replies) - first))
+    return bins / BINS_PER_S if bins < half else None
 
 
 def half_interval(point: RunOrPoint, measure: str) -> float:

@@ -18,10 +18,12 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.traits import Trait
 from experiments.results.estimates.precision import outside, student_t_975
 from experiments.results.estimates.variants import Variant
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
+from experiments.results.metrics.p99_interval import BLOCKS
 from experiments.results.rows import RunOrPoint, cell
 from experiments.suite.randomness import is_random
 from experiments.suite.revisions import options_today
@@ -50,12 +52,13 @@ _PRIOR_COLUMNS = {
     THROUGHPUT: "throughput_noise_share",
     MEAN_LATENCY: "latency_noise_share",
     "latency_ms_p50": "latency_noise_share",
+    "latency_ms_p99": "p99_noise_share",
 }
 """The measures that have a prior of their own. That of the others is `noise_share`."""
 
 _EVIDENCE = (
     *("throughput_error_share", "burst_share", "completed"),
-    *("latency_ms_p50", "latency_ms_p99"),
+    *("latency_ms_p50", "latency_ms_p99", "p99_interval_share"),
 )
 RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
 """The columns that a table of runs needs for `priors`."""
@@ -75,7 +78,7 @@ class Noise(NamedTuple):
         """Return the noise of a measure. A row without the columns of `priors` counts as random."""
         columns: Any = point
         prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
-        prior_variance = columns.get(prior_column, PRIOR_SHARE) ** 2
+        prior_variance = columns.get(prior_column, columns.get("noise_share", PRIOR_SHARE)) ** 2
         if not columns.get("repeats", 1) > 1:
             return cls(prior_variance)
         repeats = int(columns["repeats"])
@@ -100,8 +103,8 @@ def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float,
 def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     """Return the noise that is assumed of each run; nothing if the table lacks their settings.
 
-    All are 0 if nothing in a run is random. No machine disturbs a simulation, so one without faults
-    shows the noise of its throughput and of its typical latency itself.
+    No machine disturbs a simulation, so one without faults shows its own noise. A deterministic
+    run has none, except that a p99 is never more certain than the run's own interval.
     """
     if not set(RANDOMNESS) <= set(runs.columns):
         return {}
@@ -109,6 +112,7 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     shows_noise = is_noisy & (runs["backend"] == "simulation") & (runs["faults"] == "")
     noise_share = PRIOR_SHARE * is_noisy
     evidence = runs.reindex(columns=_EVIDENCE).astype(float)
+    p99_share = _p99_noise_share(evidence)
 
     def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
         return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
@@ -117,6 +121,7 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
         "noise_share": noise_share,
         "throughput_noise_share": where_shown(_throughput_noise_share(evidence)),
         "latency_noise_share": where_shown(_latency_noise_share(evidence)),
+        "p99_noise_share": where_shown(p99_share).clip(lower=p99_share),
     }
 
 
@@ -131,6 +136,12 @@ def _latency_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
     """Return less than the usual prior if nearly all requests of a run take about equally long."""
     tail_share = runs["latency_ms_p99"] / runs["latency_ms_p50"] - 1
     return PRIOR_SHARE * tail_share.clip(upper=1)
+
+
+def _p99_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return the standard error behind each run's p99 interval, without the bucket rounding."""
+    reach = (runs["p99_interval_share"].map(math.log1p) - BUCKET_WIDTH).round(6)
+    return reach.clip(lower=0) / float(student_t_975(BLOCKS - 1))
 
 
 def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":

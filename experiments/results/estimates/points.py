@@ -186,6 +186,8 @@ def _with_caveats(
         "unanswered": "max",
         "unrecovered": "max",
         "outage": "max",
+        "p99_interval_share": "max",
+        "compaction_cycle_s": "max",
     }
     for key, aggregation in aggregations.items():
         if key in rows:

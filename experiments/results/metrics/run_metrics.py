@@ -16,12 +16,12 @@ import numpy as np
 import pandas as pd
 
 from actors.faults.schedule import SKIPPED
-from actors.protocols.clients import latency_histogram
 from actors.services.kv_filling import filling_requests, filling_share
 from experiments.results import measures
 from experiments.results.estimates.intervals import quotient
 from experiments.results.metrics import health
 from experiments.results.metrics.client_retry import retry_wait_s
+from experiments.results.metrics.compaction import compaction_cycle_s
 from experiments.results.metrics.failover import (
     disturbances_s,
     leader_changes,
@@ -39,14 +39,20 @@ from experiments.results.metrics.measurement_window import in_window, replies_by
 from experiments.results.metrics.network_cost import network_costs
 from experiments.results.metrics.node_usage import node_columns
 from experiments.results.metrics.offered_load import overloaded
+from experiments.results.metrics.p99_interval import (
+    THIRDS,
+    changes_without_a_third,
+    p99_interval_share,
+)
 from experiments.results.metrics.redundancy import redundancy
 from experiments.results.metrics.served_clients import starved_share
-from experiments.results.metrics.steady_window import PARTS, changes_without_a_part
+from experiments.results.metrics.stopping_rule import judged
 from experiments.results.metrics.window_latency import (
     PERCENTILES,
     lower_bounds,
     percentiles_ms,
     waiting_at,
+    window_bins,
 )
 from experiments.results.model.capacity import open_batches
 from experiments.results.phases import ALL, PHASE_COLUMNS, mean_phases
@@ -70,6 +76,7 @@ def run_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         **_actor_metrics(config, tables),
         **fault_metrics,
     }
+    metrics |= _window_error_metrics(config, tables["latency"], metrics)
     metrics |= _host_metrics(config, tables["counters"], metrics["completed"])
     return metrics | {"retry_wait_s": retry_wait_s(config, tables, metrics)}
 
@@ -106,7 +113,6 @@ def _client_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         "filling_requests": float(filling_requests(config)),
         # Replies come in bursts of whole batches, so the window may have one burst too many.
         "burst_share": quotient(min(in_flight["in_flight"], batch_requests), completed),
-        **_window_error_metrics(config, tables["latency"]),
         "retried": float(window["retried"].sum()),
     }
 
@@ -169,24 +175,25 @@ def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -
     }
 
 
-def _window_error_metrics(config: RunConfig, latency: pd.DataFrame) -> dict[str, float]:
-    """Return the shares by which the throughput and the p99 change without a third of the window.
-
-    nan if the window is too short, or if one third has all replies.
-    """
-    # The parts have whole bins, and end with the window.
-    end_bin = round((config.warmup_s + config.duration_s) / BIN_S)
-    bins = round(config.duration_s / BIN_S)
-    parts, bins_per_part = PARTS, bins // PARTS
-    if config.run_length == "until_steady" and not bins_per_part:  # Its warm-up has agreed, too.
-        parts, bins_per_part = bins + 1, 1
-    first_bin = end_bin - parts * bins_per_part
-    rows = latency[latency["bin"].between(first_bin, end_bin - 1)].astype(int)
-    part_of_row = (rows["bin"] - first_bin) // max(1, bins_per_part)
-    histograms = np.zeros((parts, latency_histogram.BUCKETS), np.int64)
-    np.add.at(histograms, (part_of_row, rows["bucket"]), rows["count"])
-    throughput, p99 = changes_without_a_part(histograms)
-    return {"throughput_error_share": throughput, "p99_error_share": p99}
+def _window_error_metrics(
+    config: RunConfig, latency: pd.DataFrame, metrics: Mapping[str, float]
+) -> dict[str, float]:
+    """Return the columns that say how well the window represents a longer run."""
+    window = window_bins(config.warmup_s, config.duration_s)
+    if config.run_length != "fixed":
+        window = judged(window)
+    elif len(window) < THIRDS:  # Too short to show its error.
+        window = range(0)
+    latencies = latency[["bin", "bucket", "count"]].to_numpy(np.int64).T
+    throughput_change, p99_change = changes_without_a_third(latencies, window, 99)
+    cycle_s = compaction_cycle_s(config, metrics["throughput_rps"])
+    is_transient = config.faults or metrics["overloaded"] > 0 or cycle_s > config.duration_s
+    return {
+        "throughput_error_share": throughput_change,
+        "p99_error_share": p99_change,
+        "p99_interval_share": math.nan if is_transient else p99_interval_share(latencies, window),
+        "compaction_cycle_s": cycle_s,
+    }
 
 
 def _operation_metrics(config: RunConfig, operations: pd.DataFrame | None) -> dict[str, float]:

@@ -496,6 +496,22 @@ def request_bytes_in_batch(config: WorkloadConfig) -> int:
     return REQUEST_HEADER_BYTES + request_bytes
 
 
+def journal_bytes_per_request(config: RunConfig) -> float:
+    """Return by how many bytes a request grows a host's journal, on average; 0 if unknown."""
+    if open_batches(config)[0] < 0:
+        return 0.0
+    try:
+        with _reporting_service_errors(config):
+            sample = sample_requests(workload_settings(config))
+    except InputError:  # The user's trace is invalid, which its runs will report.
+        return 0.0
+    logged_share, sizes = 1.0, sample.all
+    if config.reads_from != "log":
+        logged_share, sizes = 1 - sample.read_share, sample.writes
+    host_share = config.group_size / config.replicas
+    return host_share * logged_share * (REQUEST_HEADER_BYTES + sizes.request_bytes)
+
+
 def open_batches(config: RunConfig) -> tuple[int, int]:
     """Return about how many requests fit into a batch, and how many batches may be open at once.
 

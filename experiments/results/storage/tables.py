@@ -25,8 +25,7 @@ from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.metrics.breakdown import phase_rows
 from experiments.results.metrics.health import trouble
 from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.metrics.steady_window import SteadyWindow
-from experiments.results.metrics.until_steady import UntilSteady
+from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.results.phases import ALL, mean_phases
 from experiments.results.rows import Run, as_run
 from experiments.results.storage import store
@@ -126,9 +125,7 @@ class RunResult(NamedTuple):
         return cls(" ".join(reason.split()), "", empty)
 
 
-def to_tables(
-    measurements: RunMetrics, steady: SteadyWindow | UntilSteady | None = None
-) -> RunResult:
+def to_tables(measurements: RunMetrics, steady: StoppingRule | None = None) -> RunResult:
     """Return the measurements as tables, which `experiments.results.storage.store` describes.
 
     `steady` has the measurement window of a run that ended as soon as it was steady.

@@ -33,7 +33,7 @@ from actors.runtime.metrics import RunMetrics
 from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.planning.windows import with_planned_windows
-from experiments.results.metrics.steady_window import SteadyWindow
+from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.results.storage.tables import OK, RunResult, to_tables
 from experiments.runner.events import Ended, Retrying, RunEvent, Started
 from experiments.runner.on_ray.address_line import AddressLine
@@ -249,7 +249,7 @@ class RayBackend:
 
     async def _measure_all(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
         start = asyncio.Barrier(len(configs))
-        windows = [SteadyWindow.of(config) for config in configs.values()]
+        windows = [StoppingRule.of(config, config.load_s) for config in configs.values()]
         runs = zip(
             configs.items(), self._nodes.placements([*configs.values()]), windows, strict=True
         )
@@ -266,7 +266,7 @@ class RayBackend:
         return list(map(self._result, configs.values(), measured, windows))
 
     def _result(
-        self, config: RunConfig, measured: RunMetrics, steady: SteadyWindow | None
+        self, config: RunConfig, measured: RunMetrics, steady: StoppingRule | None
     ) -> RunResult:
         self._warn_of_shared_nodes(config.replicas, measured.nodes)
         result = to_tables(measured, steady).with_breakdown(config, measured.traces)
@@ -277,7 +277,7 @@ class RayBackend:
         config: RunConfig,
         run_id: str,
         placement: PlacementConfig,
-        steady: SteadyWindow | None,
+        steady: StoppingRule | None,
         start: asyncio.Barrier,
     ) -> RunMetrics:
         """Start the hosts and the clients, apply the load and the faults, and collect the metrics.

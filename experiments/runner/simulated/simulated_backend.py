@@ -13,8 +13,7 @@ from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
 from experiments.planning import simulation_cost
 from experiments.planning.windows import with_planned_windows
-from experiments.results.metrics.steady_window import SteadyWindow
-from experiments.results.metrics.until_steady import JUDGED_SHARE, UntilSteady
+from experiments.results.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
 from experiments.runner.simulated.causes import cause
@@ -96,26 +95,21 @@ def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = No
 
     `on_progress` is called again and again with the seconds that are simulated.
     """
+    load_s, warmup_s = config.load_s, config.warmup_s
+    if config.run_length == "until_steady":
+        load_s, warmup_s = simulation_cost.longest_s(config), 0.0
+    rule = StoppingRule.of(config, load_s)
     try:
-        judge, load_s, warmup_s = _length_of(config)
         measured = simulate_run(
             config.workload_config(),
             load_s,
             config.fault_schedule(),
             warmup_s,
-            judge.is_enough if judge else None,
+            rule.is_enough if rule else None,
             load_store_first=True,
             on_progress=on_progress,
-            judged_share=JUDGED_SHARE if isinstance(judge, UntilSteady) else 0.0,
+            judged_share=JUDGED_SHARE,
         )
-        return to_tables(measured, judge).with_breakdown(config, measured.traces)
+        return to_tables(measured, rule).with_breakdown(config, measured.traces)
     except (SimulationError, FaultError) as error:
         raise RunFailed(str(error)) from error
-
-
-def _length_of(config: RunConfig) -> tuple[SteadyWindow | UntilSteady | None, float, float]:
-    """Return what may end a run early, its longest load, and its least warm-up, in seconds."""
-    if config.run_length != "until_steady":
-        return SteadyWindow.of(config), config.load_s, config.warmup_s
-    longest_s = simulation_cost.longest_s(config)
-    return UntilSteady(config, longest_s), longest_s, 0.0

@@ -245,11 +245,12 @@ def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
     def used(measured: pd.DataFrame) -> set[str]:
         return {*cited(measured)} & {"chow1965", "white1997"}
 
-    steady = {"run_length": "as_needed", "window_start_s": 0.5, "window_s": 0.6}
+    steady = {"run_length": "as_needed", "window_start_s": 0.5, "window_s": 0.6, "revision": 3}
     assert used(runs()) == set()
     assert used(runs(precision=2.0)) == {"chow1965"}
     assert used(runs(precision=10.0, **steady)) == {"chow1965", "white1997"}
     assert used(runs_of(repeats=1).assign(precision=10.0, **steady)) == {"white1997"}
+    assert used(runs(**steady | {"revision": 4})) == set()
     assert used(runs(run_length="as_needed")) == set(), "no run became steady"
 
 

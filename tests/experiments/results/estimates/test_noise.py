@@ -122,3 +122,26 @@ def test_one_simulation_shows_its_median_latency_if_requests_take_equally_long(
     )
     assert contrast(one, other, "latency_ms_p50").verdict == verdict
     assert contrast(one, other, "latency_ms_p99").verdict == "unclear"
+
+
+@pytest.mark.parametrize(
+    ("columns", "share", "times", "verdict"),
+    [
+        (SIMULATED, 0.02, 1.15, "ahead"),
+        (SIMULATED, 0.3, 1.15, "unclear"),
+        (SIMULATED | {"jitter_ms": 1.0}, 0.05, 1.0, "equal"),
+        (SIMULATED | {"jitter_ms": 1.0}, 0.05, 1.25, "ahead"),
+        (SIMULATED | {"jitter_ms": 1.0}, np.nan, 1.25, "unclear"),
+        ({}, 0.05, 1.25, "unclear"),
+        ({}, 0.05, 2.0, "ahead"),
+        ({}, 1.0, 2.0, "unclear"),
+    ],
+)
+def test_single_runs_differ_in_their_p99_only_beyond_their_intervals(
+    columns: dict, share: float, times: float, verdict: str
+) -> None:
+    one, other = (
+        point_of(100, latency_ms_p99=p99_ms, p99_interval_share=share, **columns)
+        for p99_ms in (10.0, 10 * times)
+    )
+    assert contrast(one, other, "latency_ms_p99").verdict == verdict

@@ -12,7 +12,6 @@ import pandas as pd
 import psutil
 import pytest
 import ray
-from numpy.typing import NDArray
 
 from actors.cluster import cluster_status, ray_nodes
 from actors.protocols.clients.latency_histogram import bucket_value_s
@@ -20,9 +19,8 @@ from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
 from experiments.errors import ConnectionFailed, RunFailed, Terminated
 from experiments.results.bottlenecks.limits import Cause
-from experiments.results.metrics import steady_window
 from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.metrics.steady_window import Window
+from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.results.storage import environment, store
 from experiments.results.storage.store import EVENTS_COLUMNS, TABLES, ResultsWriter
 from experiments.results.storage.tables import RunResult
@@ -65,17 +63,17 @@ def test_a_run_with_coordinators_is_safe_and_measured(live: RayBackend) -> None:
 def test_a_run_ends_as_soon_as_it_has_a_steady_window(
     live: RayBackend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def find(histograms: NDArray[np.int64], **_: int) -> Window | None:
-        """Find one after two seconds, however busy this machine is."""
-        return Window(0.5, 1.5) if len(histograms) >= 20 else None
+    def has_converged(_rule: StoppingRule, _latencies: object, window: range) -> bool:
+        """Converge after two seconds, however busy this machine is."""
+        return window.stop >= 20
 
-    monkeypatch.setattr(steady_window, "steady_window", find)
+    monkeypatch.setattr(StoppingRule, "_has_converged", has_converged)
     config = RunConfig(**SHORT | {"duration_s": 60.0, "run_length": "as_needed"})
     measured = live.run(config)
     assert_safe(measured.safety)
     assert measured.outcome == "ok"
-    assert (measured.window_start_s, measured.window_s) == (0.5, 1.5)
-    assert run_metrics(measured.measured_config(config), measured.tables)["completed"]
+    assert 0.5 <= measured.window_start_s < measured.window_s < 30
+    assert run_metrics(measured.measured_config(config), measured.tables)["p99_interval_share"] > 0
 
 
 def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> None:

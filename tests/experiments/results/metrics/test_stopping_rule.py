@@ -1,22 +1,32 @@
-"""A simulation of no given length lasts as long as its results need, in requests and latencies."""
+"""An adaptive run lasts as long as its results need, in requests and latencies."""
 
 import numpy as np
 import pytest
+from msgspec.structs import replace
 
-from actors.protocols.clients.latency_histogram import BUCKETS, buckets_of
+from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.planning import margins
 from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.metrics.until_steady import Needs, is_steady
+from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite import parse
+from experiments.suite.run_config import RunConfig
+from tests.support.queues import replay
 from tests.support.simulated import measure, point
 
+AS_NEEDED = RunConfig(run_length="as_needed", backend="simulation")
 
-def bins_of(replies: list[int], latency_s: float | list[float]) -> np.ndarray:
-    histograms = np.zeros((len(replies), BUCKETS), np.int64)
+
+def window_of(
+    replies: list[int],
+    latency_s: float | list[float] = 0.001,
+    loaded_s: float = 0.0,
+    **settings: object,
+) -> range | None:
+    """Return the measured bins of a run that has these replies per bin, and no more time."""
     buckets = buckets_of(np.broadcast_to(latency_s, len(replies)).astype(float))
-    histograms[np.arange(len(replies)), buckets] = replies
-    return histograms
+    rule = StoppingRule(replace(AS_NEEDED, **settings), len(replies) / 10 - loaded_s)
+    return replay(rule, np.array([np.arange(len(replies)), buckets, replies]), loaded_s)
 
 
 @pytest.mark.parametrize(
@@ -39,27 +49,49 @@ def test_only_a_simulation_that_nothing_gives_a_length_lasts_until_it_is_steady(
     assert config.run_length == run_length
 
 
-def test_two_bins_that_agree_are_enough_if_they_hold_many_requests_and_latencies() -> None:
-    assert is_steady(bins_of([3500, 3500], 0.001), Needs())
-    assert not is_steady(bins_of([3000, 3500], 0.001), Needs())
-    assert not is_steady(bins_of([900, 900], 0.001), Needs())
-    assert not is_steady(bins_of([3500, 3500], 0.02), Needs())
+@pytest.mark.parametrize("run_length", ["as_needed", "until_steady"])
+def test_two_full_bins_that_agree_are_enough(run_length: str) -> None:
+    assert window_of([3500] * 9, run_length=run_length) == range(1, 2)
+
+
+def test_a_window_needs_agreement_enough_requests_and_enough_round_trips() -> None:
+    assert window_of([3000, 3500]) is None
+    assert window_of([900, 900]) is None
+    assert window_of([3500, 3500], 0.02) is None
 
 
 def test_a_start_in_the_first_quarter_is_left_out_and_a_later_drift_is_not() -> None:
-    assert is_steady(bins_of([100, 1000, 1000, 1000], [0.01, 0.002, 0.002, 0.002]), Needs())
-    assert not is_steady(bins_of([1000] * 4, [0.002, 0.002, 0.003, 0.004]), Needs())
-    assert not is_steady(bins_of([1000, 1000, 900, 800], 0.002), Needs())
+    assert window_of([100, 1000, 1000, 1000], [0.01, 0.002, 0.002, 0.002]) == range(1, 4)
+    assert window_of([400] * 4, [0.002, 0.002, 0.003, 0.004]) is None
+    assert window_of([*range(100, 2100, 100)]) is None
 
 
-def test_a_random_tail_needs_more_requests_than_its_first_ten() -> None:
-    def drawn(replies: int) -> np.ndarray:
-        quantiles = (np.arange(replies) + 0.5) / replies
-        one_bin = np.bincount(buckets_of(-0.001 * np.log(quantiles)), minlength=BUCKETS)
-        return np.tile(one_bin, (4, 1))
+def test_only_until_steady_keeps_its_window_when_time_runs_out() -> None:
+    assert window_of([0] * 40) is None
+    assert window_of([0] * 40, run_length="until_steady") == range(10, 40)
 
-    assert not is_steady(drawn(500), Needs(is_random=True))
-    assert is_steady(drawn(10_000), Needs(is_random=True))
+
+def test_a_run_on_ray_is_measured_for_at_least_two_seconds() -> None:
+    assert window_of([5000] * 40, backend="ray") == range(7, 28)
+
+
+def test_the_warm_up_follows_loading_and_filling_the_store() -> None:
+    """At 10,000 requests/s, filling takes 6 s with 50% gets, and 74 s with 95%."""
+    assert window_of([2000] * 30, loaded_s=2.0) == range(21, 22)
+    filled = window_of([1000] * 100, service="kv")
+    assert filled
+    assert filled.start > 60
+    assert window_of([1000] * 100, service="kv", kv_get_fraction=0.95) is None
+
+
+@pytest.mark.parametrize(("bins_max", "measured_bins"), [(200, 60), (50, 6)])
+def test_three_whole_compaction_cycles_are_measured_if_time_allows(
+    bins_max: int, measured_bins: int
+) -> None:
+    """10,000 puts/s of just over 8,000 bytes fill the journal in 2 s."""
+    store = {"service": "kv", "kv_writes": "put", "kv_get_fraction": 0, "request_bytes": 8000}
+    disk = {"crash_model": "full", "disk_mb_s": 500, "journal_bytes_max": 160_000_000}
+    assert len(window_of([1000] * bins_max, **store, **disk) or ()) == measured_bins
 
 
 @pytest.mark.slow

@@ -1,0 +1,70 @@
+"""The p99 interval of one run covers the p99 that queueing theory gives."""
+
+import math
+
+import numpy as np
+import pytest
+
+from actors.protocols.clients.latency_histogram import percentile_s
+from experiments.results.metrics.p99_interval import Latencies, blocks_of, p99_interval_share
+from experiments.results.metrics.stopping_rule import StoppingRule
+from tests.support.queues import queued, replay
+from tests.support.simulated import measure, point
+
+RATE_RPS = 2000
+
+
+def mm1(seed: int, utilization: float, requests: int) -> Latencies:
+    rng = np.random.default_rng(seed)
+    return queued(rng, RATE_RPS, rng.exponential(utilization / RATE_RPS, requests))
+
+
+def covers(latencies: Latencies, window: range | None, utilization: float) -> bool:
+    # The latency of an M/M/1 queue is exponential, with the spare capacity as its rate.
+    assert window
+    true_s = math.log(100) / (RATE_RPS / utilization - RATE_RPS)
+    p99_s = percentile_s(blocks_of(latencies, window, 1)[0], 99)
+    return abs(math.log(p99_s / true_s)) <= math.log1p(p99_interval_share(latencies, window))
+
+
+@pytest.mark.parametrize("utilization", [0.2, 0.7])
+def test_the_interval_of_a_fixed_window_covers_the_true_p99(utilization: float) -> None:
+    runs = (mm1(seed, utilization, 13_000) for seed in range(100))
+    assert sum(covers(run, range(10, 60), utilization) for run in runs) >= 93
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("utilization", [0.2, 0.5, 0.7, 0.9])
+def test_stopping_at_a_narrow_interval_keeps_its_coverage(utilization: float) -> None:
+    config = point(arrival_rate_rps=RATE_RPS, clients=1000)
+    runs = (mm1(seed, utilization, 42_000) for seed in range(100))
+    assert (
+        sum(covers(run, replay(StoppingRule(config, 20), run), utilization) for run in runs) >= 90
+    )
+
+
+def test_a_long_window_has_a_narrow_interval() -> None:
+    assert p99_interval_share(mm1(0, 0.5, 210_000), range(1000)) < 0.1
+
+
+def test_a_cliff_just_above_the_p99_is_inside_the_interval() -> None:
+    """No block has a slow p99, but 0.2% to 0.99% of their requests take ten times as long."""
+    slow = [20, 99, 99, 99, 99]
+    rows = [(number, 400, 10_000 - count) for number, count in enumerate(slow)]
+    rows += [(number, 528, count) for number, count in enumerate(slow)]
+    assert p99_interval_share(np.array(rows).T, range(5)) >= 9
+
+
+def test_a_fixed_run_has_an_interval_unless_it_has_faults() -> None:
+    settings = {"network_delay_ms": 10, "clients": 1, "warmup_s": 0.2, "duration_s": 0.5}
+    assert 0 < measure(**settings)["p99_interval_share"] < 0.02
+    assert math.isnan(measure(**settings, faults="0.2 kill host 2")["p99_interval_share"])
+
+
+@pytest.mark.long
+def test_the_interval_of_a_busy_uplink_covers_its_long_run_p99() -> None:
+    """The uplink is an M/D/1 queue at 70% utilization."""
+    hosts = {"protocol": "jpaxos", "profile": "ethernet-10mbit", "request_bytes": 8000}
+    runs = [measure(**hosts, clients=200, arrival_rate_rps=55, seed=seed) for seed in range(10)]
+    errors = [abs(math.log(run["latency_ms_p99"] / 175)) for run in runs]
+    assert (errors <= np.log1p([run["p99_interval_share"] for run in runs])).sum() >= 9
