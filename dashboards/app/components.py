@@ -129,10 +129,10 @@ def report_address(name: str) -> str:
     return f"/report/{'' if name == '.' else quote(name)}"
 
 
-def table_address(name: str, ending: str, question: Question) -> str:
+def table_address(name: str, ending: str, question: Question, percentile: str) -> str:
     """Return the path of the comparison table of a folder, as "csv" or as "tex"."""
     choices = {"folder": name, "subject": question.subject, "measure": question.measure}
-    return f"/table.{ending}?{urlencode(choices)}"
+    return f"/table.{ending}?{urlencode(choices | {'percentile': percentile})}"
 
 
 def note(text: Any, **props: Any) -> Any:
@@ -252,7 +252,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
         dmc.ListItem(
             [
                 f"{summary.words}. {summary.affected}".strip(),
-                dmc.Text(summary.rule.advice, inherit=True, fw=600),
+                dmc.Text(summary.advice, inherit=True, fw=600),
                 *form_links.advice_links(summary, warnings),
             ]
         )

@@ -36,8 +36,11 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
 
 
 def to_csv(table: pd.DataFrame) -> str:
-    """Return a table as CSV. Texts that a spreadsheet would run as formulas are escaped."""
-    return table.map(_escape_formula).to_csv(index=False)
+    """Return a table as CSV for spreadsheets, with formulas escaped.
+
+    Without the byte-order mark, Excel does not read the file as UTF-8 and garbles the marks.
+    """
+    return "\N{BYTE ORDER MARK}" + table.map(_escape_formula).to_csv(index=False)
 
 
 def _escape_formula(cell: object) -> object:

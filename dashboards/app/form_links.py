@@ -15,13 +15,12 @@ from flask import current_app, has_app_context
 
 from dashboards.app import activity, prefix
 from dashboards.app.result_index import ResultIndex
+from experiments.analysis.fixes import Change
 from experiments.analysis.result_checks import RuleSummary
-from experiments.analysis.rule import Change
 from experiments.errors import InputError
 from experiments.form import destination, origins
-from experiments.form.fields import CASES, DESCRIPTION, FIELDS, NAME, PEAK, Entry, with_unit
+from experiments.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry
 from experiments.form.origins import Origin
-from experiments.suite import AUTO
 
 PATH = "/start"
 
@@ -128,7 +127,7 @@ def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
     `warnings` are those of which it is a summary, with their `folder`.
     """
     results = current_app.extensions.get(_RESULTS) if has_app_context() else None
-    if results is None or "folder" not in warnings or not summary.changes:
+    if results is None or "folder" not in warnings or summary.fix is None:
         return []
     folders = warnings.loc[warnings["rule"] == summary.name, "folder"].unique()
     links = []
@@ -136,9 +135,8 @@ def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
         if _origin(results, folder) is None:
             continue
         of_folder = f" ({folder})" if len(folders) > 1 else ""
-        for change in summary.changes:
-            text = _change_in_words(change) + of_folder
-            links.append(prefix.link(text, _query(folder, change).address, className="link"))
+        address = _query(folder, summary.fix.change).address
+        links.append(prefix.link(f"Rerun with this fix{of_folder}", address, className="link"))
     return [dmc.Group(links, gap="2px 20px")] if links else []
 
 
@@ -157,19 +155,6 @@ def _query(folder: str, change: Change) -> FormQuery:
     stays_in_folder = change.keys() == {"repeats"} and destination.is_plain_name(folder)
     return FormQuery(
         folder=folder,
-        changes={key: str(value) for key, value in change.items() if value is not None},
-        to_choose=[key for key, value in change.items() if value is None],
+        changes={key: str(value) for key, value in change.items()},
         entries={NAME: folder} if stays_in_folder else {},
     )
-
-
-def _change_in_words(change: Change) -> str:
-    parts = []
-    for key, value in change.items():
-        if key == PEAK:
-            parts.append("a search for the peak")
-        elif value is None:
-            parts.append(f"another {key}")
-        elif value != AUTO:
-            parts.append(f"{key} = {with_unit(key, value)}")
-    return f"Open the form with {' or '.join(parts)}"

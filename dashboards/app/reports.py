@@ -12,7 +12,7 @@ from flask import Response, request, send_file
 
 from dashboards.app.figure_table import to_csv
 from dashboards.app.result_index import ResultIndex
-from dashboards.paper.tables import result_table, to_latex
+from dashboards.paper.tables import latex_with_notes
 from dashboards.report import folder_report
 from experiments.errors import InputError
 from experiments.results.comparison.frame import as_frame
@@ -35,11 +35,14 @@ def connect(app: Dash, results: ResultIndex) -> None:
         name = request.args.get("folder", "")
         try:
             choices = request.args.get("subject", ""), request.args.get("measure", "")
-            table = results.study(name).table(*choices)
+            study = results.study(name)
+            table = study.table(*choices)
         except InputError as error:
             return Response(f"{error}\n", status=404, mimetype="text/plain")
-        text = to_csv(as_frame(table)) if ending == "csv" else to_latex(result_table(table))
-        return _download(text, name, ending)
+        if ending == "csv":
+            return _download(to_csv(as_frame(table)), name, ending)
+        percentile = request.args.get("percentile", "")
+        return _download(latex_with_notes(study, table, percentile), name, ending)
 
     app.server.add_url_rule("/table.<any(csv, tex):ending>", view_func=send_table)
     app.server.add_url_rule("/report/<path:name>", view_func=send_report)

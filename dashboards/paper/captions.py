@@ -22,7 +22,7 @@ from dashboards.paper.setup_words import (
     hosts_of,
     where_clients_were,
 )
-from dashboards.paper.tables import measure_titles
+from dashboards.paper.tables import table_caveats
 from dashboards.paper.wording import protocol_names, sentence
 from dashboards.plots.catalogue import entry_of
 from dashboards.plots.curves import at_lowest_load, size_name, varies
@@ -35,7 +35,6 @@ from dashboards.style import theme
 from dashboards.style.phrases import count, either, kind_of_intervals, span, values
 from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
-from experiments.overview.footnotes import footnotes
 from experiments.overview.setting_words import noun
 from experiments.overview.study import Study
 from experiments.results.comparison.table import REGION
@@ -59,9 +58,9 @@ def of_table(study: Study) -> str:
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
     if (table.points["overloaded"] > 0).any():
-        parts.append("An overloaded system has no steady latency, which a dash marks.")
-    notes = footnotes(study, table, table.unfolded, list(measure_titles(table)))
-    return " ".join([*parts, *(f"{note.mark} {note.text}" for note in notes)])
+        parts.append("A dash replaces the latency of an overloaded point.")
+    notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(study, table))
+    return " ".join([*parts, *notes])
 
 
 def of_figure(
@@ -98,7 +97,7 @@ def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
 
 
 def _axes_sentence(figure: go.Figure) -> str:
-    """Name the axes of a figure with a layout, as in "Latency (p50) against request size"."""
+    """Name the axes of a figure with a layout, as in "Latency (p50) vs. request size"."""
     facts = facts_of(figure)
 
     def names(key: str) -> str:
@@ -107,7 +106,7 @@ def _axes_sentence(figure: go.Figure) -> str:
         return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
 
     x = names("x_title")
-    relation = f"against {x}" if x else f"by {noun(facts['x'] or REGION)}"
+    relation = f"vs. {x}" if x else f"by {noun(facts['x'] or REGION)}"
     return sentence(f"{names('y_title')} {relation}")
 
 
@@ -139,7 +138,7 @@ def _low_load_phrase(runs: pd.DataFrame) -> str:
 
 def _delays_phrase(runs: pd.DataFrame) -> str:
     """Name what the bars of delays show for these runs."""
-    names = {MEAN_LATENCY: "mean latency", WAIT: "longest wait for a reply"}
+    names = {MEAN_LATENCY: "mean latency", WAIT: "downtime"}
     text = " and ".join(names[each] for each in delay_measures(runs["faults"])).capitalize()
     has_faults = runs["faults"] != ""
     if not has_faults.any():

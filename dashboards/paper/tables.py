@@ -13,10 +13,14 @@ import pandas as pd
 
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.overview import setting_words
+from experiments.overview.caveats import Caveat, marked_caveats, sweep_caveats
+from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names
-from experiments.overview.numbers import measure_heading
-from experiments.results.comparison.cells import TIE, WARNED, Cell, Ratio
-from experiments.results.comparison.table import ComparisonTable
+from experiments.overview.numbers import marked_heading, measure_heading
+from experiments.overview.study import Study
+from experiments.results import suite_order
+from experiments.results.comparison.cells import TIE, WARNED, Cell
+from experiments.results.comparison.table import ComparisonTable, Row
 from experiments.results.comparison.variation import LOADS, is_quantity, swept_settings
 from experiments.results.estimates.estimate import (
     AT_LEAST,
@@ -29,6 +33,7 @@ from experiments.results.estimates.intervals import Interval
 from experiments.results.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
 from experiments.results.rows import cell, points_in
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.definition import PERCENTILES
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
 """Measures for which a paper has no room."""
@@ -47,23 +52,34 @@ class Marked(NamedTuple):
     marks: str
 
     @classmethod
-    def of(cls, number: Cell) -> Self:
-        """Return a measure."""
-        return cls(number.estimate, number.marks)
-
-    @classmethod
-    def of_ratio(cls, ratio: Ratio | None) -> Self | None:
-        """Return a ratio, without its interval."""
-        if ratio is None or not ratio.has_number:
+    def of(cls, column: ColumnMarks, row: Row) -> Self | None:
+        """Return a row's measure with its interval, or its ratio without one."""
+        number = column.number_of(row)
+        if isinstance(number, Cell):
+            return cls(number.estimate, column.mark(number))
+        if number is None or not number.has_number:
             return None
-        times = ratio.times.value
-        return cls(Estimate(times, times, times), ratio.marks)
+        times = number.times.value
+        return cls(Estimate(times, times, times), column.mark(number))
 
 
-def result_table(table: ComparisonTable) -> pd.DataFrame:
+def latex_with_notes(study: Study, table: ComparisonTable, percentile: str = "") -> str:
+    """Return the `result_table` as LaTeX. It has no caption, so its caveats follow as comments."""
+    notes = (f"% {each.mark} {each.text}" for each in table_caveats(study, table, percentile))
+    comments = "".join(" ".join(note.split()) + "\n" for note in notes)
+    return to_latex(result_table(table, percentile)) + comments
+
+
+def table_caveats(study: Study, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
+    """Return the caveats of the whole sweep, and then the footnotes of the `result_table`."""
+    columns = list(_number_columns(table, percentile).values())
+    return [*sweep_caveats(study, table), *marked_caveats(study, table, table.unfolded, columns)]
+
+
+def result_table(table: ComparisonTable, percentile: str = "") -> pd.DataFrame:
     """Return a row for each point of a comparison table: its settings, measures and ratios.
 
-    The titles of the columns contain their units.
+    Column titles contain their units. `percentile`, such as "p95", defaults to the suite's.
     """
     rows, question = table.unfolded, table.question
     names = Names(table)
@@ -75,17 +91,27 @@ def result_table(table: ComparisonTable) -> pd.DataFrame:
     for key in dict.fromkeys([*varied, *question.contender.companions, *chosen]):
         title, values = _setting_column(key, [cell(row.highest, key) for row in rows], table)
         columns[title] = values
-    for measure, title in measure_titles(table).items():
-        columns[title] = [Marked.of(row.cell(measure)) for row in rows]
-    # If all throughputs reach 1,000 requests/s, show them in thousands. Smaller ones keep their
-    # unit, because 392 requests/s would read 0.392.
-    if table.points[THROUGHPUT].min() >= 1e3:
-        columns = dict(map(_in_thousands, columns.items()))
-    for base, ratio_of in names.ratios(rows):
-        columns[f"{measure_heading(question.measure)} ratio (to {base})"] = [
-            Marked.of_ratio(ratio_of(row)) for row in rows
-        ]
+    for title, column in _number_columns(table, percentile).items():
+        name, _, unit = title.partition(" (")
+        cells = [Marked.of(column, row) for row in rows]
+        # Smaller throughputs keep their unit, because 392 requests/s would read 0.392.
+        if title == MEASURES[THROUGHPUT].title and table.points[THROUGHPUT].min() >= 1e3:
+            unit = f"k {unit}"
+            cells = [each and each._replace(estimate=each.estimate.per(1e3)) for each in cells]
+        heading = marked_heading(name, column.heading)
+        columns[f"{heading} ({unit}" if unit else heading] = cells
     return pd.DataFrame(columns, dtype=object)
+
+
+def _number_columns(table: ComparisonTable, percentile: str) -> dict[str, ColumnMarks]:
+    """Return the measure and ratio columns by title."""
+    marking = Marking(table, table.unfolded)
+    titles = _measure_titles(table, percentile)
+    columns = {title: marking.of_measure(measure) for measure, title in titles.items()}
+    main = measure_heading(table.question.measure)
+    for base, ratio_of in Names(table).ratios(table.unfolded):
+        columns[f"{main} ratio (vs. {base})"] = marking.of_ratios(ratio_of)
+    return columns
 
 
 def _setting_column(
@@ -93,22 +119,15 @@ def _setting_column(
 ) -> tuple[str, Sequence[object]]:
     """Return the title of a setting and its cells: plain numbers if all have a scale, or words."""
     heading = setting_words.heading(key, table.points["service"])
-    if all(is_quantity(key, value) for value in values):
+    unused = setting_words.unused_lengths(key, table.points)
+    if not unused and all(is_quantity(key, value) for value in values):
         unit = setting_words.unit(key)
         return f"{heading} ({unit})" if unit else heading, values
     texts = setting_words.value_texts(key, set(values), table.points)
     return heading, [texts[value] for value in values]
 
 
-def _in_thousands(column: tuple[str, Sequence[Any]]) -> tuple[str, Sequence[object]]:
-    title, cells = column
-    if title != MEASURES[THROUGHPUT].title:
-        return column
-    scaled = [each._replace(estimate=each.estimate.per(1e3)) for each in cells]
-    return "Throughput (k requests/s)", scaled
-
-
-def measure_titles(table: ComparisonTable) -> dict[str, str]:
+def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
     """Return the title of each measure that a paper shows, by the name of its column."""
     runs, main = table.points, table.question.measure
     hidden = set(_LEFT_OUT)
@@ -116,7 +135,8 @@ def measure_titles(table: ComparisonTable) -> dict[str, str]:
     if has_own_latencies(runs):
         hidden.add("latency_ms_p50")
     titles = {}
-    for measure in in_tables(runs):
+    tail = PERCENTILES.get(percentile) or PERCENTILES[suite_order.named(runs).percentile]
+    for measure in in_tables(runs, tail):
         if measure.column not in hidden:
             prefix = "Latency " if measure.column.startswith("latency") else ""
             titles[measure.column] = prefix + measure.heading

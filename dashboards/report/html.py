@@ -10,7 +10,7 @@ from markupsafe import Markup
 from dashboards.plots.failures import Failure
 from dashboards.report import plotly_script
 from dashboards.style import look, theme
-from experiments.analysis.rule import Change
+from experiments.analysis.fixes import Change
 from experiments.overview.text_table import TextTable
 from experiments.results.comparison.cells import OPEN, WARNED
 from experiments.results.rows import Point

@@ -13,7 +13,7 @@ from dashboards.findings.summary import findings_of
 from dashboards.paper import images
 from dashboards.paper.methods import methods
 from dashboards.paper.references import MARKDOWN
-from dashboards.paper.tables import result_table, to_latex
+from dashboards.paper.tables import latex_with_notes
 from dashboards.report import folder_report, html
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.style.phrases import count
@@ -112,8 +112,9 @@ class Results:
           to that with the first value of the subject. Their `_direction` is "better", "worse",
           "tie" or "open".
         - Each measure, such as `throughput_rps`.
-        - For each measure and ratio, its interval in `_low` and `_high`, and its `_marks`.
+        - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
         - `warnings`: the names of the warnings that concern a number of the row, and `repeats`.
+        - `overloaded`: whether the offered load exceeded capacity. Such a point has no latency.
 
         Raise `InputError` if no run is valid, or if the subject or the measure does not suit.
 
@@ -201,7 +202,7 @@ class Results:
     def latex_table(self) -> str:
         """Return `table(by_load=True)` for LaTeX, which needs the packages booktabs and siunitx."""
         study = self._study if len(self._study.points) else Study(self._runs_to_describe())
-        return to_latex(result_table(study.table()))
+        return latex_with_notes(study, study.table())
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
@@ -233,9 +234,11 @@ class Results:
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
-        warnings = group_by_rule(self.warnings, self.runs)
         table = None if self._study.points.empty else self._study.table()
         texts = table and text_table(self._study, table, ROWS_MAX)
+        warnings = group_by_rule(
+            texts.unstated(self.warnings) if texts else self.warnings, self.runs
+        )
         head = headline(self._study, table)
         text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
         display({"text/plain": repr(self), "text/html": text}, raw=True)

@@ -4,15 +4,17 @@ The repeats of a point share a row of `run_table`. `warnings` has a row for each
 that applies to it.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 import pandas as pd
 
 from dashboards.style import theme
 from experiments.overview import setting_words
+from experiments.overview.setting_words import unused_lengths
 from experiments.results.bottlenecks.host_resources import are_real
-from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.comparison.variation import SETTINGS, swept_settings
 from experiments.results.estimates.peaks import AT
 from experiments.results.estimates.points import is_valid, medians
@@ -21,8 +23,9 @@ from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_
 from experiments.results.rows import cell, points_in
 from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.store import MACHINE_COLUMNS
-from experiments.results.suite_order import in_order
+from experiments.results.suite_order import in_order, named
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
@@ -54,18 +57,19 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     runs = with_variants(runs)
     varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
-    headings = {measure.column: measure.heading for measure in in_tables(runs)}
+    measures = in_tables(runs, PERCENTILES[named(runs).percentile])
+    headings = {measure.column: measure.heading for measure in measures}
     if runs[MEAN_LATENCY].notna().any():
         headings = {THROUGHPUT: MEASURES[THROUGHPUT].heading, MEAN_LATENCY: "Mean (ms)"} | headings
     points = _summarise_points(runs, warnings, settings, list(headings))
     rows = points_in(points)
 
-    columns = {key: [_format_cell(key, cell(row, key)) for row in rows] for key in settings}
+    columns = {key: _setting_texts(key, [cell(row, key) for row in rows], runs) for key in settings}
     for measure, heading in headings.items():
         columns[heading] = [theme.measured(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
     if points["limited_by"].any():
-        columns["limited by"] = [limit_name(row) for row in rows]
+        columns["bottleneck"] = [short_name(Limit.of(row)) for row in rows]
     if points["rule"].any():
         columns["warnings"] = list(points["rule"])
 
@@ -114,7 +118,12 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
         our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
         unused = {key for key in our_settings if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
-    return [(key, _distinct_values(key, runs[key])) for key in constant]
+    return [(key, _setting_texts(key, runs[key].head(1), runs)[0]) for key in constant]
+
+
+def _setting_texts(key: str, values: Iterable[Any], runs: pd.DataFrame) -> list[str]:
+    unused = unused_lengths(key, runs)
+    return [unused.get(value) or _format_cell(key, value) for value in values]
 
 
 def _is_default(runs: pd.DataFrame, key: str) -> bool:

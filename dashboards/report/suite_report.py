@@ -16,7 +16,7 @@ from dashboards.findings.illustrations import Illustration, further_figures
 from dashboards.findings.summary import findings_of
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
-from dashboards.paper.tables import result_table, to_latex
+from dashboards.paper.tables import latex_with_notes
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import facts_of
 from dashboards.plots.need_curves import has_need_curves, need_curves
@@ -85,10 +85,12 @@ def render_folder(folder: Path, study: Study | None = None) -> str:
     _, introduction = study.description
     # Each design of an advice orders the regions in its own way, and is described by itself.
     notes_on_regions = _notes_on_regions(runs) if advice is None else []
-    summaries = group_by_rule(study.shown(warnings), runs)
+    screen = _of_sweep(study) if advice is None else _of_advice(study, advice)
+    unstated = screen["table"].unstated(warnings) if screen["table"] else warnings
+    summaries = group_by_rule(study.shown(unstated), runs)
     return html.render(
         "suite.html",
-        **(_of_sweep(study) if advice is None else _of_advice(study, advice)),
+        **screen,
         title=f"Paxoscope: {runs['suite'].iloc[0]}",
         period=_period(runs),
         percentile=study.percentile,
@@ -117,7 +119,7 @@ def _of_sweep(study: Study) -> dict[str, Any]:
         "pair": [each for each in first if not isinstance(each, Failure)],
         "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
         "table": text_table(study, table, _ROWS_MAX),
-        "latex": to_latex(result_table(table)),
+        "latex": latex_with_notes(study, table),
     }
 
 

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from typing import get_args
 
 from docs.generator.markdown import code, facts, fence, prose, sentence, table
-from experiments.analysis.rule import Severity
+from experiments.analysis.rule import Rule, Severity
 from experiments.analysis.rules import RULES
+from experiments.overview.tags import rule_name
 from experiments.results.columns import described_tables
 from experiments.results.storage import store
 
@@ -58,8 +59,9 @@ def warnings_page() -> Iterator[str]:
         yield f"## Severity {severity}"
         for name, rule in RULES.items():
             if rule.severity == severity:
-                yield from (f"### `{name}`", rule.condition, f"> {_without_values(rule.words)}")
-                yield f"**What to do.** {_with_code(rule.advice)}"
+                message = f"> {rule_name(name).capitalize()}. {_without_values(rule.words)}"
+                yield from (f"### `{name}`", rule.condition, message)
+                yield f"**What to do.** {_advice(rule)}"
 
 
 def _without_values(template: str) -> str:
@@ -69,5 +71,8 @@ def _without_values(template: str) -> str:
     return re.sub(r"\{[^}]*\}", "…", text) + ("" if text.endswith("}") else ".")
 
 
-def _with_code(advice: str) -> str:
-    return prose(re.sub(r"--set \w+=[\w-]+", r"`\g<0>`", advice))
+def _advice(rule: Rule) -> str:
+    if rule.proposal is None:
+        return prose(rule.remedy)
+    fix = f"{rule.proposal.action}: the printed fix sets {code(*rule.proposal.settings)}."
+    return f"{prose(rule.remedy)} {fix}".strip()

@@ -13,10 +13,13 @@ import pandas as pd
 
 from experiments.analysis import wording
 from experiments.analysis.affected_points import PointNames
-from experiments.analysis.rule import Change, Rule, Severity
+from experiments.analysis.fixes import Fix, Proposal
+from experiments.analysis.rule import Rule, Severity
 from experiments.analysis.rules import MIXED_FRAMES, RULES, TOO_SHORT
 from experiments.analysis.run_facts import ROUNDING, facts_by_scope, frame_limits
-from experiments.results.estimates.points import is_valid
+from experiments.results.comparison.variation import matching
+from experiments.results.estimates.peaks import as_asked
+from experiments.results.estimates.points import POINT, is_valid
 from experiments.results.metrics.offered_load import KEPT_UP_SHARE, NOISE_SIGMAS, sustained_load
 
 # Programs for earlier releases also import from here what other modules define.
@@ -38,15 +41,18 @@ class RuleSummary(NamedTuple):
 
     name: str
     rule: Rule
-    """The rule, whose advice lacks the settings that these runs have already."""
     runs: int
     """The number of runs."""
     words: str
     """The warning about these runs together, without its last full stop."""
     points: str = ""
     """The names of the points of these runs; empty if they are unknown or need no name."""
-    changes: tuple[Change, ...] = ()
-    """The advice of the rule, as far as it is to change settings."""
+    fix: Fix | None = None
+
+    @property
+    def advice(self) -> str:
+        """What to do. Any options come last."""
+        return wording.sentences(self.rule.remedy, self.fix.text if self.fix else "")
 
     @property
     def affected(self) -> str:
@@ -55,8 +61,8 @@ class RuleSummary(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The whole warning: the observation, the advice and the affected points."""
-        return f"{self.words}. {self.rule.advice} {self.affected}".strip()
+        """The whole warning: the observation, the affected points and the advice."""
+        return wording.sentences(f"{self.words}.", self.affected, self.advice)
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:
@@ -72,19 +78,16 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
         is_found = rule.finds(table).astype(bool)
         if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.
             continue
-        matching_rows = table.loc[is_found, [*_needed_columns(rule), *folder]]
-        for facts in matching_rows.to_dict("records"):
+        found = table[is_found].reset_index(drop=True)
+        needed = {"run_id", "percentile", *folder, *wording.columns(rule.words)}
+        inputs = rule.proposal.inputs(found) if rule.proposal else {}
+        for facts in found[sorted(needed)].assign(**inputs).to_dict("records"):
             words = wording.of_run(rule.words, facts)
             row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
             rows.append((*row, *(facts[column] for column in folder)))
     # The dtype `str` would turn `Words` into plain text.
     warnings = pd.DataFrame(rows, columns=[*COLUMNS, *folder], dtype=object)
     return warnings.astype({column: str for column in [*COLUMNS, *folder] if column != "words"})
-
-
-def _needed_columns(rule: Rule) -> list[str]:
-    """Return the columns that the warning and the advice of a rule depend on."""
-    return sorted({"run_id", "percentile", *wording.columns(rule.words), *rule.advice_columns})
 
 
 def at_percentile(warnings: pd.DataFrame, percentile: str = PERCENTILE) -> pd.DataFrame:
@@ -111,7 +114,8 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
 def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> list[RuleSummary]:
     """Return a summary of the warnings of each rule: errors, then warnings, then notes.
 
-    If `runs` are given, each summary names the points among them that it is about.
+    If `runs` are given, each summary names its points among them, and omits a fix that other runs
+    have already applied.
     """
     point_names = None if runs is None or warnings.empty else PointNames(runs)
     summaries = []
@@ -119,9 +123,41 @@ def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> l
         summary = _summarise(str(name), list(of_rule["words"]))
         if point_names is not None:
             summary = summary._replace(points=point_names.describe(of_rule))
+        if runs is not None and _is_already_applied(summary, of_rule, runs):
+            summary = summary._replace(fix=None)
         summaries.append(summary)
     severities = get_args(Severity)
-    return sorted(summaries, key=lambda summary: severities.index(summary.rule.severity))
+    summaries.sort(key=lambda summary: severities.index(summary.rule.severity))
+    return [each._replace(fix=_strictest_fix(each, summaries)) for each in summaries]
+
+
+def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.DataFrame) -> bool:
+    """Return whether every affected run has an unaffected counterpart with the fix applied."""
+    proposal, fix = summary.rule.proposal, summary.fix
+    if not (fix and isinstance(proposal, Proposal) and fix.change.keys() <= set(POINT)):
+        return False
+    is_affected = runs["run_id"].isin(warnings["run_id"])
+    is_fixed = is_valid(runs) & ~is_affected
+    for key, value in fix.change.items():
+        is_fixed &= proposal.is_met(key, runs[key], value)
+    if not is_fixed.any():
+        return False
+    affected, fixed = as_asked(runs[is_affected]), as_asked(runs[is_fixed])
+    others = [key for key in POINT if key not in fix.change]
+    return len(matching(affected, fixed, others)) == len(affected)
+
+
+def _strictest_fix(summary: RuleSummary, summaries: Sequence[RuleSummary]) -> Fix | None:
+    """Return a fix that also satisfies other warnings with its action, so one rerun clears all."""
+    proposal, fix = summary.rule.proposal, summary.fix
+    if not (fix and isinstance(proposal, Proposal)):
+        return fix
+    change = dict(fix.change)
+    for other in (each.fix for each in summaries if each.fix and each.fix.action == fix.action):
+        for key in change.keys() & other.change.keys():
+            if not proposal.is_met(key, change[key], other.change[key]):
+                change[key] = other.change[key]
+    return Fix(fix.action, change)
 
 
 def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
@@ -129,11 +165,11 @@ def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
     rule = RULES[name]
     runs = [warning.facts for warning in warnings if isinstance(warning, wording.Words)]
     if len(runs) < len(warnings):  # Warnings that were read from a file have only their text.
-        return RuleSummary(name, rule, len(warnings), warnings[0], changes=rule.changes([]))
+        return RuleSummary(name, rule, len(warnings), warnings[0])
     count = len(runs)
     if rule.counts_points:
         # Each run counts as its share of a point.
         count = math.ceil(sum(1 / run["repeats"] for run in runs) - ROUNDING)
     words = wording.of_group(rule.words, runs, count)
-    rule = rule.without_settings_in_force(runs)
-    return RuleSummary(name, rule, len(runs), words, changes=rule.changes(runs))
+    fix = rule.proposal.fix(runs) if rule.proposal else None
+    return RuleSummary(name, rule, len(runs), words, fix=fix)

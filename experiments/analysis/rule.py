@@ -3,17 +3,14 @@
 The module `rules` lists all rules, and `result_checks` applies them to a table of runs.
 """
 
-import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable
 from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from experiments.analysis.wording import Facts
-from experiments.results.bottlenecks.limits import Cause
+from experiments.analysis.fixes import PeakSearch, Proposal
 from experiments.results.measures import MEAN_LATENCY
 from experiments.results.phases import PHASE_COLUMNS
-from experiments.suite.run_config import Value
 
 Severity = Literal["error", "warning", "note"]
 """error: the numbers do not count. warning: they may mislead. note: they may be incomplete."""
@@ -28,46 +25,6 @@ Scope = Literal["invalid runs", "valid runs", "latencies", "percentiles"]
 """
 
 
-Change = Mapping[str, Value | None]
-"""New values for some settings, as `--set` takes them. The user chooses those that are None."""
-
-LIMITING_SETTING = "NAME"
-"""In a remedy: the setting that has limited a run."""
-
-_BATCH_SIZES = ("batch_bytes_max", "dissemination_batch_bytes_max")
-
-
-class Highest(NamedTuple):
-    """In place of a value: the highest one in this column, among the runs with the warning."""
-
-    column: str
-
-    def among(self, runs: Sequence[Facts]) -> float | None:
-        """Return that value, or None if it is unknown."""
-        values = (float(run[self.column]) for run in runs)
-        return max(filter(math.isfinite, values), default=None)
-
-
-class AdvisedSetting(NamedTuple):
-    """A value that a rule advises for a setting. A number is a minimum."""
-
-    name: str
-    value: int | str
-    template: str
-    """A sentence in which `{option}` stands for the option that sets this value."""
-
-    @property
-    def sentence(self) -> str:
-        """The advice to use this value."""
-        return self.template.format(option=f"--set {self.name}={self.value}")
-
-    def is_in_force(self, run: Facts) -> bool:
-        """Return whether a run has this value already."""
-        if isinstance(self.value, int):
-            return bool(run[self.name] >= self.value)
-        return bool(run[self.name] == self.value)
-
-
 class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do about it."""
 
@@ -78,11 +35,9 @@ class Rule(NamedTuple):
     words: str
     """What was observed, and what that means for the result, as a template of `wording`."""
     remedy: str = ""
-    """What to do in any case."""
-    remedy_sets: Mapping[str, Value | Highest | None] = {}
-    """The settings that the remedy changes, as in a `Change`."""
-    settings: tuple[AdvisedSetting, ...] = ()
-    """What to do unless it has been done already."""
+    """What to do, as far as no option does it."""
+    proposal: Proposal | PeakSearch | None = None
+    """Computes the options that remove the cause."""
     concerns: tuple[str, ...] = ()
     """The prefixes of the columns that may mislead; empty if all may."""
     severity: Severity = "warning"
@@ -91,30 +46,9 @@ class Rule(NamedTuple):
     """Whether the warning about several runs counts their points, instead of the runs."""
 
     @property
-    def advice(self) -> str:
-        """All that the rule advises, as sentences."""
-        sentences = [self.remedy, *(setting.sentence for setting in self.settings)]
-        return " ".join(sentences).strip()
-
-    @property
-    def advice_columns(self) -> list[str]:
-        """The columns that its advice depends on."""
-        columns = [setting.name for setting in self.settings]
-        columns += [each.column for each in self.remedy_sets.values() if isinstance(each, Highest)]
-        if LIMITING_SETTING in self.remedy_sets:
-            columns.append("limited_by")
-        return columns
-
-    def changes(self, runs: Sequence[Facts]) -> tuple[Change, ...]:
-        """Return the changes of settings that the rule advises for these runs, in its order."""
-        of_remedy = dict(self._remedy_values(runs))
-        of_settings = ({setting.name: setting.value} for setting in self.settings)
-        return (of_remedy, *of_settings) if of_remedy else tuple(of_settings)
-
-    def _remedy_values(self, runs: Sequence[Facts]) -> Iterator[tuple[str, Value | None]]:
-        for key, value in self.remedy_sets.items():
-            for name in _limiting_settings(runs) if key == LIMITING_SETTING else [key]:
-                yield name, value.among(runs) if isinstance(value, Highest) else value
+    def is_about_peak(self) -> bool:
+        """Whether the rule only explains why a throughput is below the peak."""
+        return isinstance(self.proposal, PeakSearch)
 
     @property
     def is_specific(self) -> bool:
@@ -126,18 +60,3 @@ class Rule(NamedTuple):
         if column in PHASE_COLUMNS:  # They are parts of the mean latency.
             column = MEAN_LATENCY
         return not self.concerns or column.startswith(self.concerns)
-
-    def without_settings_in_force(self, runs: Sequence[Facts]) -> "Rule":
-        """Return this rule without the advice to use a setting that all these runs have."""
-        new_settings = tuple(
-            setting
-            for setting in self.settings
-            if not all(setting.is_in_force(run) for run in runs)
-        )
-        return self._replace(settings=new_settings)
-
-
-def _limiting_settings(runs: Sequence[Facts]) -> Iterator[str]:
-    """Yield the settings that have limited these runs. The other causes are named after theirs."""
-    for cause in sorted({str(run["limited_by"]) for run in runs}):
-        yield from _BATCH_SIZES if cause == Cause.BATCH_SIZE else [cause]

@@ -217,9 +217,9 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
         waits_in_a_row = runs["duration_s"] * 1e3 / runs[column]
         samples = np.fmin.reduce([slower_requests, bins, waits_in_a_row]) + ROUNDING
         needed_s = np.ceil(runs["duration_s"] * SAMPLES_MIN / samples)
-        table = runs.filter(["folder", "run_id"]).assign(
+        table = runs.filter(["folder", "run_id", "duration_s"]).assign(
             percentile=column,
-            percentile_name="median" if percent == 50 else f"{percent:g}th percentile",
+            percentile_name="median" if percent == 50 else f"p{percent:g}",
             samples=np.floor(samples),
             needed_s=needed_s.where(samples > ROUNDING),
         )

@@ -1,15 +1,18 @@
 """Prints the first screen of a sweep in the terminal: its title, tags, answer and table."""
 
+import textwrap
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+import pandas as pd
 from rich.cells import cell_len
 from rich.console import JustifyMethod
 from rich.table import Table
 from rich.text import Text
 
 from actors.plugins.spelling import counted
-from experiments.overview.headline import headline
+from experiments.analysis.fixes import Fix
+from experiments.overview.headline import Headline, headline
 from experiments.overview.study import Study
 from experiments.overview.tags import Tone
 from experiments.overview.text_table import TextRow, TextTable, text_table
@@ -20,7 +23,7 @@ ROWS_MAX = 100
 _BAR_CELLS = 10
 _GAP_CELLS = 2
 _NAME_CELLS_MAX = 18
-_OPTIONAL = ("load", "bar", "detail", "plan")
+_OPTIONAL = ("load", "bar", "detail")
 """The roles of the columns that a narrow terminal loses first, from the least important."""
 
 _TONES: Mapping[Tone, str] = {
@@ -31,14 +34,19 @@ _TONES: Mapping[Tone, str] = {
 }
 
 
+def unstated_warnings(study: Study) -> pd.DataFrame:
+    """Return the warnings that `print_result` does not state."""
+    warnings = study.shown(study.all_warnings)
+    if study.points.empty:
+        return warnings
+    return text_table(study, study.table(), ROWS_MAX).unstated(warnings)
+
+
 def print_result(console: Terminal, study: Study) -> None:
     """Print what the first screen of a study shows, but for its figures."""
     table = None if study.points.empty else study.table()
     head = headline(study, table)
-    console.print(Text(head.title, "bold"), soft_wrap=True)
-    tags = [Text(tag.text, _TONES[tag.tone]) for tag in head.tags]
-    tags += map(Text, head.further_conditions)
-    console.print(Text(" | ").join(tags), soft_wrap=True)
+    _print_head(console, head)
     if table is None:
         return
     texts = text_table(study, table, ROWS_MAX)
@@ -52,11 +60,34 @@ def print_result(console: Terminal, study: Study) -> None:
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
     for remark in dict.fromkeys(remarks):
         console.print(Text(remark, "dim"), soft_wrap=True)
-    for mark, text, remedy in texts.footnotes:
-        advice = f" {remedy.opening} {remedy.options}." if remedy else ""
-        console.print(Text(f"{mark} {text}{advice}", "dim"), soft_wrap=True)
+    for note in texts.footnotes:
+        first, *others = (each.text for each in note.caveats)
+        paragraphs = [f"{note.mark} {first}", *(f"  {text}" for text in others)]
+        _print_caveats(console, paragraphs, note.fix, "dim")
     if head.answer:
         console.print(Text(head.answer, "bold"), soft_wrap=True)
+
+
+def _print_head(console: Terminal, head: Headline) -> None:
+    """Print the title and the tags. A terminal cannot fold a caveat, so each gets its own line."""
+    console.print(Text(head.title, "bold"), soft_wrap=True)
+    tags = [Text(tag.text, _TONES[tag.tone]) for tag in head.tags if not tag.detail]
+    tags += map(Text, head.further_conditions)
+    console.print(Text(" | ").join(tags), soft_wrap=True)
+    for tag in head.tags:
+        if tag.detail:
+            _print_caveats(console, [f"[{tag.text}] {tag.detail}"], tag.fix, _TONES[tag.tone])
+
+
+def _print_caveats(console: Terminal, texts: Sequence[str], fix: Fix | None, style: str) -> None:
+    """Print caveats with a hanging indent. Their fix is never broken, so it can be pasted."""
+    wrapper = textwrap.TextWrapper(console.width, subsequent_indent="  ", break_on_hyphens=False)
+    lines = [line for text in texts for line in wrapper.wrap(text)]
+    if fix and len(texts) == 1 and cell_len(f"{lines[-1]} {fix.text}") <= console.width:
+        lines[-1] += f" {fix.text}"
+    elif fix:
+        lines.append(f"  {fix.text}")
+    console.print(Text("\n".join(lines), style), soft_wrap=True)
 
 
 class _Column(NamedTuple):
@@ -68,7 +99,7 @@ class _Column(NamedTuple):
 
     @property
     def is_number(self) -> bool:
-        return self.role in ("main", "ratio", "number", "detail")
+        return self.role in ("main", "ratio", "part", "number", "detail")
 
     @property
     def width(self) -> int:
@@ -106,7 +137,7 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     columns = [column for column in columns if column.role != "limit"]
     yield columns
     yield _wrapped(columns)
-    while columns[-1].role == "number":
+    while columns[-1].role in ("number", "part"):
         columns = columns[:-1]
         yield _wrapped(columns)
 
@@ -116,7 +147,7 @@ def _wrapped(columns: list[_Column]) -> list[_Column]:
 
 
 def _measures(columns: list[_Column]) -> int:
-    return sum(column.role == "number" for column in columns)
+    return sum(column.role in ("number", "part") for column in columns)
 
 
 def _table(columns: list[_Column], width: int) -> Table:
@@ -126,7 +157,7 @@ def _table(columns: list[_Column], width: int) -> Table:
         justify: JustifyMethod = "right" if column.is_number else "left"
         least = column.width if column.is_number else None
         table.add_column(
-            column.heading,
+            Text(column.heading),
             justify=justify,
             overflow="fold",
             min_width=least,
@@ -140,6 +171,8 @@ def _table(columns: list[_Column], width: int) -> Table:
 def _columns(texts: TextTable) -> Iterator[_Column]:
     for index, column in enumerate(texts.columns):
         heading = "\n".join(filter(None, [column.heading.text, column.heading.note]))
+        if column.role == "ratio":
+            heading = heading.replace(" ", "\n", 1)  # Its base stays on one line if there is room.
         has_notes = column.role != "limit"  # Those would rarely leave room for their column.
         own = (row.cells[index] for row in texts.rows)
         cells = [_with_note(each.text, each.note if has_notes else "") for each in own]

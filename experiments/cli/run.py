@@ -11,9 +11,10 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from experiments.analysis.result_checks import Severity, group_by_rule
+from experiments.analysis.wording import sentences
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
-from experiments.cli.result_table import print_result
+from experiments.cli.result_table import print_result, unstated_warnings
 from experiments.errors import EXIT_FAILED
 from experiments.overview.study import Study
 from experiments.results.storage import store
@@ -80,7 +81,7 @@ def print_outcome(console: Terminal, finished: Finished) -> Study:
     study = Study(store.runs(finished.folder), finished.folder)
     _print_peaks(console, finished.suite)
     _print_shortfalls(console, finished)
-    _print_warnings(console, study.shown(study.all_warnings), finished.runs)
+    _print_warnings(console, unstated_warnings(study), finished.runs)
     print_result(console, study)
     return study
 
@@ -125,7 +126,8 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
     table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
     for summary in group_by_rule(warnings, runs):
         severity = Text(summary.rule.severity, _SEVERITY_STYLES[summary.rule.severity])
-        table.add_row(severity, Text(f"{summary.name}: {summary.text}"))
+        text = sentences(f"{summary.name}: {summary.words}.", summary.affected, summary.rule.remedy)
+        table.add_row(severity, Text(f"{text}\n{summary.fix.text}" if summary.fix else text))
     return table
 
 

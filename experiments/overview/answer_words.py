@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 from typing import Any, assert_never
 
+from experiments.overview.marks import Marking
 from experiments.overview.names import Names
 from experiments.overview.numbers import cell_text, marked, measure_name, ratio_text, rounded
-from experiments.results.comparison.answer import Answer, Compared, Cost, Enough, Gain, Lead
-from experiments.results.comparison.cells import TIE
+from experiments.results.comparison.answer import Answer, Cost, Enough, Form, Gain, Lead
+from experiments.results.comparison.cells import TIE, Ratio
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
-from experiments.results.measures import MEASURES, THROUGHPUT
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.results.word_lists import listed
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
@@ -29,7 +31,8 @@ def answer_line(table: ComparisonTable, answer: Answer) -> str:
         case _:
             assert_never(form)
     openings = [writer.where(key, value) for key, value in answer.section.items()]
-    openings += writer.lowest_load(form) if isinstance(form, Cost) else []
+    if table.is_folded and table.question.load not in answer.section:
+        openings += writer.load(form)
     text = ", ".join([*openings, text])
     # A user's protocol keeps its small first letter.
     has_opening = openings or isinstance(form, Cost)
@@ -40,6 +43,7 @@ class _Writer:
     def __init__(self, table: ComparisonTable) -> None:
         self._table = table
         self._names = Names(table)
+        self._marking = Marking(table)
         self._subject = table.question.subject
         self._measure = table.question.measure
 
@@ -47,13 +51,15 @@ class _Writer:
         (row, ratio), *others = form.ends
         verb = "reaches" if self._measure == THROUGHPUT else "has"
         baseline = self._names.contender(self._table.contenders[0])
-        what = f"{ratio_text(ratio)} the {measure_name(self._measure)} of {baseline}"
+        what = f"{self._ratio(ratio)} the {measure_name(self._measure)} of {baseline}"
         text = f"{self._protocol(row)} {verb} {what}"
         if self._subject:
             text += f" {self._at(row)}"
         for end, last in others:
             place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
-            text += f", and {ratio_text(last)} {place}"
+            text += f", and {self._ratio(last)} {place}"
+        if self._measure == WAIT and not others:
+            text += _downtime_parts(row)
         return text
 
     def lead(self, form: Lead) -> str:
@@ -61,13 +67,16 @@ class _Writer:
         if form.until is None:
             return f"{self._protocol(form.since)} {leads} from {self._value(form.since)}"
         since = f"from {self._again(form.since)}"
-        who = self._protocol(form.since) if form.has_leader_since else "no longer"
+        who = self._protocol(form.since) if form.has_leader_since else "they tie"
         until = f"up to {self._value(form.until)}"
         return f"{self._protocol(form.until)} {leads} {until}, and {who} {since}"
 
     def enough(self, form: Enough) -> str:
         best = "highest" if self._measure == THROUGHPUT else "lowest"
-        number = f"{cell_text(form.row.cell(self._measure))} {MEASURES[self._measure].unit}"
+        cell = form.row.cell(self._measure)
+        number = (
+            f"{cell_text(cell, self._marking.in_sentence(cell))} {MEASURES[self._measure].unit}"
+        )
         needs = f"{self._protocol(form.row)} needs only {self._value(form.row)}"
         return f"{needs} for its {best} {self._measure_name}, {number}"
 
@@ -77,34 +86,51 @@ class _Writer:
         name = measure_name(ratio.cell.measure)
         step = f"from {self._value(row.origin)} to {self._again(row)}"
         if ratio.cell.measure == THROUGHPUT:
-            first, *others = (ratio_text(each.ratio) for each in form.changes)
+            first, *others = (self._ratio(each.ratio) for each in form.changes)
             return f"going {step} gives {self._by_protocol(form, [f'{first} the {name}', *others])}"
         has_sign = any(each.ratio.difference < 0 for each in form.changes)
-        changes = [_difference(each, has_sign=has_sign) for each in form.changes]
-        what = f"the {name.removesuffix(' latency')} {'changes' if has_sign else 'grows'}"
-        return f"{step}, {what} by {self._by_protocol(form, changes)}"
+        changes = [self._difference(each.ratio, has_sign=has_sign) for each in form.changes]
+        verb = "changes" if has_sign else "raises"
+        return f"going {step} {verb} the {name} by {self._by_protocol(form, changes)}"
 
     def where(self, key: str, value: Any) -> str:
         return f"{_preposition(key)} {self._names.phrase(key, value)}".lstrip()
 
-    def lowest_load(self, form: Cost) -> list[str]:
-        """Return at which load the latencies of a form were taken, if its rows have several."""
-        cells = [ratio.cell for row, ratio in form.changes if row.loads]
-        loads = {self._names.load(each.point) for each in cells if is_latency(each.measure)}
-        if len(loads) > 1:
-            return ["at their lowest loads"]
-        return [f"{_preposition(self._table.question.load)} {load}" for load in loads]
+    def load(self, form: Form) -> list[str]:
+        """Return the load at which a form holds, unless it compares peaks or the tags suffice."""
+        rows, measure = self._table.rows, self._measure
+        if isinstance(form, Cost):
+            rows, measure = [row for row, _ in form.changes], form.changes[0].ratio.cell.measure
+        has_loads = any(row.loads for row in rows)
+        is_peak = has_loads or any(row.highest["tuned"] for row in rows)
+        if is_latency(measure) and has_loads:
+            otherwise = "at their lowest loads"
+        elif measure == THROUGHPUT and not is_peak:
+            rows, otherwise = self._table.rows, "at the given loads"
+        else:
+            return []
+        first, *others = {self._names.load(row.points[0]) for row in rows}
+        return [otherwise if others else f"{_preposition(self._table.question.load)} {first}"]
+
+    def _ratio(self, ratio: Ratio) -> str:
+        return ratio_text(ratio, self._marking.in_sentence(ratio))
+
+    def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
+        """Return how far a number exceeds its base. A bound on their ratio also bounds this."""
+        sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
+        number = f"{sign if has_sign else ''}{rounded(abs(ratio.difference))}"
+        mark = self._marking.in_sentence(ratio).replace(TIE, "")
+        return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", mark)
 
     @property
     def _measure_name(self) -> str:
         return measure_name(self._measure)
 
     def _by_protocol(self, form: Cost, texts: Sequence[str]) -> str:
-        if len(texts) == 1:
+        if len(self._table.contenders) == 1:
             return texts[0]
         names = (self._protocol(each.row) for each in form.changes)
-        *first, last = (f"{text} with {name}" for text, name in zip(texts, names, strict=True))
-        return f"{', '.join(first)}, and {last}"
+        return listed(f"{text} for {name}" for text, name in zip(texts, names, strict=True))
 
     def _protocol(self, row: Row) -> str:
         return self._names.contender(row.contender)
@@ -123,10 +149,13 @@ def _preposition(key: str) -> str:
     return _PREPOSITIONS.get(key, "with")
 
 
-def _difference(change: Compared, *, has_sign: bool = False) -> str:
-    """Return by how much a number exceeds its base. A bound of their ratio is one of this, too."""
-    ratio = change.ratio
-    sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
-    number = f"{sign if has_sign else ''}{rounded(abs(ratio.difference))}"
-    marks = ratio.marks.replace(TIE, "")
-    return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", marks)
+def _downtime_parts(row: Row) -> str:
+    """Return the election and client retry times of a row and its baseline, if all are known."""
+    assert row.baseline is not None
+    parts = []
+    for measure in WAIT_PARTS:
+        own, base = row.cell(measure), row.baseline.cell(measure)
+        if not (own.has_number and base.has_number):
+            return ""
+        parts.append(f"{measure_name(measure)} {cell_text(own, '')} vs. {cell_text(base, '')} s")
+    return f" ({', '.join(parts)})"

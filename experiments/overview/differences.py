@@ -69,7 +69,7 @@ def _of_settings(
         and set(sides[0][key]) != set(sides[1][key])
     ]
     for key in without_implied(both, changed):
-        texts = setting_words.value_texts(key, both[key].unique().tolist())
+        texts = setting_words.value_texts(key, both[key].unique().tolist(), both)
         order = suite_order.sort_key(both, key)
         before, after = (
             [texts[value] for value in sorted(set(runs[key]), key=order)] for runs in sides

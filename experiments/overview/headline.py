@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from experiments.overview import tags
 from experiments.overview.answer_words import answer_line
+from experiments.overview.caveats import sweep_caveats
 from experiments.overview.study import Study
 from experiments.overview.tags import Tag
 from experiments.results.comparison.answer import answer
@@ -36,6 +37,9 @@ def headline(study: Study, table: ComparisonTable | None) -> Headline:
     about_runs = list(tags.about_runs(study))
     if table is None:
         return Headline(title, about_runs, (), "")
+    about_runs += [
+        Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(study, table)
+    ]
     found = answer(table)
     line = answer_line(table, found) if found else ""
     conditions = tags.conditions(table.points)

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Callable, Mapping
 
+from experiments.overview.marks import most_serious
 from experiments.results.comparison.cells import TIE, Cell, Ratio
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.estimate import (
@@ -27,7 +28,8 @@ _NAMES = {
     "latency_ms_p99": "p99",
     "latency_ms_p999": "p99.9",
     "cpu_us_per_request": "CPU time",
-    "leaderless_s": "without a leader",
+    "leaderless_s": "election",
+    "retry_wait_s": "client retry",
 }
 
 
@@ -63,18 +65,22 @@ def _power_of_ten(value: float) -> int:
     return int(f"{value:.1e}".partition("e")[2])
 
 
-def marked(number: str, marks: str) -> str:
-    """Return the text of a number with its marks."""
-    before = "".join(f"{mark}\N{NO-BREAK SPACE}" for mark in marks if mark in _BEFORE)
-    after = "".join(mark for mark in marks if mark not in _BEFORE)
-    return f"{before}{number}{after}"
+def marked(number: str, mark: str) -> str:
+    """Return the text of a number with its mark, which may be empty."""
+    return f"{mark}\N{NO-BREAK SPACE}{number}" if mark in _BEFORE else number + mark
 
 
-def cell_text(cell: Cell) -> str:
-    """Return a number of the table, without its unit and its interval."""
-    if cell.estimate.is_overloaded:
-        return OVERLOADED
-    return marked(rounded(cell.estimate.value), cell.marks)
+def marked_heading(heading: str, marks: str) -> str:
+    """Return a heading with the marks that apply to its whole column."""
+    return heading + "".join(f" {mark}" if mark in _BEFORE else mark for mark in marks)
+
+
+def cell_text(cell: Cell, mark: str | None = None) -> str:
+    """Return a number without its unit and interval. The default mark is its most serious one."""
+    number = OVERLOADED if cell.estimate.is_overloaded else rounded(cell.estimate.value)
+    if mark is None:
+        mark = most_serious(cell.marks) if cell.has_number else ""
+    return marked(number, mark)
 
 
 def interval_text(cell: Cell) -> str:
@@ -83,10 +89,11 @@ def interval_text(cell: Cell) -> str:
     return "" if low == value == high else f"{low}\N{EN DASH}{high}"
 
 
-def ratio_text(ratio: Ratio | None) -> str:
-    """Return a ratio of the table. A row that has none has an empty text."""
+def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
+    """Return a ratio, or "" if there is none. The default mark is its most serious one."""
     if ratio is None:
         return ""
     if not ratio.has_number:
         return MISSING_VALUE
-    return marked(times_text(ratio.times.value, ratio.bound) + TIMES, ratio.marks)
+    number = times_text(ratio.times.value, ratio.bound) + TIMES
+    return marked(number, most_serious(ratio.marks) if mark is None else mark)

@@ -18,7 +18,7 @@ from experiments.overview.places import place_name
 from experiments.results.estimates.points import CHOSEN
 from experiments.results.storage.presentations import protocol_name
 from experiments.suite import AUTO
-from experiments.suite.run_config import DECLARED, format_value, setting_unit
+from experiments.suite.run_config import DECLARED, RunConfig, format_value, setting_unit
 
 READS = {
     "log": "through the log",
@@ -95,6 +95,10 @@ def value_texts(
     texts = {value: _value_text(key, value) for value in values}
     if key == "disk" and "none" in texts and points is not None:
         texts["none"] = _storage_without_preset(points) or texts["none"]
+    if points is not None:
+        texts |= {
+            value: text for value, text in unused_lengths(key, points).items() if value in texts
+        }
     return texts
 
 
@@ -124,6 +128,15 @@ def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     if (key, value) == ("clients", AUTO):
         value = CHOSEN
     return phrases(key, [value], services)[value]
+
+
+def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:
+    """Return a text for a default warm-up or duration that only runs until steady have."""
+    if key not in ("warmup_s", "duration_s"):
+        return {}
+    default = getattr(RunConfig(), key)
+    is_unused = set(points.loc[points[key] == default, "run_length"]) == {"until_steady"}
+    return {default: "until steady"} if is_unused else {}
 
 
 def _label(key: str) -> Label:

@@ -9,7 +9,6 @@ from pathlib import Path
 import pandas as pd
 
 from experiments.analysis.result_checks import RULES, at_percentile, check_results
-from experiments.analysis.rule import Rule
 from experiments.errors import InputError
 from experiments.overview.last_suite import accepted_p99_ms, is_of_last_suite
 from experiments.results import suite_order
@@ -42,8 +41,8 @@ class Study:
     """The runs of a suite. `points` and `warnings` are theirs, if the caller has them already.
 
     A `folder` may also hold runs of earlier versions of its suite. These do not count, unless the
-    others are a single point. A single protocol is compared with earlier ones that had its
-    settings. Without a folder, all runs count.
+    others are a single point that was measured the same way. A single protocol is compared with
+    earlier ones that had its settings. Without a folder, all runs count.
     """
 
     def __init__(
@@ -83,9 +82,11 @@ class Study:
             return runs
         last = runs[is_of_last_suite(runs, self.folder)]
         valid = last[is_valid(last)]
-        if len(valid.drop_duplicates(varying(valid, POINT))) < 2:
+        if valid.empty:
             return runs
-        if last[PROTOCOL].nunique() == 1:
+        if len(valid.drop_duplicates(varying(valid, POINT))) == 1:
+            last = _measured_like(last, runs)
+        elif last[PROTOCOL].nunique() == 1:
             asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
             last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
         return last if len(last) < len(runs) else runs
@@ -180,9 +181,11 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     return points[[is_at_most(point, P99, p99_ms_max) for point in points_in(points)]]
 
 
-def is_about_peak(rule: Rule) -> bool:
-    """Return whether a warning says what the limit of a row and the mark of a bound say already."""
-    return "peak" in rule.remedy_sets
+def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs that match the `last` ones in length, and in being part of a search."""
+    asked = as_asked(runs).assign(tuned=runs["tuned"] != "")
+    method = "tuned", "warmup_s", "duration_s"
+    return runs.loc[matching(asked, asked.loc[last.index], method).index]
 
 
 def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
@@ -201,7 +204,7 @@ def _with_warnings(points: pd.DataFrame, runs: pd.DataFrame, found: pd.DataFrame
     serious = found[found["severity"] == "warning"]
     causes: defaultdict[object, dict[tuple[str, str], None]] = defaultdict(dict)
     for run_id, name, percentile in rows_of(serious, ["run_id", "rule", "percentile"]):
-        if not is_about_peak(RULES[name]):
+        if not RULES[name].is_about_peak:
             causes[point_of_run[run_id]][name, percentile] = None
     of_points = [tuple(causes.get(point, ())) for point in rows_of(points, keys)]
     by_measure = {each: _rules_by_measure(each) for each in set(of_points)}

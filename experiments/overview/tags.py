@@ -8,24 +8,38 @@ import pandas as pd
 
 from actors.plugins.spelling import counted
 from actors.protocols.config import CPU_COSTS
-from experiments.analysis.result_checks import RULES
+from experiments.analysis.fixes import Fix
+from experiments.analysis.placement import placement
 from experiments.overview import setting_words
 from experiments.overview.numbers import TIMES
+from experiments.overview.places import place_name
 from experiments.overview.study import Study
 from experiments.results.bottlenecks.host_resources import OF_THE_MODEL
+from experiments.results.estimates.estimate import SAME_SHARE
 from experiments.results.estimates.peaks import as_asked
 from experiments.results.estimates.points import CHOSEN, is_valid
+from experiments.results.metrics.host_usage import has_single_leader
+from experiments.results.rows import points_in
 from experiments.results.storage.tables import OK
+from experiments.results.word_lists import listed
 
 Tone = Literal["plain", "good", "warning", "error"]
 
 _UNDECIDED = "weak-verdict"
-_OUTAGE = "outage"
+_REGIONS_NAMED_MAX = 5
 
 _RULE_NAMES = {
     "lag": "late messages",
     "no-warmup": "short warm-up",
     "too-short": "few tail samples",
+    "late-retry": "late client retry",
+    "unsteady": "not converged",
+    "offered-rate-missed": "overloaded",
+    "outage": "service down",
+    "changing-leader": "unstable leader",
+    "mixed-code": "mixed code versions",
+    "mixed-frames": "mixed client batching",
+    "saturated-client-actor": "saturated client process",
 }
 """Words for the warnings whose names do not speak for themselves."""
 
@@ -35,6 +49,9 @@ class Tag(NamedTuple):
 
     text: str
     tone: Tone = "plain"
+    detail: str = ""
+    """The explanation of a caveat. Pages fold it into the tag."""
+    fix: Fix | None = None
 
 
 def conditions(points: pd.DataFrame) -> list[str]:
@@ -54,6 +71,8 @@ def conditions(points: pd.DataFrame) -> list[str]:
     is_symmetric = first["egress_mbit_s"] == first["ingress_mbit_s"]
     keys = "faults", "slow_hosts", "replicas", "workload" if has_workload else "request_bytes"
     texts = [phrase(key) for key in keys if is_shared(key) and first[key] != ""]
+    if first["regions"] and is_shared("regions"):
+        texts += _regions(points)
     if is_symmetric and first["egress_mbit_s"] and is_shared("egress_mbit_s", "ingress_mbit_s"):
         texts += setting_words.value_texts("egress_mbit_s", [first["egress_mbit_s"]]).values()
     elif not is_symmetric:
@@ -62,11 +81,31 @@ def conditions(points: pd.DataFrame) -> list[str]:
         texts.append("modelled CPU")
     if is_shared(load, "arrival_rate_rps"):
         texts.append(phrase(load))
-    disturbances = "network_delay_ms", "jitter_ms", "loss_fraction"
+    delays = ["network_delay_ms"] if _does_delay_matter(points) else []
+    disturbances = *delays, "jitter_ms", "loss_fraction"
     texts += [phrase(key) for key in disturbances if first[key] and is_shared(key)]
     if first["crash_model"] == "full" and is_shared("crash_model", "disk"):
         texts.append(phrase("disk" if first["disk"] != "none" else "crash_model"))
     return texts
+
+
+def _regions(points: pd.DataFrame) -> Iterator[str]:
+    """Yield the hosts' regions and the leader's, for points that share the setting `regions`."""
+    hosts = placement(points["regions"].iloc[0], points["replicas"].max(), 0).hosts
+    names = [place_name(region) for region in dict.fromkeys(hosts)]
+    further = len(names) - _REGIONS_NAMED_MAX
+    yield ", ".join(names[:_REGIONS_NAMED_MAX]) + (f" and {further} more" if further > 0 else "")
+    if any(map(has_single_leader, points_in(points))) and not points["hosts_down"].any():
+        yield f"{'initial leader' if points['leader_changes'].any() else 'leader'} in {names[0]}"
+
+
+def _does_delay_matter(points: pd.DataFrame) -> bool:
+    """Return whether `network_delay_ms` is noticeable beside the delays between regions."""
+    keys = ["regions", "replicas", "network_delay_ms"]
+    return any(
+        2 * delay_ms > SAME_SHARE * min(placement(regions, replicas, 0).round_trips_ms, default=0)
+        for regions, replicas, delay_ms in points[keys].drop_duplicates().itertuples(index=False)
+    )
 
 
 def places(runs: pd.DataFrame) -> list[str]:
@@ -76,7 +115,7 @@ def places(runs: pd.DataFrame) -> list[str]:
     texts = []
     real = runs[is_on_ray & ~is_modelled]
     if len(real):
-        texts.append(_real_place(real))
+        texts.append(", ".join([_real_place(real), *_real_limits(real)]))
     if (is_on_ray & is_modelled).any():
         texts.append("on Ray, with modelled hosts")
     return [*texts, *setting_words.value_texts("backend", runs["backend"][~is_on_ray]).values()]
@@ -89,27 +128,37 @@ def _real_place(runs: pd.DataFrame) -> str:
         return f"on {machines:.0f} machines"
     if nodes > 1 and math.isnan(machines):  # Older results do not say whose nodes these were.
         return f"on {nodes:.0f} Ray nodes"
-    quota_cores = runs["host_cores"].where(runs["ray_cores"].notna()).min()
-    quota = f", {quota_cores:g} cores per host" if quota_cores > 0 else ""
-    return f"on Ray, on one machine{quota}"
+    return "on Ray, on one machine"
+
+
+def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
+    """Yield the real link rates and CPU quotas of the hosts, as on a test bed."""
+    rates = runs["link_mbit_s"]
+    if rates.any():
+        texts = setting_words.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))
+        yield f"{listed(texts.values(), 'or')} links{_unless_all(rates)}"
+    quotas = runs["host_cores"].where(runs["ray_cores"].notna())
+    if quotas.any():
+        cores = listed((f"{quota:g}" for quota in sorted(quotas.dropna().unique())), "or")
+        yield f"{cores} {'core' if cores == '1' else 'cores'} per host{_unless_all(quotas)}"
+
+
+def _unless_all(limits: "pd.Series[float]") -> str:
+    return " in some runs" if limits.hasnans else ""
 
 
 def about_runs(study: Study) -> Iterator[Tag]:
-    """Yield where the runs of a study took place, how they ended, and what concerns most."""
+    """Yield where the runs of a study took place, and how they ended."""
     runs = study.runs
     valid = runs[is_valid(runs)]
     yield from map(Tag, places(valid))
     if (dilation := valid["dilation"][valid["backend"] != "simulation"].max()) > 1:
-        yield Tag(f"slowed up to {dilation:g}{TIMES}")
+        yield Tag(f"up to {dilation:g}{TIMES} time dilation")
     if study.p99_ms_max < math.inf:
         yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {study.p99_ms_max:g} ms")
     yield from _outcomes(runs, is_undecided=_UNDECIDED in set(study.warnings["rule"]))
     if earlier := len(study.all_runs) - len(runs):
-        yield Tag(f"without {counted(earlier, 'earlier run')}")
-    runs_by_rule = study.shown(study.warnings).groupby("rule", sort=False)["run_id"].nunique()
-    for name, count in runs_by_rule.items():
-        if RULES[str(name)].severity == "warning" and 2 * count > len(runs) and name != _OUTAGE:
-            yield Tag(rule_name(str(name)), "warning")
+        yield Tag(f"{counted(earlier, 'earlier run')} excluded")
 
 
 def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
@@ -120,12 +169,10 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
         yield Tag(f"{unsafe:,} of {total} unsafe", "error")
     if failed:
         yield Tag(f"{failed:,} of {total} failed", "error")
-    if down := int((runs["outage"] != "").sum()):
-        yield Tag(f"down in {down:,} of {total}", "warning")
     if unsafe or failed:
         return
     if is_undecided:
-        yield Tag(f"{total}, safety undecided", "warning")
+        yield Tag(f"{total}, safety check inconclusive", "warning")
     else:
         yield Tag(f"{total}, all safe" if len(runs) > 1 else f"{total}, safe", "good")
 

@@ -5,30 +5,31 @@ Pages and the terminal only arrange these texts.
 
 import math
 from collections.abc import Callable, Iterator, Sequence
-from itertools import starmap
 from typing import Literal, NamedTuple
 
+import pandas as pd
+
 from experiments.overview import numbers, setting_words
-from experiments.overview.footnotes import Footnote, footnotes
+from experiments.overview.caveats import Caveat, Footnote, footnotes, marked_caveats, sweep_caveats
+from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names, RatioOf
 from experiments.overview.study import Study
-from experiments.overview.window_words import windows
 from experiments.results.bottlenecks.limit_detection import better_options
 from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Kind, busiest_resource, is_peak
+from experiments.results.bottlenecks.limits import Cause, Kind, busiest_resource, is_peak
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.guarantees import Loss, guarantees
 from experiments.results.estimates.peaks import BEST
-from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.results.rows import Point
 from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import KINDS
 
-Role = Literal["setting", "protocol", "main", "ratio", "number", "detail", "load", "limit", "plan"]
+Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
 
-_AFTER_FAULTS = ("leaderless_s", "recovery_s", "catch_up_s")
+_AFTER_FAULTS = (*WAIT_PARTS, "recovery_s", "catch_up_s")
 
 
 class Text(NamedTuple):
@@ -50,6 +51,8 @@ class Column(NamedTuple):
     role: Role
     write: Callable[[Row], Text]
     measure: str = ""
+    marks: ColumnMarks | None = None
+    """None unless the column holds numbers."""
 
 
 class TextRow(NamedTuple):
@@ -75,7 +78,14 @@ class TextTable(NamedTuple):
     further_rows: int
     footnotes: Sequence[Footnote]
     footnotes_of_loads: Sequence[Footnote]
-    """Those of the marks that appear only when a row is unfolded."""
+    """The footnotes that appear only when a row is unfolded."""
+    caveats: Sequence[Caveat]
+    """The caveats in the `footnotes`, and in the tags above the table."""
+
+    def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
+        """Return the warnings that neither a tag nor a footnote states."""
+        stated = [rule for each in self.caveats for rule in each.rules]
+        return warnings[~warnings["rule"].isin(stated)]
 
 
 def text_table(
@@ -101,12 +111,19 @@ def text_table(
         begins_group = above is None or repeated < len(table.keys)
         return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
 
-    measures = [column.measure for column in columns if column.measure]
-    notes = list(footnotes(study, table, rows, measures))
-    of_loads = footnotes(study, table, [each for row in rows for each in row.loads], measures)
-    further_notes = [each for each in of_loads if all(each.mark != note.mark for note in notes)]
+    marks = [column.marks for column in columns if column.marks]
+    marked = marked_caveats(study, table, rows, marks)
+    loads = [each for row in rows for each in row.loads]
+    of_loads = marked_caveats(study, table, loads, marks, stated=marked)
     texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
-    return TextTable(columns, texts, len(table.rows) - len(rows), notes, further_notes)
+    return TextTable(
+        columns,
+        texts,
+        further_rows=len(table.rows) - len(rows),
+        footnotes=footnotes(marked),
+        footnotes_of_loads=footnotes(of_loads),
+        caveats=[*sweep_caveats(study, table), *marked],
+    )
 
 
 def _repeated_columns(keys: Sequence[str], row: Row, above: Row | None) -> int:
@@ -125,6 +142,7 @@ class _Columns:
         self._rows = rows
         self._percentile = percentile
         self._names = Names(table)
+        self._marking = Marking(table, rows)
         self._has_loads = any(row.loads for row in rows)
 
     def __iter__(self) -> Iterator[Column]:
@@ -133,21 +151,23 @@ class _Columns:
         yield from map(self._setting, table.keys)
         yield Column(Text("Protocol"), "protocol", self._protocol)
         yield self._measure(main, "main")
-        yield from starmap(_ratio_column, self._names.ratios(rows))
+        for base, ratio_of in self._names.ratios(rows):
+            ratios = (ratio_of(each) for row in rows for each in (row, *row.loads))
+            if any(ratio and ratio.has_number for ratio in ratios):
+                yield self._ratio(base, ratio_of)
         for measure in _AFTER_FAULTS if main == WAIT else ():
             if any(row.cell(measure).estimate.value >= 0 for row in rows):
-                yield self._measure(measure, "detail")
+                yield self._measure(measure, "part" if measure in WAIT_PARTS else "detail")
         if main != THROUGHPUT:
             yield self._measure(THROUGHPUT)
-        if self._has_loads or any(row.highest["tuned"] for row in rows):
+        has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
+        if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
             yield Column(Text("Load"), "load", self._load)
         if main != WAIT and any(row.limit.cause for row in rows):
-            yield Column(Text("Limited by"), "limit", _limit)
+            yield Column(Text("Bottleneck"), "limit", _limit)
         for measure in dict.fromkeys([MEDIAN, self._percentile]):
             if measure != main:
                 yield self._measure(measure)
-        if any(_plan(row).text for row in rows):
-            yield Column(Text("Window", "planned"), "plan", _plan)
 
     def _setting(self, key: str) -> Column:
         def write(row: Row) -> Text:
@@ -180,36 +200,36 @@ class _Columns:
             name = "Median"
         if REGION in self._table.keys and not is_latency(measure):
             unit += ", all regions"
+        marks = self._marking.of_measure(measure)
 
         def write(row: Row) -> Text:
             cell = row.cell(measure)
             notes = [numbers.interval_text(cell) if role == "main" else ""]
             if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
                 notes.append(f"at {self._names.load(cell.point)}")
-            return Text(numbers.cell_text(cell), ", ".join(filter(None, notes)))
+            return Text(numbers.cell_text(cell, marks.mark(cell)), ", ".join(filter(None, notes)))
 
-        return Column(Text(name, unit), role, write, measure)
+        heading = Text(numbers.marked_heading(name, marks.heading), unit)
+        return Column(heading, role, write, measure, marks)
+
+    def _ratio(self, base: str, ratio_of: RatioOf) -> Column:
+        marks = self._marking.of_ratios(ratio_of)
+
+        def write(row: Row) -> Text:
+            ratio = ratio_of(row)
+            is_clear = ratio is not None and ratio.direction.is_clear
+            return Text(numbers.ratio_text(ratio, marks.mark(ratio)), is_clear=is_clear)
+
+        heading = Text(numbers.marked_heading(f"vs. {base}", marks.heading))
+        return Column(heading, "ratio", write, marks=marks)
 
 
 def _limit(row: Row) -> Text:
-    """Return what limited a row and, if that was no resource, how busy the busiest one was."""
-    cause = row.limit.cause
+    """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
+    cause, share = row.limit.cause, row.highest["busiest_share"]
+    busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
+    if cause in (Cause.CLIENTS, Cause.OFFERED_RATE):
+        return Text("none", busiest or "not saturated")
     is_setting = cause.kind is Kind.SETTING and cause in KINDS
     name = setting_words.noun(cause) if is_setting else short_name(row.limit)
-    share = row.highest["busiest_share"]
-    if cause.kind is Kind.RESOURCE or not share > 0:
-        return Text(name)
-    return Text(name, f"{short_name(busiest_resource(row.highest))} at {share:.0%}")
-
-
-def _plan(row: Row) -> Text:
-    return Text(windows(row.highest, row.highest["planned"].split()))
-
-
-def _ratio_column(base: str, ratio_of: RatioOf) -> Column:
-    def write(row: Row) -> Text:
-        ratio = ratio_of(row)
-        is_clear = ratio is not None and ratio.direction.is_clear
-        return Text(numbers.ratio_text(ratio), is_clear=is_clear)
-
-    return Column(Text("Against", base), "ratio", write)
+    return Text(name, "" if cause.kind is Kind.RESOURCE else busiest)

@@ -18,9 +18,9 @@ def windows(row: RunOrPoint, keys: Collection[str] = WINDOWS) -> str:
 
 
 def window_sizes(row: RunOrPoint) -> str:
-    """Return a protocol's windows by name, such as "ordering 8, dissemination 2"."""
+    """Return a protocol's windows by name, such as "ordering window 8"."""
     names = {"window": "ordering", "dissemination_window": "dissemination"}
-    return ", ".join(f"{names[key]} {cell(row, key):,}" for key in _used(row))
+    return ", ".join(f"{names[key]} window {cell(row, key):,}" for key in _used(row))
 
 
 def _used(row: RunOrPoint) -> list[str]:

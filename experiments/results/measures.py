@@ -37,10 +37,10 @@ class Measure(NamedTuple):
         return f"{self.label} ({self.unit})"
 
 
-def _latency_measure(percent: str, name: str, *, is_shown: bool = False) -> Measure:
+def _latency_measure(percent: str, name: str) -> Measure:
     """Return the measure of a percentile, such as "99.9", of the latency of all requests."""
     meaning = f"{percent}% of the requests took at most so long"
-    titles = (f"p{percent} (ms)", f"p{percent} ms") if is_shown else ()
+    titles = f"p{percent} (ms)", f"p{percent} ms"
     return Measure(f"latency_ms_p{percent.replace('.', '')}", name, "ms", meaning, *titles)
 
 
@@ -71,9 +71,9 @@ _ALL_MEASURES = (
             "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
             "percentiles without the requests that still wait when the window ends. It is marked "
             "as a lower bound if Little's law shows that it omits a fifth of a closed loop's time"),
-    _latency_measure("50", "median latency", is_shown=True),
+    _latency_measure("50", "median latency"),
     _latency_measure("95", "95th percentile latency"),
-    _latency_measure("99", "99th percentile latency", is_shown=True),
+    _latency_measure("99", "99th percentile latency"),
     _latency_measure("99.9", "99.9th percentile latency"),
     Measure("service_ms_p50", "service time, p50", "ms", "since sending; nan in a closed loop"),
     Measure("service_ms_p99", "service time, p99", "ms", "since sending; nan in a closed loop"),
@@ -99,19 +99,19 @@ _ALL_MEASURES = (
     ),
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
     Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
-    Measure("leaderless_s", "time without a leader", "s",
+    Measure("leaderless_s", "election time", "s",
             "longest from a fault that stopped or isolated the leader until another replica led; "
-            "nan if that never happened", "Without a leader (s)", "election s"),
-    Measure("retry_wait_s", "time until the client retried", "s",
-            "the part of the longest wait from the election of a new leader until the client last "
+            "nan if that never happened", "Election (s)", "election s"),
+    Measure("retry_wait_s", "client retry time", "s",
+            "the part of the downtime from the election of a new leader until the client last "
             "retransmitted its request; nan if no leader was replaced, if the wait is a lower "
-            "bound, with several groups, and for real systems", "Until the retry (s)", "retry s"),
-    Measure("unavailability_s", "longest wait", "s", "of a client for a reply",
-            "Longest wait (s)", "wait s"),
+            "bound, with several groups, and for real systems", "Client retry (s)", "retry s"),
+    Measure("unavailability_s", "downtime", "s", "longest wait of a client for a reply",
+            "Downtime (s)", "downtime s"),
     *(
-        Measure(f"{kind}_unavailability_s", f"longest wait of {kind}s", "s",
-                f"until a {kind} succeeded; nan if the workload has one kind of request",
-                f"Longest wait, {kind}s (s)")
+        Measure(f"{kind}_unavailability_s", f"{kind} downtime", "s",
+                f"longest wait for a successful {kind}; nan with only one kind of request",
+                f"{kind.title()} downtime (s)")
         for kind in ("read", "write")
     ),
     Measure("failed", "failed operations", "count", "of a real system, without effect", "Failed"),
@@ -186,10 +186,10 @@ def has_own_waits(run: Any) -> Any:
     return abs(reads_s - writes_s) > 0.1 * (reads_s + writes_s) + 0.1
 
 
-def in_tables(table: pd.DataFrame) -> list[Measure]:
-    """Return the measures that a table of these runs or points shows."""
+def in_tables(table: pd.DataFrame, tail: str = "latency_ms_p99") -> list[Measure]:
+    """Return the measures that a table of these runs or points shows, with one `tail` latency."""
     has_faults = table["faults"].any()
-    hidden: set[str] = set()
+    hidden = {"latency_ms_p95", "latency_ms_p99", "latency_ms_p999"} - {tail}
     if not has_faults:
         hidden.update(AFTER_FAULTS)
     if not has_own_latencies(table):

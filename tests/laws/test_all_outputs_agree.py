@@ -47,7 +47,7 @@ def shown(results: Results) -> dict[str, str]:
 
 def _cell(latex: str, title: str) -> str:
     """Return the cell of a table with one row whose title has a pattern; "" if there is none."""
-    lines = latex.splitlines()
+    lines = [line for line in latex.splitlines() if not line.startswith("%")]
     heads = re.sub(r"\\multicolumn\{2\}\{c\}(\{.*?\})", r"\1 & ", lines[2]).split("&")
     cells = zip(heads, lines[-3].removesuffix(r"\\").split("&"), strict=False)
     return next((cell for head, cell in cells if re.fullmatch(title, head.strip(" {}\\"))), "")

@@ -12,6 +12,7 @@ import pandas as pd
 import pytest
 
 from experiments.overview.headline import headline
+from experiments.overview.marks import most_serious
 from experiments.overview.study import Study
 from experiments.results.comparison.frame import as_frame
 from experiments.results.comparison.table import ComparisonTable
@@ -22,9 +23,8 @@ PROTOCOLS = {"JPaxos": "jpaxos", "S-Paxos": "spaxos", "Raft": "raft"}
 MEASURES = {
     "throughput": "throughput_rps",
     "median latency": "latency_ms_p50",
-    "median": "latency_ms_p50",
     "p99": "latency_ms_p99",
-    "longest wait": "unavailability_s",
+    "downtime": "unavailability_s",
 }
 AXES: dict[str, tuple[list[Any], str]] = {
     "replicas": ([3, 5, 7, 9], "host"),
@@ -67,7 +67,7 @@ class Reader:
             rf"(?:, and ({_NUMBER}) (.*))?": self.gain,
             rf"({_WHO}) leads(?: in ({_WHAT}))? (?:up to (.*), and (.*) )?from (.*)": self.lead,
             rf"({_WHO}) needs only (.*) for its \w+ ({_WHAT}), ({_NUMBER}).*": self.enough,
-            r"(?:[Gg]oing f|[Ff])rom (.*?) to (.*?),? (gives|(?=the ))(.*)": self.cost,
+            r"[Gg]oing from (.*?) to (.*?) (gives|raises|changes) (.*)": self.cost,
         }
         ((check, match),) = [(f, m) for form, f in forms.items() if (m := re.fullmatch(form, line))]
         check(*match.groups(""))
@@ -80,7 +80,8 @@ class Reader:
         for text, place in filter(any, [(times, at), other_end]):
             row = self.row(who, place)
             assert_shows(text, row[self.measure] / self.row(base, place)[self.measure])
-            assert marks_of(text) == set(row["vs_protocol_marks"])
+            marks = row["vs_protocol_marks"]  # A tag may stand in for the dagger.
+            assert "".join(marks_of(text)) in map(most_serious, (marks, marks.strip("†")))
             stated.add(row["vs_protocol_direction"])
         assert "open" not in stated
         assert {*self.curve(who)["vs_protocol_direction"]} & {"better", "worse"} <= stated
@@ -114,7 +115,7 @@ class Reader:
         (what,) = re.findall(f"the ({_WHAT})", changes)
         measure = MEASURES[what]
         names = [name for name, key in PROTOCOLS.items() if key in set(self.table["protocol"])]
-        named = re.findall(f"with ({_WHO})", changes) or names
+        named = re.findall(f"for ({_WHO})", changes) or names
         assert sorted(named) == sorted(names)
         for who, text in zip(named, re.findall(rf"(?<![\w.]){_NUMBER}", changes), strict=True):
             before, after = (self.row(who, each)[measure] for each in (first, other))
@@ -235,6 +236,6 @@ def test_the_reader_accepts_each_form_and_refuses_it_with_one_wrong_word(
 ) -> None:
     assert form_of(study) == form
     line = headline(study, study.table()).answer
-    swapped = re.sub(f"{right}|{wrong}", lambda m: wrong if m[0] == right else right, line)
+    swapped = re.sub(rf"\b({right}|{wrong})\b", lambda m: wrong if m[0] == right else right, line)
     with pytest.raises(AssertionError):
         reader_of(study.table()).read(swapped)

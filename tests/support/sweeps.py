@@ -39,6 +39,11 @@ def below_peak(runs: pd.DataFrame, where: str) -> pd.DataFrame:
     )
 
 
+def missed_peaks(runs: pd.DataFrame, where: str) -> pd.DataFrame:
+    """Return runs as the results of peak searches, of which those that match a query fell short."""
+    return below_peak(runs, where).assign(tuned="clients", peak_role="at")
+
+
 def without_noise(runs: pd.DataFrame) -> pd.DataFrame:
     """Return runs as those of a long simulation in which nothing is random."""
     return runs.assign(backend="simulation", duration_s=5.0)

@@ -31,7 +31,8 @@ from experiments.overview.numbers import cell_text, measure_heading
 from experiments.overview.setting_words import phrase
 from experiments.overview.study import Study
 from experiments.overview.window_words import window_sizes
-from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.comparison.cells import Cell
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.variation import LOADS
@@ -135,12 +136,12 @@ def _tiles(point: Point, percentile: str) -> Iterator[Any]:
 
 def _facts(point: Point) -> Iterator[tuple[str, Any]]:
     if point["limited_by"]:
-        yield "Limited by", limit_name(point)
+        yield "Bottleneck", short_name(Limit.of(point))
     if math.isfinite(point["capacity_rps"]):
         capacity = theme.format_si(point["capacity_rps"], "requests/s")
-        yield "Computed limit", f"{capacity} ({point['bottleneck']})"
+        yield "Computed capacity", f"{capacity} ({point['bottleneck']})"
     if sizes := window_sizes(point):
-        yield "Windows", sizes
+        yield "Pipelining", f"{sizes} (chosen automatically)" if point["planned"] else sizes
 
 
 def _folded_warnings(warnings: pd.DataFrame) -> Iterator[Any]:

@@ -1,9 +1,10 @@
 """The first screen of a result folder, for the pages "Results" and "Live"."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
 
+import pandas as pd
 from dash import html
 
 from dashboards.app import form_links
@@ -14,7 +15,9 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
 from dashboards.style import theme
+from experiments.analysis.fixes import Change
 from experiments.overview.headline import Headline, headline
+from experiments.overview.tags import Tag
 from experiments.overview.text_table import text_table
 
 
@@ -29,33 +32,43 @@ class Screen:
         self._chosen = chosen._replace(percentile=chosen.percentile or self._study.percentile)
         self._choices = self._chosen if choices else None
         self.table = None if self._study.points.empty else self._chosen.table(self._study)
+        self.percentile = self._chosen.percentile
+        self._texts = self.table and text_table(
+            self._study, self.table, ROWS_MAX, percentile=self.percentile
+        )
+        self._address_of = partial(form_links.change_address, results, name)
         self.figures: Sequence[Drawn] = ()
         if self.table is not None:
             self.figures = result_figures.draw_first(results, name, self.table, self._chosen)
 
     def layout(self, actions: Sequence[Any]) -> Any:
         """Return the screen, with some buttons or links beside its title."""
-        parts = [head(headline(self._study, self.table), actions)]
+        parts = [head(headline(self._study, self.table), actions, self._address_of)]
         if self.table is not None:
             parts += [result_figures.card(self.figures, self._choices), self._table_card()]
         return html.Div(parts, className="result")
 
+    def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
+        """Return the warnings that the screen does not state."""
+        return self._texts.unstated(warnings) if self._texts else warnings
+
     def _table_card(self) -> Any:
         assert self.table is not None
-        texts = text_table(self._study, self.table, ROWS_MAX, percentile=self._chosen.percentile)
-        address_of = partial(form_links.change_address, self._results, self._name)
+        assert self._texts is not None
         selectors = table_selectors(self._study, self.table) if self._choices else []
         name_of = partial(point_panel.title_of, self._study) if self._choices else None
-        table = render_table(texts, address_of, name_of)
+        table = render_table(self._texts, self._address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.
         markup: Any = {"data-markup": table}
         parts = [html.Div(selectors, className="choices"), html.Div(id="comparison", **markup)]
         return html.Div(parts, className="card", id="comparison-card")
 
 
-def head(texts: Headline, actions: Sequence[Any]) -> Any:
+def head(
+    texts: Headline, actions: Sequence[Any], address_of: Callable[[Change], str] | None = None
+) -> Any:
     """Return the title with some actions beside it, and below it the tags and the answer."""
-    tags: list[Any] = [html.Span(tag.text, className=f"tag {tag.tone}") for tag in texts.tags]
+    tags = [_tag(tag, address_of) for tag in texts.tags]
     if further := texts.further_conditions:
         folded: list[Any] = [html.Summary(f"+{len(further)}"), f" {', '.join(further)}"]
         tags.append(html.Details(folded, className="tag"))
@@ -72,3 +85,15 @@ def head(texts: Headline, actions: Sequence[Any]) -> Any:
         ]
         parts.append(html.P(words, className="answer"))
     return html.Div(parts, className="result-head")
+
+
+def _tag(tag: Tag, address_of: Callable[[Change], str] | None) -> Any:
+    """Return a tag. A caveat unfolds to its explanation and its fix."""
+    if not tag.detail:
+        return html.Span(tag.text, className=f"tag {tag.tone}")
+    parts: list[Any] = [html.Summary(tag.text), f"{tag.detail} "]
+    if tag.fix and address_of and (address := address_of(tag.fix.change)):
+        parts.append(html.A(tag.fix.action, href=address, title=tag.fix.options))
+    elif tag.fix:
+        parts += [f"{tag.fix.action}: ", html.Code(tag.fix.options)]
+    return html.Details(parts, className=f"tag caveat {tag.tone}")

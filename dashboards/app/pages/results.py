@@ -91,13 +91,15 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
     screen = Screen(results, name, choices)
     files = {"Report (HTML)": report_address(name)}
     if screen.table is not None:
-        files["Table (CSV)"] = table_address(name, "csv", screen.table.question)
-        files["Table (LaTeX)"] = table_address(name, "tex", screen.table.question)
+        files["Table (CSV)"] = table_address(name, "csv", screen.table.question, screen.percentile)
+        files["Table (LaTeX)"] = table_address(
+            name, "tex", screen.table.question, screen.percentile
+        )
     drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
     graphs = {each.name: each.place.illustration.plot.title for each in drawn}
     yield screen.layout([*actions, export.page_menu(files, graphs)])
     study = results.study(name)
-    warnings = study.shown(study.warnings)
+    warnings = screen.unstated(study.shown(study.warnings))
     is_error = warnings["severity"] == "error"
     yield warnings_alert(warnings[is_error], results.runs([name]))
     # They come with a request of their own, so that they do not delay the first screen.

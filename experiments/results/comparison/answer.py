@@ -9,15 +9,16 @@ other values tell the same. No form quotes a point whose throughput is unsustain
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from experiments.results.bottlenecks.limits import is_unsustainable
-from experiments.results.comparison.cells import Direction, Ratio
+from experiments.results.bottlenecks.limits import Kind, Limit, is_unsustainable
+from experiments.results.comparison.cells import Cell, Direction, Ratio, falls_short_of_peak
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import ComparisonTable, Row, Values, is_latency
 from experiments.results.comparison.variation import is_quantity
 from experiments.results.estimates.estimate import contrast, ranked
+from experiments.results.measures import THROUGHPUT
 
 _PROTOCOLS_IN_COST_MAX = 3
 
@@ -67,14 +68,16 @@ class Enough(NamedTuple):
 
 
 class Cost(NamedTuple):
-    """What one value of the subject changes against the first, for each protocol."""
+    """What one value of the subject changes against the first, for each sustainable protocol."""
 
     changes: Sequence[Compared]
 
     @property
     def gist(self) -> Hashable:
         """What another section must have in common with this answer."""
-        return tuple((each.ratio.cell.measure, each.ratio.direction) for each in self.changes)
+        return tuple(
+            (row.contender, ratio.cell.measure, ratio.direction) for row, ratio in self.changes
+        )
 
 
 Form = Gain | Lead | Enough | Cost
@@ -130,17 +133,13 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     return _cost, _gain, _tie
 
 
-def _quotable_ratio(row: Row, other: Row | None, measure: str) -> Ratio | None:
-    """Return the ratio of two rows, unless either left a replica behind."""
-    ratio = row.ratio(other, measure)
-    if ratio and (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point)):
-        return None
-    return ratio
+def _is_sustainable(ratio: Ratio) -> bool:
+    return not (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point))
 
 
 def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
-    ratios = ((row, _quotable_ratio(row, row.baseline, measure)) for row in curve)
-    return [Compared(row, ratio) for row, ratio in ratios if ratio]
+    ratios = ((row, row.ratio(row.baseline, measure)) for row in curve)
+    return [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
 
 
 def _gain(section: _Section) -> Gain | None:
@@ -218,6 +217,7 @@ def _enough(section: _Section) -> Enough | None:
     may_move = any(
         each.estimate.is_lower_bound or is_unsustainable(each.point) for each in cells[first:]
     )
+    may_move |= section.measure == THROUGHPUT and falls_short_of_peak(cells[-1].point)
     return Enough(curve[first]) if is_plateau and not may_move else None
 
 
@@ -226,17 +226,44 @@ def _cost(section: _Section) -> Cost | None:
     if len(section.curves) > _PROTOCOLS_IN_COST_MAX:
         return None
     for measure in dict.fromkeys([section.measure, MEDIAN]):
-        by_value: defaultdict[Values, list[Compared]] = defaultdict(list)
-        for row in (row for curve in section.curves for row in curve):
-            ratio = _quotable_ratio(row, row.origin, measure)
-            if ratio and ratio.has_number and ratio.bound != "unknown":
-                by_value[tuple(row.settings.values())].append(Compared(row, ratio))
-        complete = [each for each in by_value.values() if len(each) == len(section.curves)]
-        clear = [each for each in complete if any(c.ratio.direction.is_clear for c in each)]
+        clear = [
+            changes
+            for changes in _changes_by_value(section, measure)
+            if any(each.ratio.direction.is_clear for each in changes)
+        ]
         if clear:
             largest = max(clear, key=lambda each: sum(abs(c.ratio.difference) for c in each))
             return None if _may_be_outdone(largest, section) else Cost(largest)
     return None
+
+
+def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared]]:
+    """Yield the changes at each value of the subject where all protocols have a telling ratio.
+
+    A protocol that left a replica behind is skipped, so that it does not hide the others.
+    """
+    by_value: defaultdict[Values, list[Compared]] = defaultdict(list)
+    for row in (row for curve in section.curves for row in curve):
+        if ratio := row.ratio(row.origin, measure):
+            by_value[tuple(row.settings.values())].append(Compared(row, ratio))
+    for changes in by_value.values():
+        quotable = [each for each in changes if _is_sustainable(each.ratio)]
+        is_complete = len(changes) == len(section.curves)
+        if is_complete and all(_is_telling(each.ratio, section.measure) for each in quotable):
+            yield quotable
+
+
+def _is_telling(ratio: Ratio, main_measure: str) -> bool:
+    if ratio.cell.measure != main_measure and any(map(_is_queueing, (ratio.cell, ratio.base))):
+        return False
+    return ratio.has_number and ratio.bound != "unknown"
+
+
+def _is_queueing(latency: Cell) -> bool:
+    """Return whether clients queue at a saturated resource: latency = clients / throughput."""
+    point = latency.point
+    is_saturated = Limit.of(point).cause.kind in (Kind.RESOURCE, Kind.HARNESS)
+    return is_saturated and point["clients"] > point["replicas"]
 
 
 def _may_be_outdone(changes: Sequence[Compared], section: _Section) -> bool:

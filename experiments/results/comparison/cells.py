@@ -35,7 +35,7 @@ class Cell(NamedTuple):
     def of(cls, point: Point, measure: str, *, is_below_peak: bool = False) -> Self:
         """Return a measure of a point. A throughput that `is_below_peak` is a lower bound."""
         estimate = Estimate.of(point, measure)
-        if math.isnan(estimate.value):
+        if math.isnan(estimate.value) and not estimate.is_overloaded:
             return cls(point, measure, estimate, ())
         if is_below_peak and measure == THROUGHPUT:
             estimate = estimate._replace(is_lower_bound=True)
@@ -43,6 +43,11 @@ class Cell(NamedTuple):
         by_measure = columns.get(WARNINGS)
         warnings = by_measure.get(measure, ()) if isinstance(by_measure, Mapping) else ()
         return cls(point, measure, estimate, warnings)
+
+    @property
+    def has_number(self) -> bool:
+        """Whether the measure has a value."""
+        return not math.isnan(self.estimate.value)
 
     @property
     def marks(self) -> str:
@@ -92,7 +97,9 @@ class Ratio(NamedTuple):
 
     @classmethod
     def of(cls, cell: Cell, base: Cell) -> Self | None:
-        """Return the ratio of two numbers, or None if one of them was not measured."""
+        """Return the ratio of two numbers, or None if one is missing or its point had no reply."""
+        if 0 in (cell.point.get(THROUGHPUT), base.point.get(THROUGHPUT)):
+            return None
         estimates = cell.estimate, base.estimate
         if any(math.isnan(each.value) and not each.is_overloaded for each in estimates):
             return None

@@ -46,6 +46,7 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
         columns |= _cell_columns(each)
     columns["warnings"] = " ".join(dict.fromkeys(name for each in cells for name in each.warnings))
     columns["repeats"] = row.highest["repeats"]
+    columns["overloaded"] = any(each.point["overloaded"] > 0 for each in cells)
     return columns
 
 

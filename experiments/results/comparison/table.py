@@ -47,6 +47,10 @@ class Row:
     highest: Point
     """The point with the highest throughput."""
     is_below_peak: bool
+    """Whether it presents a peak or a highest throughput that is only a lower bound.
+
+    The throughput at a load that the user chose is exact, whatever its bottleneck.
+    """
     loads: Sequence["Row"] = ()
     """The rows that are folded into this one."""
     baseline: "Row | None" = field(default=None, repr=False)
@@ -94,7 +98,7 @@ def with_bounds(points: pd.DataFrame, question: Question) -> pd.DataFrame:
     """Return points with the column `BELOW_PEAK`, so that a figure has the marks of their table."""
     numbers = np.arange(len(points))
     table = ComparisonTable(points.assign(**{BELOW_PEAK: numbers}), question)
-    highest: list[Mapping[str, Any]] = [row.highest for row in table.folded if row.is_below_peak]
+    highest: list[Mapping[str, Any]] = [row.highest for row in table.rows if row.is_below_peak]
     return points.assign(**{BELOW_PEAK: np.isin(numbers, [each[BELOW_PEAK] for each in highest])})
 
 
@@ -160,8 +164,11 @@ class ComparisonTable:
         for (contender, combination), points in self._curves.items():
             highest = best_of(points)
             has_loads = len(points) > 1
-            is_below_peak = self.question.measure != WAIT and falls_short_of_peak(
-                highest, is_one_of_several_loads=has_loads or self.question.has_common_loads
+            is_highest = has_loads or self.question.has_common_loads
+            is_below_peak = (
+                self.question.measure != WAIT
+                and (is_highest or bool(highest["tuned"]))
+                and falls_short_of_peak(highest, is_one_of_several_loads=is_highest)
             )
             settings = dict(zip(self._combination, combination, strict=True))
             row = Row(contender, settings, points, highest, is_below_peak)
@@ -179,7 +186,7 @@ class ComparisonTable:
         # Peaks are compared with each other, although each has its own number of clients.
         is_found_peak = point["peak_role"] in (AT, BEST) and load in point["tuned"].split()
         settings = {**row.settings, load: CHOSEN if is_found_peak else cell(point, load)}
-        is_below_peak = row.is_below_peak and point is row.highest
+        is_below_peak = row.is_below_peak and point is row.highest and point["peak_role"] == AT
         return Row(row.contender, settings, [point], point, is_below_peak)
 
     def _linked(self, rows: Iterable[Row], keys: Sequence[str]) -> list[Row]:

@@ -1,7 +1,7 @@
 """Shared components of pages: the help button, and alerts with warnings about runs."""
 
 from dashboards.app.components import help_button, note, warnings_alert
-from experiments.analysis.result_checks import RULES, check_results
+from experiments.analysis.result_checks import check_results
 from tests.dashboards.result_set import runs_of
 from tests.support.facts import numbers
 from tests.support.page_content import texts
@@ -10,8 +10,8 @@ from tests.support.page_content import texts
 def test_an_alert_has_one_message_for_all_runs_with_a_warning() -> None:
     found = check_results(runs_of(clients=(10,)).assign(warmup_s=0.0))
     text = texts(warnings_alert(found[found["rule"] == "no-warmup"]))
-    assert numbers(text) == ["6", "0"]
-    assert text.count(RULES["no-warmup"].advice) == 1
+    assert numbers(text) == ["6", "0", "1"]
+    assert text.count("--set warmup_s=") == 1
 
 
 def test_without_warnings_there_is_no_alert() -> None:

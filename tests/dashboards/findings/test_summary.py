@@ -14,7 +14,7 @@ def findings_of(runs: pd.DataFrame) -> Findings:
 
 def test_each_row_is_a_fact_and_the_comparison_has_the_largest_gain() -> None:
     found = findings_of(sweep_of(gain_by_hosts, replicas=[3, 5]))
-    assert facts(found.sentence) == ["S-Paxos", "2.0", "JPaxos", "3", "4.0", "5"]
+    assert facts(found.sentence) == ["100", "S-Paxos", "2.0", "JPaxos", "3", "4.0", "5"]
     assert [(fact.settings["replicas"], *numbers(fact.value)) for fact in found.facts] == [
         *((3, "300"), (3, "600")),
         *((5, "150"), (5, "600")),

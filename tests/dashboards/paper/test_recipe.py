@@ -48,7 +48,7 @@ def test_the_caption_names_the_chosen_axes_and_only_the_drawn_values(folder: Pat
     options = {"x": "request_bytes", "where": {"replicas": [5], "clients": [10, 100]}}
     recipe = Recipe([folder], "throughput_by_clients", options)
     caption = recipe.caption(recipe.draw())
-    assert caption.startswith("Throughput against request size.")
+    assert caption.startswith("Throughput vs. request size.")
     assert "Setup: 5 " in caption
     assert "; 10 or 100 closed-loop" in caption
 

@@ -1,14 +1,16 @@
 """Tables for papers have aligned numbers, units and intervals."""
 
 import math
+import re
 
 import pandas as pd
 
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from experiments.overview.study import Study
+from experiments.results import suite_order
 from experiments.results.estimates.intervals import Interval
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
-from tests.support.sweeps import below_peak, gain_by_hosts, sweep_of
+from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of
 
 TABLE = pd.DataFrame(
     {
@@ -53,7 +55,7 @@ def test_results_have_one_unit_in_a_column() -> None:
     table = table_of(runs_of(("jpaxos",), clients=(1, 16_000)))
     assert [*table] == [
         *("Protocol", "Clients", "Throughput (k requests/s)"),
-        *("Latency p50 (ms)", "Latency p99 (ms)", "Throughput ratio (to 1 client)"),
+        *("Latency p50 (ms)", "Latency p99 (ms)", "Throughput ratio (vs. 1 client)"),
     ]
     fewest, most = (cell.estimate.value for cell in table["Throughput (k requests/s)"][:2])
     assert 1 < fewest < 2
@@ -72,16 +74,24 @@ def test_results_leave_out_invalid_runs() -> None:
 
 def test_results_with_faults_have_the_longest_wait() -> None:
     table = table_of(results_with_faults("2 kill host leader").runs)
-    assert {"Without a leader (s)", "Longest wait (s)"} <= {*table}
+    assert {"Election (s)", "Downtime (s)"} <= {*table}
 
 
 def test_the_marks_of_the_table_follow_their_numbers_onto_paper() -> None:
-    runs = below_peak(sweep_of(gain_by_hosts), "protocol == 'spaxos'").assign(warmup_s=[0.0, 2.0])
+    runs = missed_peaks(sweep_of(gain_by_hosts), "protocol == 'spaxos'").assign(warmup_s=[0.0, 2.0])
     jpaxos, spaxos = to_latex(table_of(runs)).splitlines()[-4:-2]
     assert (r"\dag" in jpaxos, r"\geq" in jpaxos) == (True, False)
-    assert (spaxos.count(r"\geq"), spaxos.count(r"\dag")) == (2, 1)
+    assert (spaxos.count(r"\geq"), spaxos.count(r"\dag")) == (2, 0)
 
 
 def test_the_table_has_the_measure_of_its_ratios() -> None:
     table = result_table(Study(sweep_of()).table(measure="cpu_us_per_request"))
     assert ["CPU" in title for title in table][-2:] == [True, True]
+
+
+def test_the_table_has_the_chosen_percentile_or_else_the_suites() -> None:
+    runs = sweep_of()
+    suite_order.remember(runs, {"percentile": "p99.9"})
+    for chosen, shown in {"": "p99.9", "p95": "p95"}.items():
+        titles = " ".join(result_table(Study(runs).table(), chosen))
+        assert re.findall(r"p[\d.]+", titles) == ["p50", shown]

@@ -10,7 +10,7 @@ from dashboards.plots.latency import latency_by_throughput
 from dashboards.plots.view import View
 from experiments.overview.study import Study
 from tests.dashboards.result_set import legend_of, with_data
-from tests.support.sweeps import below_peak, gain_by_hosts, study_of, sweep_of
+from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, study_of, sweep_of
 
 
 def throughput(study: Study) -> go.Figure:
@@ -52,7 +52,7 @@ def test_values_that_span_more_than_a_factor_of_20_get_a_logarithmic_axis() -> N
 
 
 def test_only_a_bound_has_a_hollow_marker() -> None:
-    runs = below_peak(
+    runs = missed_peaks(
         sweep_of(gain_by_hosts, replicas=[3, 5]), "protocol == 'spaxos' and replicas == 5"
     )
     traces = with_data(throughput(Study(runs)))

@@ -31,10 +31,10 @@ def test_a_number_has_its_interval_over_the_repeats() -> None:
 
 @pytest.mark.long
 def test_only_runs_with_faults_show_the_longest_wait() -> None:
-    assert "Longest wait (s)" not in rows_of(runs_of())[0]
+    assert "Downtime (s)" not in rows_of(runs_of())[0]
     runs = results_with_faults("", "2 kill host leader", protocols=("jpaxos",)).runs
     runs["unavailability_s"] = [0.0, 0.7]
-    assert [row["Longest wait (s)"] for row in rows_of(runs)] == ["0", "0.700"]
+    assert [row["Downtime (s)"] for row in rows_of(runs)] == ["0", "0.700"]
 
 
 @pytest.mark.long

@@ -92,7 +92,6 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
 
 FURTHER_TITLES = ["Latency vs. throughput", "Load per host"]
 RECORDS = [
-    WARNINGS_HEADING,
     "All runs",
     "Methods",
     "The table for LaTeX",
@@ -244,20 +243,20 @@ def test_text_from_the_data_cannot_become_markup(page: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.usefixtures("no_figures")
-def test_errors_are_open_and_warnings_are_folded() -> None:
+def test_errors_are_open_and_notes_are_folded() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="<b>", safety="")
     html = render(runs.assign(duration_s=5.0, warmup_s=0.0, service="kv"))
     errors, _, listed = html.partition(WARNINGS_HEADING)
     assert "&lt;b&gt;" in errors
-    assert "Warm up longer with --set warmup_s=SECONDS." in listed
+    assert "--set repeats=3" in listed
 
 
 @pytest.mark.usefixtures("no_figures")
-def test_a_warning_names_the_runs_that_it_concerns() -> None:
+def test_a_warning_marks_only_the_numbers_that_it_concerns() -> None:
     """Otherwise it seems to doubt the headline."""
     runs = runs_of(clients=(100, 16_000)).assign(duration_s=5.0)
     words = re.sub(r"<[^>]*>", "", render(runs.assign(dropped=1.0 * (runs["clients"] == 100))))
-    assert ": clients=100." in words
+    assert len(re.findall("\\d\N{DAGGER}", words)) == 2, "the p99 of each protocol at 100 clients"
 
 
 @pytest.mark.long

@@ -1,5 +1,6 @@
 """Names that users choose are shown unchanged in figures, reports and exported tables."""
 
+import codecs
 import csv
 import io
 import re
@@ -188,7 +189,9 @@ def test_an_exported_figure_has_the_names_of_users() -> None:
     tables = [runs_of(("jpaxos",), clients=(10,), repeats=1).assign(case=name) for name in short]
     points = aggregate_repeats(pd.concat(tables, ignore_index=True))
     figure = throughput_by_clients(points, View(columns="case"))
-    rows = [*csv.DictReader(io.StringIO(to_csv(figure_to_table(figure.to_dict()))))]
+    download = to_csv(figure_to_table(figure.to_dict())).encode()
+    assert download.startswith(codecs.BOM_UTF8)
+    rows = [*csv.DictReader(io.StringIO(download.decode("utf-8-sig")))]
     shown = {row["panel"].removeprefix("'") for row in rows}
     assert {name.removeprefix("'") for name in short if name == visible(name)} <= shown
 

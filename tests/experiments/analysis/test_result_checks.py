@@ -64,10 +64,10 @@ def test_valid_results_have_no_warnings() -> None:
 @pytest.mark.parametrize("name", RULES)
 def test_every_warning_is_whole_sentences_and_names_settings_only_in_commands(name: str) -> None:
     rule = RULES[name]
-    assert rule.advice.endswith(".")
-    for sentence in ". ".join([rule.words, rule.advice]).split(". "):
+    assert rule.remedy.endswith(".") or rule.proposal
+    for sentence in ". ".join(filter(None, [rule.words, rule.remedy])).split(". "):
         assert not sentence[0].islower()
-        assert "_" not in re.sub(r"--set \w+=\w+|\{.*?\}", "", sentence)
+        assert "_" not in re.sub(r"\{.*?\}", "", sentence)
 
 
 @pytest.mark.parametrize("name", RULES)
@@ -154,7 +154,7 @@ def test_an_unsafe_run_is_an_error_that_the_same_command_does_not_repeat() -> No
     ((rule, words),) = rules(failed(SINGLE, 0, safety="executed twice")).items()
     assert rule == "unsafe-run"
     assert "executed twice" in words
-    assert "same command" not in RULES["unsafe-run"].advice
+    assert "same command" not in RULES["unsafe-run"].remedy
 
 
 def test_a_safe_run_that_fell_behind_reports_a_slow_machine() -> None:
@@ -218,7 +218,7 @@ def test_a_measurement_of_a_few_batches_has_an_uncertain_throughput() -> None:
 
 def test_a_measurement_of_a_few_bins_is_too_short() -> None:
     (words,) = rules(FAULTLESS.assign(duration_s=0.9)).values()
-    assert numbers(words) == ["9", "99", "10", "1"]
+    assert numbers(words) == ["9", "10"]
 
 
 @pytest.mark.parametrize(
@@ -229,12 +229,12 @@ def test_a_percentile_needs_enough_slower_requests(percentile: str, is_reported:
     found = rules(FAULTLESS.assign(completed=500.0), percentile=percentile)
     assert ("too-short" in found) == is_reported
     if is_reported:
-        assert numbers(found["too-short"]) == ["5", "99", "10", "10"], "twice the 5 s"
+        assert numbers(found["too-short"]) == ["5", "10"]
 
 
 def test_a_measurement_of_a_few_latencies_is_too_short() -> None:
     found = rules(FAULTLESS.assign(latency_ms_p99=1_000.0))
-    assert numbers(found["too-short"]) == ["5", "99", "10", "10"]
+    assert numbers(found["too-short"]) == ["5", "10"]
 
 
 @pytest.mark.parametrize(("repeats", "is_reported"), [(1, True), (2, True), (3, False)])
@@ -289,7 +289,7 @@ def test_hosts_that_share_nodes_of_a_cluster_are_reported() -> None:
 @pytest.mark.parametrize("rule", ["mixed-placement", "shared-nodes"])
 def test_the_advice_on_nodes_leads_to_new_runs(rule: str) -> None:
     """The same command would skip the runs, because they are finished."""
-    settings = re.findall(r"--set (\w+=\w+)", RULES[rule].advice)
+    settings = [f"{key}={value}" for key, value in RULES[rule].proposal.settings.items()]
     before = {run.run_id for run in expand(load_suite("demo"))}
     after = {run.run_id for run in expand(load_suite("demo", settings))}
     assert before.isdisjoint(after)

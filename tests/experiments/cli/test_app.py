@@ -80,13 +80,13 @@ def _assert_usage_error(result: Result, line: str) -> None:
 def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
     result = bench.run()
     assert result.exit_code == 0
-    warnings, _, table = result.stdout.rpartition("\N{BOX DRAWINGS LIGHT HORIZONTAL}")
+    *_, table = result.stdout.rpartition("\N{BOX DRAWINGS LIGHT HORIZONTAL}")
     rows = [line.replace("\N{GREATER-THAN OR EQUAL TO}", "").split() for line in table.splitlines()]
     assert [(*row[:2], row[2].rstrip("\N{DAGGER}")) for row in rows if "JPaxos" in row[1:2]] == [
         ("1", "JPaxos", "70.0"),
         ("1,000", "JPaxos", "70,000"),
     ]
-    assert "Warnings" in warnings
+    assert "--set duration_s=" in result.stdout
 
 
 @pytest.mark.long

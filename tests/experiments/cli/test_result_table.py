@@ -32,7 +32,7 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
 def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5])
     texts = [printed(runs, width) for width in range(50, 100)]
-    narrowest = next(text for text in texts if "Limited" in text)
+    narrowest = next(text for text in texts if "Bottleneck" in text)
     assert "leader's" in narrowest
     assert "leader's CPU" not in narrowest
     assert "leader's CPU" in texts[-1]
@@ -71,3 +71,9 @@ def test_the_name_of_a_case_stays_text() -> None:
 
 def test_without_a_valid_run_there_is_no_table() -> None:
     assert len(printed(sweep_of().assign(outcome="timeout"), 80).splitlines()) == 2
+
+
+def test_a_failover_separates_the_election_from_the_retry_on_80_columns() -> None:
+    runs = sweep_of(faults=["1 kill host leader", "1 pause host leader"]).assign(**WAITS)
+    text = printed(runs.assign(leaderless_s=0.543, retry_wait_s=0.123), 80)
+    assert len(re.findall(r"0\.543 +0\.123", text)) == len(runs)

@@ -70,3 +70,15 @@ def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) ->
         ("paris", "WORSE"),
         ("tokyo", "BETTER"),
     ]
+
+
+@pytest.mark.parametrize(
+    "earlier",
+    [{"run_length": "until_steady", "duration_s": 5.0}, {"tuned": "clients", "peak_role": "at"}],
+)
+def test_a_single_point_is_not_compared_with_runs_that_were_measured_differently(
+    tmp_path: Path, earlier: dict[str, Any]
+) -> None:
+    last = sweep_of(protocol=["jpaxos"])
+    runs = pd.concat([last.assign(run_id="earlier", **earlier), last], ignore_index=True)
+    assert list(after(tmp_path, runs).runs["run_id"]) == list(last["run_id"])

@@ -14,7 +14,8 @@ from tests.support.sweeps import gain_by_hosts, study_of, sweep_of, without_nois
 
 
 def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
-    return [tag.text for tag in tags.about_runs(Study(without_noise(runs))) if tag.tone == tone]
+    study = Study(without_noise(runs))
+    return [tag.text for tag in headline(study, study.table()).tags if tag.tone == tone]
 
 
 @pytest.mark.parametrize(
@@ -31,9 +32,20 @@ def test_a_run_took_place_in_one_of_four_ways(columns: dict[str, Any], place: st
     assert tags.places(sweep_of().assign(**columns)) == [place]
 
 
-def test_hosts_on_one_machine_name_their_quota() -> None:
+def test_a_test_bed_names_its_link_rate_and_its_quota() -> None:
     runs = sweep_of().assign(machines=1.0, host_cores=0.25, ray_cores=0.01)
     assert numbers(*tags.places(runs)) == ["0.25"]
+    assert numbers(*tags.places(runs.assign(link_mbit_s=[20.0, 50.0]))) == ["20", "50", "0.25"]
+
+
+@pytest.mark.parametrize(("delay_ms", "is_named"), [(0.1, False), (30.0, True)])
+def test_regions_and_the_leader_are_named_but_no_negligible_delay(
+    delay_ms: float, is_named: bool
+) -> None:
+    points = study_of(regions=["paris tokyo 220"], network_delay_ms=[delay_ms]).points
+    text = " | ".join(tags.conditions(points))
+    assert (text.count("Paris"), text.count("Tokyo")) == (2, 1)
+    assert (f"{delay_ms:g}" in numbers(text)) == is_named
 
 
 @pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])

@@ -11,7 +11,7 @@ from experiments.overview.text_table import TextTable, text_table
 from experiments.results.comparison.cells import OPEN, TIE, WARNED
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST
 from tests.support.facts import numbers
-from tests.support.sweeps import below_peak, gain_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 BY_HOSTS = without_noise(sweep_of(gain_by_hosts, replicas=[3, 5]))
 
@@ -32,25 +32,28 @@ def remarks_on_protocols(runs: pd.DataFrame) -> list[str]:
     [
         (BY_HOSTS.query("replicas == 3"), ""),
         (BY_HOSTS, TIE),
-        (below_peak(BY_HOSTS, "protocol == 'jpaxos'"), AT_LEAST + AT_MOST + TIE + OPEN),
-        (BY_HOSTS.query("replicas == 3").assign(warmup_s=0.0), WARNED),
+        (missed_peaks(BY_HOSTS, "protocol == 'jpaxos'"), OPEN + AT_MOST + AT_LEAST + TIE),
+        (BY_HOSTS.query("replicas == 3").assign(loading_share=[0.5, 0.0]), WARNED),
     ],
 )
 def test_each_mark_that_is_shown_has_one_footnote(runs: pd.DataFrame, marks: str) -> None:
     texts = texts_of(runs)
     shown = "".join(cell.text for row in texts.rows for cell in row.cells)
+    shown += "".join(column.heading.text for column in texts.columns)
     assert "".join(note.mark for note in texts.footnotes) == marks
     assert {AT_LEAST, AT_MOST, TIE, OPEN, WARNED} & set(shown) == set(marks)
 
 
 def test_the_search_that_a_footnote_offers_keeps_the_setting_that_was_varied() -> None:
-    runs = without_noise(sweep_of(gain_by_hosts, window=[1, 2]).assign(limited_by="window"))
-    assert texts_of(runs).footnotes[0].remedy.options == "--peak --set clients=auto"
+    runs = without_noise(
+        sweep_of(gain_by_hosts, window=[1, 2], clients=[9, 99]).assign(limited_by="window")
+    )
+    assert texts_of(runs).footnotes[-1].fix.options == "--peak --set clients=auto"
 
 
 def test_a_difference_that_may_be_noise_asks_for_repeats() -> None:
     (note,) = texts_of(sweep_of().assign(throughput_rps=[1000.0, 1200.0], duration_s=5.0)).footnotes
-    assert (note.mark, note.remedy.change) == (OPEN, {"repeats": 3})
+    assert (note.mark, note.fix.change) == (OPEN, {"repeats": 3})
 
 
 def test_bars_are_proportional_and_further_rows_are_counted() -> None:
@@ -73,10 +76,18 @@ def test_a_peak_with_default_options_names_better_ones() -> None:
 def test_a_fault_shows_the_times_that_some_run_has(known: dict[str, Any]) -> None:
     runs = sweep_of(faults=["1 kill host 0"]).assign(unavailability_s=0.4, recovery_s=math.nan)
     columns = texts_of(runs.assign(**known)).columns
-    assert [column.measure for column in columns if column.role == "detail"] == list(known)
+    assert [column.measure for column in columns if column.role in ("part", "detail")] == list(
+        known
+    )
 
 
 def test_a_row_below_its_peak_says_how_busy_its_busiest_resource_was() -> None:
     texts = texts_of(below_peak(BY_HOSTS.query("replicas == 3"), "protocol == 'spaxos'"))
     at = [column.role for column in texts.columns].index("limit")
     assert [numbers(row.cells[at].note) for row in texts.rows] == [[], ["60%"]]
+
+
+def test_a_run_until_steady_is_not_named_after_its_unused_duration() -> None:
+    runs = sweep_of(protocol=["raft"], duration_s=[5.0, 40.0])
+    texts = texts_of(runs.assign(run_length=["until_steady", "fixed"]))
+    assert [numbers(row.cells[0].text) for row in texts.rows] == [[], ["40"]]

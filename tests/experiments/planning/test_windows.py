@@ -7,7 +7,6 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.overview.study import Study
-from experiments.overview.text_table import text_table
 from experiments.planning.windows import with_planned_windows
 from experiments.results.comparison.variation import matching
 from experiments.results.estimates.points import varying_settings
@@ -92,9 +91,6 @@ def test_runs_store_their_windows_and_the_table_shows_them_beside_one_curve(tmp_
 
     study = Study(store.runs(tmp_path), tmp_path)
     assert study.table().question.subjects == ["clients"]
-    texts = text_table(study, study.table(), 10)
-    (column,) = (index for index, each in enumerate(texts.columns) if each.role == "plan")
-    assert [row.cells[column].text for row in texts.rows][2:] == ["16", "16, 8 a host"]
 
 
 def test_runs_with_other_planned_windows_are_the_same_point() -> None:

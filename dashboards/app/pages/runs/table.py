@@ -35,6 +35,7 @@ from experiments.results.measures import MEASURES, THROUGHPUT, in_tables
 from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
 from experiments.results.storage.presentations import protocol_name
 from experiments.results.storage.tables import failure_reason
+from experiments.suite.definition import PERCENTILES
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
 """The measures in a row: those that declare a heading for tables.
@@ -173,7 +174,9 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
                 "function": f"measured(params.value, params.data.{measure.column}_text)"
             },
         }
-        for measure in in_tables(runs)
+        for measure in in_tables(
+            runs, PERCENTILES[results.study(runs["folder"].iloc[0]).percentile]
+        )
     ]
     return [
         *map(_setting_column, _setting_keys(runs)),
@@ -268,6 +271,9 @@ def as_text(
         are_bounds = [estimate.is_lower_bound for estimate in column]
         if any(are_bounds):
             frame[f"{measure}_is_lower_bound"] = are_bounds
+    if numbers["overloaded"].any():  # Otherwise their latencies would just be empty.
+        frame["overloaded"] = numbers["overloaded"] > 0
+        titles["overloaded"] = "Overloaded"
     return _as_csv(frame, titles)
 
 

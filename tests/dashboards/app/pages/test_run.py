@@ -125,7 +125,7 @@ def test_faults_are_listed_with_their_duration(tmp_path: Path) -> None:
     tables = {name: getattr(found, name) for name in ("timeline", "latency", "events")}
     text = texts(page_of(tmp_path, found.runs, **tables))
     assert "2.00 | host 0 (leader) cut off | 3.00" in text
-    assert "Longest wait" in text
+    assert "Downtime" in text
     assert "Recovery" in text
 
 

@@ -42,7 +42,7 @@ def test_on_equal_hosts_a_saturated_link_is_the_bottleneck_whatever_the_lag(
     runs = saturated(link, lag_share)
     limit = limit_of(runs)
     assert (limit.name, limit.bound) == (link, bound)
-    assert ("uneven-progress" in set(check_results(runs)["rule"])) == (bound == "at most")
+    assert ("not-sustainable" in set(check_results(runs)["rule"])) == (bound == "at most")
 
 
 def test_a_small_lag_does_not_turn_an_offered_rate_into_a_peak() -> None:
@@ -102,7 +102,7 @@ def test_the_answer_line_quotes_only_sustainable_throughput(study: Study) -> Non
 def test_the_table_marks_upper_bounds_and_offers_to_wait(study: Study) -> None:
     texts = text_table(study, study.table(), 10)
     assert [row.bound for row in texts.rows] == ["exact", "exact", "at most", "at most"]
-    remedies = {note.mark: note.remedy.change for note in texts.footnotes if note.remedy}
+    remedies = {note.mark: note.fix.change for note in texts.footnotes if note.fix}
     assert remedies[AT_MOST] == {"lagging_replicas": "wait"}
 
 

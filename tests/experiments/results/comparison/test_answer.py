@@ -6,9 +6,18 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from experiments.overview.headline import headline
 from experiments.overview.study import Study
 from experiments.results.comparison.answer import Cost, Enough, Form, Gain, Lead, answer
-from tests.support.sweeps import below_peak, gain_by_hosts, study_of, sweep_of, without_noise
+from tests.support.facts import facts
+from tests.support.sweeps import (
+    below_peak,
+    gain_by_hosts,
+    missed_peaks,
+    study_of,
+    sweep_of,
+    without_noise,
+)
 
 WINDOWS = [1, 2, 4, 8]
 
@@ -35,7 +44,7 @@ def test_a_gain_is_stated_at_both_ends_of_the_subject() -> None:
 
 
 def test_an_end_whose_direction_is_open_is_left_out() -> None:
-    runs = below_peak(sweep_of(gain_by_hosts, replicas=[3, 5]), "replicas == 5")
+    runs = missed_peaks(sweep_of(gain_by_hosts, replicas=[3, 5]), "replicas == 5")
     form = form_of(Study(without_noise(runs)))
     assert isinstance(form, Gain)
     assert [row.settings["replicas"] for row, _ in form.ends] == [3]
@@ -74,7 +83,9 @@ def test_a_case_that_leaves_the_throughput_alone_costs_latency() -> None:
     def results(case: str, **_: Any) -> dict[str, Any]:
         return {"latency_ms_p50": {"a": 1.0, "b": 2.5}[case]}
 
-    form = form_of(study_of(results, case=["a", "b"]))
+    runs = without_noise(sweep_of(results, case=["a", "b"]))
+    assert isinstance(form_of(Study(runs)), Gain), "under saturation, latency is queueing time"
+    form = form_of(Study(below_peak(runs, "clients > 0")))
     assert isinstance(form, Cost)
     assert [ratio.difference for _, ratio in form.changes] == [1.5, 1.5]
 
@@ -113,7 +124,7 @@ def test_a_protocol_that_ties_does_not_hide_one_that_is_behind() -> None:
 def test_no_value_is_named_for_its_gain_while_another_is_below_its_peak() -> None:
     runs = sweep_of(protocol=["raft"], case=["a", "b", "c"]).assign(throughput_rps=[1.0, 2.0, 3.0])
     assert isinstance(form_of(Study(without_noise(runs))), Cost)
-    assert form_of(Study(without_noise(below_peak(runs, "case == 'b'")))) is None
+    assert form_of(Study(without_noise(missed_peaks(runs, "case == 'b'")))) is None
 
 
 def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
@@ -154,3 +165,19 @@ def test_a_latency_is_stated_with_its_load_if_the_other_loads_agree(
 
     found = answer(study_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]).table())
     assert (found and found.section["arrival_rate_rps"]) == load
+
+
+def test_an_unsustainable_protocol_does_not_hide_the_cost_for_another() -> None:
+    runs = sweep_of(slow_hosts=["", "leader cpu 50%"]).assign(
+        throughput_rps=[100.0, 50.0, 300.0, 280.0], limited_by=[*["CPU"] * 3, "lagging follower"]
+    )
+    study = Study(without_noise(runs))
+    assert facts(headline(study, study.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
+
+
+def test_a_point_without_a_reply_has_no_ratio_and_no_answer() -> None:
+    runs = sweep_of(protocol=["raft"], window=[1, 2]).assign(throughput_rps=[100.0, 0.0])
+    study = Study(without_noise(runs))
+    assert study.table().against_first(study.table().rows[1]) is None
+    assert form_of(study) is None
+    assert "no-replies" in set(study.warnings["rule"])

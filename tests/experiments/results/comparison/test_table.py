@@ -15,7 +15,7 @@ from experiments.results.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.results.storage import store
 from experiments.suite import Suite
 from tests.dashboards.report.test_suite_report import write_results
-from tests.support.sweeps import below_peak, gain_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 NAN = pytest.approx(math.nan, nan_ok=True)
 
@@ -78,7 +78,7 @@ def test_a_folded_row_has_the_highest_throughput_and_the_latency_at_the_lowest_l
 def test_a_throughput_that_is_no_peak_makes_its_ratio_a_bound(
     without_peak: str, marks: str, direction: str
 ) -> None:
-    runs = below_peak(sweep_of(gain_by_hosts), without_peak)
+    runs = missed_peaks(sweep_of(gain_by_hosts), without_peak)
     table = table_of(runs)
     assert list(table["throughput_rps_marks"] == AT_LEAST) == list(runs.eval(without_peak))
     assert table.loc[1, ["vs_protocol_marks", "vs_protocol_direction"]].tolist() == [
@@ -145,3 +145,18 @@ def test_the_light_load_of_an_unfinished_curve_is_no_peak() -> None:
     runs = below_peak(sweep_of(gain_by_hosts, replicas=[3, 5], clients=[1, 100]), "clients == 1")
     table = table_of(runs.query("protocol == 'spaxos' or clients == 1"))
     assert set(table["vs_protocol_marks"][1::2]) == {AT_MOST}
+
+
+@pytest.mark.parametrize("axes", [{}, {"replicas": [3, 5]}, {"clients": [10, 100]}])
+def test_a_throughput_at_a_chosen_load_is_exact(axes: dict[str, Any]) -> None:
+    table = table_of(below_peak(sweep_of(gain_by_hosts, **axes), "clients > 0"))
+    assert {*table["throughput_rps_marks"], *table["vs_protocol_marks"]} == {""}
+    assert set(table["limited_by"]) == {"clients"}
+    assert set(table["vs_protocol_direction"][1::2]) == {"better"}
+
+
+def test_an_overloaded_row_says_so_without_a_latency() -> None:
+    runs = sweep_of(arrival_rate_rps=[900.0])
+    table = table_of(runs.assign(overloaded=[1.0, 0.0], throughput_rps=[500.0, 900.0]))
+    shown = table[["overloaded", "warnings", "latency_ms_p99_marks"]].to_numpy().tolist()
+    assert shown == [[True, "offered-rate-missed", WARNED], [False, "", ""]]

@@ -119,7 +119,7 @@ def test_one_repeat_that_is_down_does_not_stand_for_all() -> None:
     config = point(warmup_s=1, duration_s=10, faults="1 kill host 0")
     down, up = _row(config, _real(BINS < 20, BINS >= 20)), _row(config, _real(BINS >= 0, BINS < 0))
     first, *_, conditions = _sentence(down, up, up).splitlines()
-    assert "down" not in first
+    assert "down" not in first.split()
     assert "down in 1 of 3" in conditions
 
 

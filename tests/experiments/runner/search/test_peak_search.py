@@ -8,8 +8,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import paxoscope
+from experiments.analysis.result_checks import group_by_rule
 from experiments.overview.study import Study
-from experiments.overview.text_table import text_table
 from experiments.results.bottlenecks.limits import RESOURCES
 from experiments.results.estimates.estimate import AT_LEAST
 from experiments.results.storage import store
@@ -42,9 +42,10 @@ def run(folder: Path, **chosen: object):
 
 
 def advised(results) -> list[str]:
-    """Return the options that the first footnote of the table advises."""
+    """Return the options that the first warning about a peak advises."""
     study = Study(results.runs, results.folder)
-    return text_table(study, study.table(), 10).footnotes[0].remedy.options.split()
+    summaries = group_by_rule(study.warnings)
+    return next(each.fix for each in summaries if each.rule.is_about_peak).options.split()
 
 
 def rates(results) -> dict[str, float]:
@@ -154,7 +155,7 @@ def test_only_a_lower_bound_is_stated_if_the_faster_protocol_has_no_peak(tmp_pat
     results = run(tmp_path, peak=True, clients=300, dissemination_window=40)
     assert list(results.points["limited_by"]) == ["uplink", "clients"]
     assert results.table()["vs_protocol_marks"][1].startswith(AT_LEAST)
-    assert "clients=auto" in advised(results)
+    assert advised(results) == ["--set", "clients=auto"]
 
 
 @pytest.mark.long

@@ -180,7 +180,7 @@ def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> N
     assert first["note"] == ""
     assert "5 requests" in second["note"]
     assert "warm-up" not in second["note"]
-    assert "warm-up of 0 s" in texts(warnings_alert(results.warnings(["one"])))
+    assert "--set warmup_s=" in texts(warnings_alert(results.warnings(["one"])))
 
 
 def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path) -> None:
@@ -245,7 +245,7 @@ def test_an_exported_table_of_runs_with_faults_has_the_waits_of_clients(tmp_path
         make(results, ["one"]) for make in (runs_page.table.table_rows, runs_page.table.columns)
     )
     text = runs_page.table.as_text(rows, columns, "tex")
-    assert "{Without a leader} & {Longest wait}" in text
+    assert "{Election} & {Downtime}" in text
     assert "& 0.200 &" in text
 
 

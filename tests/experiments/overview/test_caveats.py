@@ -1,0 +1,83 @@
+"""A caveat appears once: as a tag, on a heading, or in its cells."""
+
+import re
+from pathlib import Path
+
+import pandas as pd
+import pytest
+
+from dashboards.paper import captions
+from dashboards.paper.tables import latex_with_notes
+from dashboards.report import suite_report
+from experiments.cli.result_table import unstated_warnings
+from experiments.overview.caveats import Scope
+from experiments.overview.marks import BY_SERIOUSNESS
+from experiments.overview.study import Study
+from experiments.results.comparison.cells import WARNED
+from experiments.results.comparison.frame import as_frame
+from experiments.results.estimates.estimate import AT_LEAST
+from tests.dashboards.report.test_suite_report import write_results
+from tests.experiments.cli.test_result_table import printed
+from tests.experiments.overview.test_text_table import texts_of
+from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
+
+PAIR = without_noise(sweep_of(gain_by_hosts)).assign(in_flight=1.0)
+BY_SCOPE = {
+    Scope.SWEEP: PAIR.assign(warmup_s=0.0),
+    Scope.COLUMN: PAIR.assign(completed=500.0),
+    Scope.CELL: PAIR.assign(completed=[500.0, 5000.0]),
+}
+
+
+def marks(runs: pd.DataFrame) -> tuple[list[str], list[str]]:
+    """Return the marks of each marked heading, and of each marked cell."""
+    texts = texts_of(runs)
+    headings = [column.heading.text for column in texts.columns]
+    cells = [cell.text for row in texts.rows for cell in row.cells]
+    return marks_in(headings), marks_in(cells)
+
+
+def marks_in(texts: list[str]) -> list[str]:
+    return [*filter(None, (re.sub(f"[^{''.join(BY_SERIOUSNESS)}]", "", text) for text in texts))]
+
+
+@pytest.mark.parametrize(
+    ("scope", "expected"),
+    [(Scope.SWEEP, ([], [])), (Scope.COLUMN, ([WARNED], [])), (Scope.CELL, ([], [WARNED]))],
+)
+def test_a_caveat_is_marked_only_at_its_scope(scope: Scope, expected: object) -> None:
+    assert [each.scope for each in texts_of(BY_SCOPE[scope]).caveats] == [scope]
+    assert marks(BY_SCOPE[scope]) == expected
+
+
+@pytest.mark.parametrize("scope", Scope)
+def test_the_terminal_and_the_paper_state_a_caveat_once(scope: Scope) -> None:
+    runs = BY_SCOPE[scope]
+    study, (caveat,) = Study(runs), texts_of(runs).caveats
+    terminal = printed(runs, 300)
+    for view in (terminal, captions.of_table(study), latex_with_notes(study, study.table())):
+        assert (view.lower().count(caveat.label), view.count(caveat.detail)) == (1, 1)
+    assert terminal.count(f"{caveat.fix.options}\n") == 1
+    assert unstated_warnings(study).empty
+
+
+@pytest.mark.long
+def test_the_report_gives_each_fix_once(tmp_path: Path) -> None:
+    write_results(tmp_path, PAIR.assign(warmup_s=0.0, completed=500.0))
+    page = suite_report.render_folder(tmp_path)
+    assert (page.count("--set warmup_s="), page.count("--set duration_s=")) == (1, 1)
+
+
+def test_a_cell_shows_its_most_serious_mark_and_the_frame_keeps_all() -> None:
+    runs = missed_peaks(PAIR, "protocol == 'spaxos'").assign(loading_share=[0.0, 0.5])
+    assert marks(runs) == ([], [AT_LEAST, AT_LEAST, WARNED, WARNED])
+    assert as_frame(Study(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
+
+
+def test_warnings_share_one_footnote_with_one_fix() -> None:
+    (note,) = texts_of(PAIR.assign(completed=500.0, loading_share=[0.0, 0.5])).footnotes
+    assert note.fix.change.keys() == {"warmup_s", "duration_s"}
+
+
+def test_a_search_is_not_proposed_after_a_search() -> None:
+    assert not any(each.fix for each in texts_of(missed_peaks(PAIR, "clients > 0")).caveats)
