@@ -21,9 +21,9 @@ NEWEST_PYTHON ?= 3.14
 
 # Runs and tests start many processes. Without bytecode, each would compile the code again.
 export PYTHONDONTWRITEBYTECODE =
-test test-long: export PATH := $(PATH):$(abspath $(BIN))
+test test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-long before-tests test-fast test-versions test-oldest test-newest coverage
+.PHONY: demo test test-long test-mutants test-published before-tests test-fast test-versions test-oldest test-newest coverage
 .PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
@@ -33,10 +33,20 @@ demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, wri
 test: before-tests ## All checks, and the tests of every feature
 	$(BIN)/pytest --numprocesses=3
 
-# The long tests on test beds run alone. They take all cores for minutes, or measure them.
-test-long: before-tests ## The same, with more seeds, more values and long commands
+# Runs the long tests that match a marker expression, and writes their durations to build/tests.
+long_tests = $(BIN)/pytest --long -m "$(1)" --durations=20 --junit-xml=build/tests/$(2).xml
+
+test-long: before-tests ## The same, with fresh seeds, all variants and long commands
 	@$(MAKE) --no-print-directory ssh
-	$(BIN)/pytest --long -m "not testbed" --numprocesses=3; others=$$?; $(BIN)/pytest --long -m testbed && exit $$others
+	$(call long_tests,not alone,long) --numprocesses=3; others=$$?; \
+		$(call long_tests,alone,long-alone) && exit $$others
+
+test-mutants: .venv/ready ## For releases: the checker must find every deliberate bug
+	$(call long_tests,mutant_hunt,mutants) --numprocesses=auto tests/actors/checker
+
+# One process: these tests use all cores, or measure them.
+test-published: ssh ## For releases: recompute the scorecard, the findings and both quick reproductions
+	$(call long_tests,published,published)
 
 before-tests:
 	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import settings
 
 from actors.faults.tolerance import NEVER_RECOVERED
-from tests import file_scheduling, selection
+from tests import file_scheduling, seeds, selection
 from tests.file_scheduling import FileScheduling
 from tests.support import shared_browser
 from tests.support.safety import SafetyViolation, assert_no_stored_violation
@@ -19,10 +19,11 @@ from tests.support.safety import SafetyViolation, assert_no_stored_violation
 if TYPE_CHECKING:
     from experiments.runner.on_ray.ray_backend import RayBackend
 
-# No deadline: the duration of an example depends on the load of the machine. The examples are the
-# same in each run, so that no test fails by chance.
+# No deadline: the duration of an example depends on the machine's load. Only long runs draw new
+# examples, so that `make test` never fails by chance.
 _REPEATABLE = {"deadline": None, "derandomize": True}
-settings.register_profile("long", **_REPEATABLE, max_examples=40, stateful_step_count=30)
+_SEEDED = {"deadline": None, "derandomize": False, "database": None}
+settings.register_profile("long", **_SEEDED, max_examples=20, stateful_step_count=30)
 settings.register_profile("short", **_REPEATABLE, max_examples=15, stateful_step_count=30)
 settings.register_profile("quick", **_REPEATABLE, max_examples=10, stateful_step_count=10)
 
@@ -41,16 +42,21 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the flags of the fixture `golden`, of `make test-long` and of the laws."""
+    """Add the flags of the fixture `golden`, of `make test-long` and of property-based tests."""
     parser.addoption("--long", action="store_true", help="run long tests and all variants, too")
-    parser.addoption("--laws", metavar="FIRST..LAST", help="the seeds of the tests in tests/laws")
+    parser.addoption(
+        "--laws", type=seeds.parse, metavar="FIRST..LAST", help="seeds of property-based tests"
+    )
     parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
 
 
 @pytest.hookimpl(tryfirst=True)  # `--hypothesis-profile` overrides it.
 def pytest_configure(config: pytest.Config) -> None:
-    """Choose how many examples are drawn."""
+    """Choose which examples are drawn, and how many."""
     settings.load_profile("long" if config.getoption("--long") else "short")
+    config.pluginmanager.register(seeds)
+    if config.getoption("--long") and config.option.hypothesis_seed is None:
+        config.option.hypothesis_seed = seeds.of_run(config).start
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> FileScheduling:
@@ -67,8 +73,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     and so does any other test.
     """
     is_named = any("::" in each for each in config.args)
-    if not (config.getoption("--long") or is_named):
-        left_out = {*selection.long_tests(items)}
+    if not is_named:
+        left_out = {*selection.release_tests(items, config.getoption("markexpr"))}
+        if not config.getoption("--long"):
+            left_out.update(selection.long_tests(items))
         config.hook.pytest_deselected(items=[*left_out])
         items[:] = [item for item in items if item not in left_out]
     items.sort(key=lambda item: file_scheduling.rank(item.path))

@@ -1,13 +1,23 @@
-"""Chooses the tests of `make test`. With `--long`, as in `make test-long`, all tests run.
+"""Chooses the tests of `make test` and `make test-long`.
 
-It leaves out the tests that are marked `long`. Of the variants of a test that is marked
-`sampled(every=5, first=2)`, it runs only the third, the eighth and so on.
+Without `--long`, tests marked `long` are left out. Of the variants of a test marked
+`sampled(every=5, first=2)`, only the third, the eighth and so on run.
+
+Release tests have their own targets, and run only if `-m` names their marker.
 """
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
 import pytest
+
+RELEASE_MARKERS = "mutant_hunt", "published"
+
+
+def release_tests(items: Sequence[pytest.Item], marker_expression: str) -> Iterator[pytest.Item]:
+    """Yield the release tests that the expression of `-m` does not ask for."""
+    unnamed = [name for name in RELEASE_MARKERS if name not in marker_expression]
+    return (item for item in items if any(map(item.get_closest_marker, unnamed)))
 
 
 def long_tests(items: Sequence[pytest.Item]) -> Iterator[pytest.Item]:

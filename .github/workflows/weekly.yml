@@ -27,8 +27,12 @@ jobs:
       - run: make ${{ matrix.goal }} PYTHON=python
 
   long:
+    strategy:
+      fail-fast: false
+      matrix:
+        goal: [test-long, test-mutants, test-published]
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
         with:
@@ -37,4 +41,4 @@ jobs:
         with:
           python-version: "3.11"
       # Only root can install the packages that tests need, and start test beds.
-      - run: sudo make test-long PYTHON="$(command -v python)"
+      - run: sudo make ${{ matrix.goal }} PYTHON="$(command -v python)"

@@ -14,7 +14,7 @@ GAIN_ROW = re.compile(
     r"^\| (\d+ Gbit/s) \| ([\d,]+) bytes \| (\w+) \| ([\d.]+) \| ([\d.]+) \|$", re.MULTILINE
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.published]
 
 
 def peaks(suite: str, out: Path, by: str, **settings: object):
@@ -23,7 +23,6 @@ def peaks(suite: str, out: Path, by: str, **settings: object):
 
 
 @pytest.mark.parametrize("row", GAIN_ROW.findall(FINDINGS_PAGE), ids=lambda row: " ".join(row[:2]))
-@pytest.mark.long
 def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None:
     case, size, limit, *gains = row
     found = peaks("raft_relief", tmp_path, "protocol", case=case, request_bytes=size, replicas=5)
@@ -32,7 +31,6 @@ def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None
     assert [rates["pigraft"], rates["sraft"]] == pytest.approx([*map(float, gains)], abs=0.1)
 
 
-@pytest.mark.long
 def test_the_latencies_at_low_load(tmp_path: Path) -> None:
     (stated,) = re.findall(
         r"takes ([\d.]+) ms with Raft, ([\d.]+) ms with relays and ([\d.]+) ms", FINDINGS_TEXT
@@ -42,7 +40,6 @@ def test_the_latencies_at_low_load(tmp_path: Path) -> None:
     assert [*means_ms] == pytest.approx([*map(float, stated)], abs=0.02)
 
 
-@pytest.mark.long
 def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     (gain,) = re.findall(r"relays give ([\d.]+) times the peak", FINDINGS_TEXT)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
@@ -51,7 +48,6 @@ def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     assert rates["pigraft"] / rates["raft"] == pytest.approx(float(gain), abs=0.1)
 
 
-@pytest.mark.long
 def test_the_gain_if_any_replica_answers_reads(tmp_path: Path) -> None:
     (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak throughput if", FINDINGS_TEXT)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)

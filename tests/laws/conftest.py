@@ -1,21 +1,31 @@
-"""Gives each law its seeds: one in `make test`, more with `--long`, or those of `--laws`."""
+"""Gives each property-based test the seeds of this run."""
+
+from collections.abc import Iterator
+from itertools import count
 
 import pytest
 
+from tests import seeds
 from tests.laws.drawn import Draw
-
-SHORT, LONG = 1, 10
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Run a test that takes `draw` once for each seed."""
+    """Run a test that takes `draw` once per seed."""
     if "draw" in metafunc.fixturenames:
-        count = LONG if metafunc.config.getoption("--long") else SHORT
-        first, _, last = (metafunc.config.getoption("--laws") or f"1..{count}").partition("..")
-        metafunc.parametrize("draw", range(int(first), int(last or first) + 1), indirect=True)
+        chosen = seeds.of_run(metafunc.config)
+        is_costly = metafunc.definition.get_closest_marker("one_draw")
+        if is_costly and not metafunc.config.getoption("--laws"):
+            chosen = chosen[:1]
+        metafunc.parametrize("draw", chosen, indirect=True)
 
 
 @pytest.fixture
 def draw(request: pytest.FixtureRequest) -> Draw:
     """Return the choices of one seed."""
     return Draw(request.param)
+
+
+@pytest.fixture
+def draws(pytestconfig: pytest.Config) -> Iterator[Draw]:
+    """Return the choices of consecutive seeds, for a property that promises a rate."""
+    return map(Draw, count(seeds.of_run(pytestconfig).start))

@@ -6,6 +6,7 @@ gains no more than the model may err.
 """
 
 import math
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -21,6 +22,7 @@ from experiments.advice.recommendation import cheap_designs, with_needed_guarant
 from experiments.planning.sizing import round_up_to_bins
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
+from experiments.suite.run_config import RunConfig
 from tests.laws.drawn import Draw
 
 pytestmark = pytest.mark.slow
@@ -66,6 +68,11 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
         warmup_s=3.0,
         duration_s=round_up_to_bins(REQUESTS / load_rps),
     )
+    return _simulated_p99_ms(config)
+
+
+@cache  # Each design is compared with the same rivals.
+def _simulated_p99_ms(config: RunConfig) -> float:
     run = limit_of(config, simulate(config))
     assert (run["outcome"], run["safety"]) == ("ok", "ok")
     return math.inf if run["overloaded"] else run["latency_ms_p99"]
@@ -91,6 +98,7 @@ def gains_little_over_a_setting(advice: Advice, design: Design) -> bool:
 
 
 @pytest.mark.long
+@pytest.mark.one_draw
 @pytest.mark.timeout(1800)  # Some seeds take five minutes of CPU, which other tests share.
 def test_the_recommended_design_is_the_least_that_meets_the_need(
     draw: Draw, tmp_path: Path

@@ -85,7 +85,7 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         assert run_case(case).problems == []
 
 
-@pytest.mark.long
+@pytest.mark.mutant_hunt
 @pytest.mark.timeout(4 * HUNT_S)  # That is CPU time, and other tests share the cores.
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:

@@ -21,6 +21,7 @@ from actors.protocols.spaxos.coordinator import SPaxosCoordinator
 from actors.protocols.spaxos.payloads import Payloads
 from actors.protocols.types import Instance, NodeId
 from actors.simulation.trace import Event
+from tests import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -40,9 +41,11 @@ def test_every_protocol_passes_its_first_cases(protocol: str) -> None:
 
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-@pytest.mark.sampled(every=21, first=4)
-def test_three_replicas_pass_all_checks(protocol: str, scenario: str) -> None:
-    for seed in range(SEEDS):
+def test_three_replicas_pass_all_checks(
+    protocol: str, scenario: str, pytestconfig: pytest.Config
+) -> None:
+    fresh = seeds.of_run(pytestconfig) if pytestconfig.getoption("--long") else ()
+    for seed in (*range(SEEDS), *fresh):
         case = Case(seed, protocol, 3, scenario)
         assert run_case(case).problems == [], case
 

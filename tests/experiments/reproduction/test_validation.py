@@ -56,8 +56,8 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
     ], "run `make scorecard`"
 
 
-@pytest.mark.long
-@pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit. Other tests share the cores.
+@pytest.mark.published
+@pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit.
 def test_the_shipped_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
     for study in validation.validate(tmp_path, Terminal(quiet=True)).studies:
         errors = _errors_of(SHIPPED[study.name])

@@ -22,7 +22,7 @@ def possible() -> None:
         pytest.skip(str(error))
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")  # Its idle Ray would take CPU time from later tests.
 def shared_bed(possible: None) -> Iterator[Testbed]:
     """Return a test bed of three hosts, and check at the end that it is gone.
 

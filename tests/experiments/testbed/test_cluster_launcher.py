@@ -312,13 +312,22 @@ def test_the_batch_script_runs_a_sweep_on_all_nodes_of_its_job(
 
 @pytest.mark.long
 @pytest.mark.timeout(REPRODUCTION_S + 1200)
-def test_the_paper_is_reproduced_with_the_commands_of_the_guide(laptop: Laptop) -> None:
+@pytest.mark.parametrize(
+    ("options", "claim"),
+    [
+        pytest.param(" -- --claim=leader-network", "leader-network", id="one claim"),
+        pytest.param("", "spaxos-ratio", id="all claims", marks=pytest.mark.published),
+    ],
+)
+def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
+    laptop: Laptop, options: str, claim: str
+) -> None:
     """The cluster is then started again, without workers, so that a sweep has to ask for them."""
     up, submit, fetch, down = blocks(GUIDE, "console")[0].splitlines()
     head = laptop.hosts.address("host-0")
     laptop.run(up)
 
-    output = laptop.run(submit, timeout_s=REPRODUCTION_S)
+    output = laptop.run(submit + options, timeout_s=REPRODUCTION_S)
     assert f"on the Ray cluster at {head}:6379" in output
     assert "ray rsync-down" in output
     output, nodes = laptop.sweep()
@@ -334,7 +343,7 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(laptop: Laptop) 
     folder = laptop.checkout / "cluster-results/reproduction-quick"
     assert (folder / "report.html").stat().st_size > 0
     verdicts = {score["id"]: score["verdict"] for score in read_scores(folder)}
-    assert verdicts["spaxos-ratio"] == "reproduced"
+    assert verdicts[claim] == "reproduced"
     assert "not measured" not in verdicts.values()
     laptop.run(down)
 

@@ -20,7 +20,7 @@ from experiments.testbed.testbed import Testbed
 from tests.experiments.testbed import LIMITS, all_processes
 from tests.support.command import Command
 
-pytestmark = [pytest.mark.testbed, pytest.mark.ray]
+pytestmark = [pytest.mark.testbed, pytest.mark.ray, pytest.mark.alone]
 
 PAXOSCOPE = sys.executable, "-m", "experiments"
 WHOLE_S_MAX = 1200
@@ -65,7 +65,7 @@ def test_on_its_own_test_bed_the_links_give_the_gain_that_arithmetic_gives(tmp_p
     assert (row["id"], row["verdict"]) == ("real-leader-network", "reproduced")
 
 
-@pytest.mark.long
+@pytest.mark.published
 @pytest.mark.timeout(WHOLE_S_MAX)
 def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim(
     tmp_path: Path,

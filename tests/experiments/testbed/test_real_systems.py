@@ -35,6 +35,7 @@ stale = { faults = "0.1 cut host follower", duration_s = 1, protocol_options = "
 
 
 @pytest.mark.long
+@pytest.mark.alone
 @pytest.mark.skipif(not shutil.which("nft"), reason="nftables is not installed")
 @pytest.mark.provokes_violation
 def test_etcd_passes_under_cuts_unless_its_reads_are_serializable(

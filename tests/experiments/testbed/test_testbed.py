@@ -105,6 +105,7 @@ def test_spaxos_needs_less_of_the_network_of_its_leader(bed: Testbed, tmp_path: 
 
 
 @pytest.mark.long
+@pytest.mark.alone
 def test_a_slow_link_appears_in_its_phase_although_clocks_differ_by_days(
     bed: Testbed, tmp_path: Path
 ) -> None:
@@ -125,6 +126,7 @@ def test_a_slow_link_appears_in_its_phase_although_clocks_differ_by_days(
 
 
 @pytest.mark.long
+@pytest.mark.alone
 def test_the_costs_of_a_request_match_the_settings_and_the_interfaces(
     bed: Testbed, tmp_path: Path
 ) -> None:
@@ -199,6 +201,7 @@ def test_the_same_actors_name_the_limits_that_their_hosts_have_now(bed: Testbed)
 
 
 @pytest.mark.long
+@pytest.mark.alone
 def test_drawn_runs_gain_from_more_of_the_limit_that_they_name(bed: Testbed) -> None:
     if cgroups.cgroup_root() is None:
         pytest.skip("there are no control groups here that limit the CPU")
