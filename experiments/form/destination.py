@@ -16,7 +16,7 @@ from typing import NamedTuple
 from experiments.errors import InputError
 from experiments.form import origins
 from experiments.form.origins import Origin
-from experiments.results.storage import store
+from experiments.results.storage import store, trash
 from experiments.results.storage.tables import OK
 from experiments.suite import Suite, shipped_suites
 from experiments.suite.run_config import Value
@@ -66,10 +66,14 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         origins.shipped(name).suite, suite
     )
     if name in reserved or is_of_other_suite:
-        raise InputError(f"{name} is kept for a shipped suite; choose another name")
+        raise InputError(f"{name} is reserved for a shipped suite; choose another name")
     if _is_free(folder):
         return Destination(name, name)
-    raise InputError(f"the folder {name} exists, and holds something else; choose another name")
+    if os.path.isfile(folder / store.RUNS_FILE):
+        raise InputError(
+            f"{name} holds other settings; keep all its values, or choose another name"
+        )
+    raise InputError(f"the folder {name} is not empty; choose another name")
 
 
 def free_name(origin: Origin, suite: Suite, root: Path) -> str:
@@ -85,7 +89,9 @@ def free_name(origin: Origin, suite: Suite, root: Path) -> str:
         if origin.kind != "folder" or stem in shipped_suites():
             stem = f"my-{stem}"
     names = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
-    return next(name for name in names if _is_free(root / name))
+    # A deleted sweep keeps its name, so that its links never show another one.
+    deleted = {each.name for each in trash.contents(root)}
+    return next(name for name in names if name not in deleted and _is_free(root / name))
 
 
 def has_same_points(suite: Suite, other: Suite) -> bool:

@@ -104,7 +104,7 @@ def stored(folder: Path, name: str) -> Origin:
     except msgspec.ValidationError as error:
         raise InputError(f"{name}: its suite cannot be read: {error}") from error
     if suite.name == Question().suite({}).name:  # It is only one round of that command.
-        raise InputError(f"{name}: holds an answer of `paxoscope advise`; use the page Design")
+        raise InputError(f"{name}: comes from `paxoscope advise`; use the Design page")
     unknown = document.keys() - Suite.__struct_fields__
     unknown |= {*suite.base, *suite.axes} - (FIELDS.keys() - SUITE_FIELDS.keys())
     if unknown:

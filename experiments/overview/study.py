@@ -32,6 +32,7 @@ from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.rows import points_in
 from experiments.results.storage import store
 from experiments.results.storage.joined_runs import measurements_of
+from experiments.results.storage.notes import read_notes
 from experiments.results.storage.store import ResultsError
 from experiments.suite import definition
 from experiments.suite.definition import split_description
@@ -113,15 +114,17 @@ class Study:
         points = _with_warnings(points, self.runs, self.warnings)
         return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
 
-    @cached_property
+    @property
     def description(self) -> tuple[str, str]:
+        """The `suite_description`, with the title that the user has given the sweep, if any."""
+        title, introduction = self.suite_description
+        return (self.folder and read_notes(self.folder).title) or title, introduction
+
+    @cached_property
+    def suite_description(self) -> tuple[str, str]:
         """The first line of the suite's description or else its name, and its introduction."""
-        suite = {}
-        if self.folder is not None:
-            with suppress(ResultsError):  # The runs can be read without their suite.
-                suite = store.read_suite(self.folder)
-        title, introduction = split_description(str(suite.get("description", "")))
-        return title or next(iter(self.runs["suite"]), ""), introduction
+        title, introduction = suite_description(self.folder) if self.folder else ("", "")
+        return title or next(iter(self.runs["suite"].tail(1)), ""), introduction
 
     @cached_property
     def regions(self) -> pd.DataFrame | None:
@@ -164,6 +167,13 @@ class Study:
             points = self.points_by_region if question.measure in PERCENTILES else self.points
             self._tables[subject, measure] = ComparisonTable(points, question)
         return self._tables[subject, measure]
+
+
+def suite_description(folder: Path) -> tuple[str, str]:
+    """Return the first line and the rest of a stored suite's description. Both may be empty."""
+    with suppress(ResultsError):  # The runs can be read without their suite.
+        return split_description(str(store.read_suite(folder).get("description", "")))
+    return "", ""
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:

@@ -23,6 +23,7 @@ from experiments.errors import InputError
 from experiments.results.storage import environment, presentations, store
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.journal import JOURNAL_FILE
+from experiments.results.storage.notes import NOTES_FILE
 from experiments.results.storage.reproduction_files import (
     COMMANDS,
     MESSAGES,
@@ -75,7 +76,7 @@ def _result_folder_files(folder: Path) -> Files:
     readme = _RESULTS_README.read_text("utf-8").format(
         name=folder.name, suite=runs["suite"].iloc[0], runs=len(runs), backends=backends
     )
-    documents = [folder / "report.html", *folder.glob(f"{PAPER}/*")]
+    documents = [folder / "report.html", folder / NOTES_FILE, *folder.glob(f"{PAPER}/*")]
     return {
         **_suite_files(folder, "run"),
         **{_relative_name(path, folder): path.read_bytes() for path in documents if path.is_file()},

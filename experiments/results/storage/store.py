@@ -2,6 +2,7 @@
 
     suite.toml                   the suite as it was run last, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
+    notes.json                   the user's title and note, and the sweep that this one reruns
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket

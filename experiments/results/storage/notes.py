@@ -1,0 +1,36 @@
+"""A sweep's title, note and parent. They are kept apart from the suite, so edits change no ids."""
+
+from pathlib import Path
+
+import msgspec
+
+from experiments.errors import InputError
+from experiments.results.storage.atomic_files import replace_file
+from experiments.results.storage.side_files import read_side_file
+
+NOTES_FILE = "notes.json"
+LENGTHS_MAX = {"title": 200, "note": 10_000}
+
+
+class Notes(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Plain text about a sweep."""
+
+    title: str = ""
+    """Replaces the first line of the suite's description."""
+    note: str = ""
+    parent: str = ""
+    """The sweep that this one reruns, as a path relative to the folder that contains this one."""
+
+
+def read_notes(folder: Path) -> Notes:
+    """Return the notes of a result folder. They are empty if there is no valid file."""
+    return read_side_file(folder, NOTES_FILE, Notes) or Notes()
+
+
+def update_notes(folder: Path, **changes: str) -> None:
+    """Replace some fields of a folder's notes. Raise InputError or OSError."""
+    for key, length_max in LENGTHS_MAX.items():
+        if len(changes.get(key, "")) > length_max:
+            raise InputError(f"The {key} must have at most {length_max:,} characters.")
+    notes = msgspec.structs.replace(read_notes(folder), **changes)
+    replace_file(folder / NOTES_FILE, msgspec.json.format(msgspec.json.encode(notes)) + b"\n")

@@ -1,0 +1,97 @@
+"""Moves sweeps to a trash folder below the results root, and back. Nothing here erases results.
+
+    .trash/<id>/<folder>        the sweep, unchanged
+    .trash/<id>/.origin.json    its former path, relative to the root
+
+The id is the time of deletion in ns. No move follows a symbolic link.
+"""
+
+import os
+import time
+from contextlib import suppress
+from pathlib import Path, PurePosixPath
+from typing import NamedTuple
+
+import msgspec
+
+from experiments.errors import InputError
+from experiments.results.storage.atomic_files import make_folder, replace_file
+from experiments.results.storage.journal import JOURNAL_FILE, Journal
+from experiments.results.storage.side_files import read_side_file
+
+TRASH_FOLDER = ".trash"
+_ORIGIN_FILE = ".origin.json"
+
+
+class Deleted(NamedTuple):
+    """A sweep in the trash."""
+
+    id: str
+    name: str
+    """Its former path, relative to the root."""
+    folder: Path
+
+
+def delete(root: Path, name: str) -> Deleted:
+    """Move a result folder to the trash. Raise InputError if a sweep is writing it, or OSError."""
+    folder = _sweep_path(root, name)
+    entry = _without_links(root, TRASH_FOLDER) / str(time.time_ns())
+    try:
+        with Journal(folder) as lock:
+            make_folder(entry)
+            replace_file(entry / _ORIGIN_FILE, msgspec.json.encode(name))
+            moved = folder.rename(entry / folder.name)
+            if lock.is_empty:  # The lock file has moved, so `Journal` cannot remove it.
+                (moved / JOURNAL_FILE).unlink()
+    except BlockingIOError as error:
+        raise InputError(f"{name} is running. Stop it first.") from error
+    return Deleted(entry.name, name, moved)
+
+
+def restore(root: Path, deleted_id: str) -> None:
+    """Move a sweep back to its former path. Raise InputError or OSError."""
+    deleted = next((each for each in contents(root) if each.id == deleted_id), None)
+    if deleted is None:
+        raise InputError("This sweep is no longer in the trash.")
+    folder = _sweep_path(root, deleted.name)
+    if os.path.lexists(folder):
+        raise InputError(f"Another folder is now named {deleted.name}. Rename or delete it first.")
+    make_folder(folder.parent)
+    deleted.folder.rename(folder)
+    with suppress(OSError):  # `contents` ignores an entry without a sweep.
+        (deleted.folder.parent / _ORIGIN_FILE).unlink()
+        deleted.folder.parent.rmdir()
+
+
+def contents(root: Path) -> list[Deleted]:
+    """Return the sweeps in the trash, the most recently deleted first."""
+    try:
+        ids = sorted(filter(str.isdecimal, os.listdir(root / TRASH_FOLDER)), reverse=True)
+    except OSError:
+        return []
+    found = []
+    for deleted_id in ids:
+        with suppress(InputError):
+            entry = _without_links(root, TRASH_FOLDER, deleted_id)
+            name = read_side_file(entry, _ORIGIN_FILE, str) or ""
+            folder = _without_links(entry, _sweep_path(root, name).name)
+            if os.path.isdir(folder):
+                found.append(Deleted(deleted_id, name, folder))
+    return found
+
+
+def _sweep_path(root: Path, name: str) -> Path:
+    """Return the path of a visible folder strictly below the root. Raise InputError."""
+    parts = PurePosixPath(name).parts
+    if not parts or any(part.startswith((".", "/")) for part in parts):
+        raise InputError(f"{name} is not a folder below {root}.")
+    return _without_links(root, *parts)
+
+
+def _without_links(top: Path, *parts: str) -> Path:
+    path = top
+    for part in parts:
+        path /= part
+        if os.path.islink(path):
+            raise InputError(f"{path} is a symbolic link, so nothing was moved.")
+    return path
