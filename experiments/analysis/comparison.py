@@ -27,6 +27,7 @@ from experiments.results.estimates.intervals import Interval, ratio
 from experiments.results.estimates.peaks import as_asked, without_lower_loads
 from experiments.results.estimates.points import summarise
 from experiments.results.metrics.offered_load import sustained_load
+from experiments.results.real_hardware import RealHardware
 from experiments.results.rows import Point, Run, cell, runs_in
 from experiments.results.storage.store import CONFIGURATION_COLUMNS
 from experiments.results.storage.tables import failure_reason, is_valid
@@ -155,9 +156,9 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     """Return the settings, code, versions and machine that differ: a row each, all of it text.
 
     Columns: `kind` ("configuration", "code", "versions" or "machine"), `what` (a column of the
-    table of runs), `a` and `b` (the values that only one side has). Settings are compared between
-    matching points, if there are any. A commit that ends in "-dirty" is always listed, because
-    older results do not record its uncommitted changes.
+    run table, or "hardware"), `a` and `b` (the values that only one side has). Settings are
+    compared between matching points, if there are any. A commit that ends in "-dirty" is always
+    listed, because older results do not record its uncommitted changes.
     """
     runs_a, runs_b = _prepare_for_matching(runs_a), _prepare_for_matching(runs_b)
     keys = varying_settings(runs_a, runs_b)
@@ -175,6 +176,9 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
         *_differences("versions", versions, runs_a, runs_b),
         *_differences("machine", ["cpu_model", "cores", "memory_bytes", "os"], runs_a, runs_b),
     ]
+    real_a, real_b = RealHardware.of(runs_a), RealHardware.of(runs_b)
+    if real_a and real_b and real_a.in_words != real_b.in_words:
+        rows.append(("machine", "hardware", real_a.in_words, real_b.in_words))
     return pd.DataFrame(rows, columns=["kind", "what", "a", "b"])
 
 

@@ -14,6 +14,7 @@ from experiments.analysis.result_checks import Severity, group_by_rule
 from experiments.analysis.wording import sentences
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
+from experiments.cli.rerun import warn_of_other_hardware
 from experiments.cli.result_table import print_result, unstated_warnings
 from experiments.errors import EXIT_FAILED
 from experiments.overview.study import Study
@@ -48,6 +49,7 @@ def run(
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
+    warn_of_other_hardware(console, path_or_name, suite, out, address)
     _, introduction = split_description(suite.description)
     if introduction:
         console.print(Text(f"{introduction}\n"))
@@ -70,6 +72,7 @@ def dry_run(
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
+    warn_of_other_hardware(console, path_or_name, suite, out, address)
     folder = out or suite.default_folder
     print_plan(console, with_defaults_of_folder(suite, folder), folder, address, parallel)
     return 0

@@ -25,6 +25,7 @@ from experiments.form.fields import (
     with_unit,
 )
 from experiments.form.origins import Origin
+from experiments.form.rerun import hardware_change
 from experiments.suite import Suite, parse
 from experiments.suite.run_config import RunConfig, Value, conflicts
 from experiments.suite.self_contained import check_settings
@@ -80,7 +81,11 @@ def review(
         return result
     name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, result.suite, root)
     try:
-        result.destination = destination.choose(name, result.suite, root, reserved)
+        chosen = destination.choose(name, result.suite, root, reserved)
+        change = hardware_change(root / chosen.folder, result.suite)
+        if change and not change.is_only_cpu:
+            raise InputError(f"{name} ran on {change.before.in_words}; choose another name")
+        result.destination = chosen
     except InputError as error:
         result.errors[NAME] = str(error)
     else:
@@ -139,11 +144,12 @@ def _suite(
 
 
 def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Suite:
-    """Return the suite with its description. That of the origin fits only the origin's points."""
+    """Return the suite with its description. A new sweep of other points inherits none."""
     description = str(entries.get(DESCRIPTION, "")).strip()
     if len(description) > ENTRY_LENGTH_MAX:
         raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")
-    if not description and destination.has_same_points(suite, origin.suite):
+    is_continued = origin.kind == "folder" and entries.get(NAME) == origin.name
+    if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
         description = origin.suite.description
     return replace(suite, description=description)
 

@@ -289,6 +289,12 @@ def host_at(ip: str) -> tuple[Testbed, str] | None:
     return next(((bed, host) for host in bed.hosts if bed.ip(host) == ip), None)
 
 
+def at_address(address: str) -> Testbed | None:
+    """Return the test bed on this machine whose Ray has this address, or None."""
+    beds = map(Testbed, range(1, NUMBER_MAX + 1))
+    return next((bed for bed in beds if bed.address == address and bed.folder.is_dir()), None)
+
+
 def command_path() -> str:
     """Return the PATH on a test bed. It starts with our virtual environment, which sudo drops.
 
