@@ -7,6 +7,8 @@ from actors.operating_system import expand_home
 from dashboards.report.results import Results
 from experiments.analysis.comparison import THRESHOLD_PERCENT, Comparison
 from experiments.errors import ArgumentError
+from experiments.overview.study import Study
+from experiments.overview.sweep_pair import SweepPair
 from experiments.results.storage import store
 from experiments.runner.suite_run import load_runnable, run_suite
 from experiments.signals import signals_as_exceptions
@@ -107,7 +109,8 @@ def compare(
     """Compare two sets of results point by point, to find out whether the second is worse.
 
     A setting that has a single value on each side, but not the same one, is taken as the change
-    under test. Two points match if they agree in all other settings.
+    under test. Two points match if they agree in all other settings. A path stands for the suite
+    that ran last in its folder, as in the dashboard. `Results` count with all their runs.
 
     Args:
         a: The baseline, as `Results` or as the path of a result folder.
@@ -131,4 +134,7 @@ def compare(
     """
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
-    return Comparison.of(before.runs, after.runs, threshold)
+    # Without a folder, a study keeps all its runs.
+    baseline = Study(before.runs, None if before is a else before.folder)
+    current = Study(after.runs, None if after is b else after.folder)
+    return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold)

@@ -16,10 +16,14 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from actors.plugins.spelling import counted
 from experiments.analysis import comparison
 from experiments.analysis.result_checks import at_percentile, check_comparable, check_results
 from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED
+from experiments.overview.headline import headline
+from experiments.overview.study import Study
+from experiments.overview.sweep_pair import SweepPair
 from experiments.results.estimates.estimate import MISSING_VALUE
 from experiments.results.measures import MEASURES
 from experiments.results.storage import store
@@ -39,12 +43,15 @@ _Point = Mapping[Hashable, Any]
 
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Compare two result folders and print the result; return 1 if B is worse, else 0."""
-    runs_a, runs_b = store.runs(folder_a), store.runs(folder_b)
+    a, b = (Study(store.runs(each), store.result_folder(each)) for each in (folder_a, folder_b))
+    pair = SweepPair.of(a, b)
+    runs_a, runs_b = pair.runs_to_judge
     compared = comparison.Comparison.of(runs_a, runs_b, threshold_percent)
     console = Terminal(width=_WIDTH)
     for section in (
-        _render_header({"A": (folder_a, runs_a), "B": (folder_b, runs_b)}),
+        _render_header({"A": (a, runs_a), "B": (b, runs_b)}),
         _changes_table(compared.changes),
+        *_render_answer(pair),
         *_render_points(compared.points.to_dict("records")),
         *_render_warnings({"A": runs_a, "B": runs_b}),
         _render_summary(compared),
@@ -53,11 +60,13 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     return 0 if compared else EXIT_FAILED  # A `Comparison` is true if B has no regressions.
 
 
-def _render_header(sides: Mapping[str, tuple[Path, pd.DataFrame]]) -> RenderableType:
+def _render_header(sides: Mapping[str, tuple[Study, pd.DataFrame]]) -> RenderableType:
     table = Table.grid(padding=(0, 2, 0, 0))
-    for name, (folder, runs) in sides.items():
+    for name, (study, runs) in sides.items():
         suites = ", ".join(map(format_value, runs["suite"].unique()))
-        about = f"{format_value(folder)}: suite {suites}, {len(runs):,} runs"
+        about = f"{format_value(study.folder)}: suite {suites}, {len(runs):,} runs"
+        if earlier := len(study.all_runs) - len(runs):
+            about += f", without {counted(earlier, 'earlier run')}"
         table.add_row(Text(name, "bold"), Text(about, overflow="fold"))
     return table
 
@@ -73,6 +82,13 @@ def _changes_table(changed: pd.DataFrame) -> RenderableType:
     for kind, row in zip(kinds, changed.to_dict("records"), strict=True):
         table.add_row(kind, *(Text(row[key]) for key in ("what", "a", "b")))
     return Padding(table, (1, 0, 0, 0))
+
+
+def _render_answer(pair: SweepPair) -> Iterator[RenderableType]:
+    """Yield the answer line that the dashboard shows for the two sweeps, if there is one."""
+    has_table = pair.is_comparable and not pair.study.points.empty
+    if has_table and (answer := headline(pair.study, pair.study.table()).answer):
+        yield Text(f"\n{answer}\n", "bold")
 
 
 def _render_points(points: Sequence[_Point]) -> Iterator[RenderableType]:

@@ -62,6 +62,14 @@ class SweepPair:
         return matched > 0
 
     @property
+    def runs_to_judge(self) -> tuple[pd.DataFrame, pd.DataFrame]:
+        """The runs for `paxoscope compare`: the ones shown, or all if none of these match."""
+        before, after = self.baseline.study, self.current.study
+        return (
+            (before.runs, after.runs) if self.is_comparable else (before.all_runs, after.all_runs)
+        )
+
+    @property
     def remark(self) -> str:
         """What a reader must know beside the `differences`, or ""."""
         matched, total = self._point_counts
