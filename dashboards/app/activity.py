@@ -11,7 +11,6 @@ folder. There are two sources of information:
 import time
 from collections.abc import Sequence
 from contextlib import suppress
-from pathlib import PurePosixPath
 from threading import Lock
 from typing import NamedTuple
 
@@ -20,6 +19,7 @@ from dashboards.app.background import Task
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
+from experiments.results.storage.notes import update_notes
 from experiments.results.storage.progress_file import (
     STALE_AFTER_S,
     UNFINISHED_FILE,
@@ -32,8 +32,8 @@ from experiments.suite import Suite
 
 _NS_PER_S = 1e9
 
-_storing = Lock()
-"""Keeps a second request from replacing a suite that is about to be run."""
+changing_folders = Lock()
+"""Keeps a second request from replacing or deleting a sweep that is about to run."""
 
 
 class RunningCommand(NamedTuple):
@@ -92,7 +92,7 @@ def _last_run_at_ns(results: ResultIndex, folder: str) -> int:
 
 def is_within(name: str, folder: str) -> bool:
     """Return whether a folder is `folder`, or lies below it. Both are relative to the root."""
-    return PurePosixPath(name).is_relative_to(folder)
+    return folder in ("", ".", name) or name.startswith(f"{folder}/")
 
 
 def can_start_suites(results: ResultIndex) -> bool:
@@ -104,8 +104,8 @@ def why_no_suites(results: ResultIndex) -> str:
     """Return why the current request cannot start suites, and what to do, or "" if it can."""
     if not results.background.accepts_suites or access.is_proxied():
         return (
-            "Others may reach this dashboard over the network or through a proxy, so it starts no "
-            "sweeps. Run the commands in a terminal, or start the dashboard without --host, "
+            "Others may reach this dashboard over the network or through a proxy, so it cannot "
+            "start or change sweeps. Use a terminal, or start the dashboard without --host, "
             "--prefix and --allow-host, and open it directly or through ssh -L."
         )
     if any((results.root / file).is_file() for file in (SUITE_FILE, OPTIONS_FILE)):
@@ -130,16 +130,21 @@ def start(results: ResultIndex, task: Task) -> None:
     results.background.start(task)
 
 
-def start_suite(results: ResultIndex, suite: Suite, folder: str) -> None:
-    """Store a checked suite in a folder below the root, and run it. Raise InputError."""
+def start_suite(results: ResultIndex, suite: Suite, folder: str, parent: str = "") -> None:
+    """Store a checked suite in a folder below the root, and run it. Raise InputError.
+
+    `parent` is the sweep that it reruns, which becomes its default baseline.
+    """
     if reason := why_no_suites(results):
         raise InputError(reason)
-    with _storing:
+    with changing_folders:
         _refuse_if_any(running_commands(results))
         path = results.root / folder
         try:
             with ResultsWriter(path, suite):
                 mark_unfinished(path)  # So it can be resumed if it is stopped before its first run.
+                if parent not in ("", folder):
+                    update_notes(path, parent=parent)
         except OSError as error:
             raise InputError(f"{path}: cannot be written: {error.strerror}") from error
         results.background.start(tasks.stored_task(folder, results.root))
@@ -147,7 +152,7 @@ def start_suite(results: ResultIndex, suite: Suite, folder: str) -> None:
 
 def _refuse_if_any(running: Sequence[RunningCommand]) -> None:
     if running:
-        raise InputError(f"{running[0].title} is running; stop it, or wait for its end")
+        raise InputError(f"{running[0].title} is running; stop it, or wait until it finishes")
 
 
 def resume(results: ResultIndex) -> Task | None:

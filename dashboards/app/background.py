@@ -96,7 +96,7 @@ class BackgroundCommand:
         command = [sys.executable, "-P", "-c", server_pipe.PROGRAM, *arguments]
         with self._lock:
             if running := self.running:
-                raise InputError(f"{running.title} is running; stop it, or wait for its end")
+                raise InputError(f"{running.title} is running; stop it, or wait until it finishes")
             try:
                 make_folder(folder)
             except OSError as error:
@@ -202,5 +202,5 @@ def _failure_reason(code: int, error_lines: list[str]) -> str:
     if any(line.startswith("Traceback") for line in error_lines):
         return error_lines[-1]
     if code == EXIT_FAILED:
-        return "some runs do not count, and the page Runs says why"
+        return "some runs are invalid; the Runs page says why"
     return f"its exit code is {code}"

@@ -84,7 +84,7 @@ def still_running_note(command: RunningCommand) -> Any:
 
 
 def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
-    text = "The sweep was stopped before its end, so runs are missing."
+    text = "The sweep was stopped early, so runs are missing."
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
         return _preliminary_note(text, *buttons)
     return _preliminary_note(f"{text} To resume it, repeat its command.")

@@ -118,20 +118,25 @@ def link(text: str, href: str, *, loads: bool = False) -> Any:
     return prefix.link(text, href, refresh=loads, className="link")
 
 
-def report_link(name: str, class_name: str = "link") -> Any:
+def report_link(name: str, class_name: str = "link", baseline: str = "") -> Any:
     """Return a link to the offline report of a result folder, or of a reproduction."""
-    return prefix.link("Report", report_address(name), refresh=True, className=class_name)
+    return prefix.link("Report", report_address(name, baseline), refresh=True, className=class_name)
 
 
-def report_address(name: str) -> str:
-    """Return the path of the report of a folder."""
+def report_address(name: str, baseline: str = "") -> str:
+    """Return the path of a folder's report, which also covers a `baseline` if there is one."""
+    query = f"?{urlencode({'baseline': baseline})}" if baseline else ""
     # The root has the name ".", which browsers remove from the end of an address.
-    return f"/report/{'' if name == '.' else quote(name)}"
+    return f"/report/{'' if name == '.' else quote(name)}{query}"
 
 
-def table_address(name: str, ending: str, question: Question, percentile: str) -> str:
+def table_address(
+    name: str, ending: str, question: Question, percentile: str, baseline: str
+) -> str:
     """Return the path of the comparison table of a folder, as "csv" or as "tex"."""
     choices = {"folder": name, "subject": question.subject, "measure": question.measure}
+    if baseline:
+        choices["baseline"] = baseline
     return f"/table.{ending}?{urlencode(choices | {'percentile': percentile})}"
 
 
@@ -207,15 +212,6 @@ def _cell(content: Any) -> Any:
 def error_alert(title: str, *lines: str) -> Any:
     """Return an alert that something cannot be shown. The lines give the reason."""
     return dmc.Alert([dmc.Text(line, size="sm") for line in lines], title=title, color="orange")
-
-
-def missing_folders(requested: Iterable[str], existing: Iterable[str]) -> list[Any]:
-    """Return an alert about the folders in a link that do not exist, if there are any."""
-    missing = {name for name in requested if name} - set(existing)
-    if not missing:
-        return []
-    text = "The link refers to results that do not exist here, so this page shows other results."
-    return [error_alert(f"{', '.join(sorted(missing))}: no such results", text)]
 
 
 def skipped_links(names: Sequence[str]) -> list[Any]:

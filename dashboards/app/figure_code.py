@@ -5,6 +5,7 @@ from pathlib import Path
 
 from dashboards.findings.illustrations import Illustration
 from experiments.overview.study import Study
+from experiments.results.storage.joined_runs import BASELINE_PATH
 
 
 def figure_code(
@@ -21,7 +22,7 @@ def figure_code(
     if not isinstance(run_ids, Mapping):
         run_ids = dict.fromkeys(folders, run_ids) if run_ids else {}
     first, *others = folders
-    lines = ["import paxoscope", "", f"results = paxoscope.load({str(first.absolute())!r})"]
+    lines = ["import paxoscope", "", f"results = {_load(first)}"]
     if others:
         lines = ["import pandas as pd", "", *lines, "parts = []"]
         for folder, label in folders.items():
@@ -33,10 +34,7 @@ def figure_code(
     elif run_ids:
         lines += ["runs = results.runs", *_code_to_select(run_ids[first])]
         lines.append("results = paxoscope.Results(results.folder, runs)")
-    arguments = [repr(name), *(f"{key}={value!r}" for key, value in options.items())]
-    lines.append(f"figure = results.figure({', '.join(arguments)})")
-    lines.append("figure.show()")
-    return "\n".join(lines) + "\n"
+    return _program(lines, name, options)
 
 
 def illustration_code(study: Study, illustration: Illustration, *, names_runs: bool = False) -> str:
@@ -45,7 +43,24 @@ def illustration_code(study: Study, illustration: Illustration, *, names_runs: b
     is_subset = names_runs or study.runs is not study.all_runs
     run_ids = study.runs["run_id"].tolist() if is_subset else []
     name = illustration.plot.__name__
+    if BASELINE_PATH in study.runs:
+        baseline = Path(study.runs[BASELINE_PATH].iloc[0])
+        lines = ["import paxoscope", "", f"baseline = {_load(baseline)}"]
+        lines.append(f"results = {_load(study.folder)}.with_baseline(baseline)")
+        return _program(lines, name, illustration.options)
     return figure_code({study.folder: ""}, name, run_ids, **illustration.options)
+
+
+def _load(folder: Path) -> str:
+    return f"paxoscope.load({str(folder.absolute())!r})"
+
+
+def _program(lines: Sequence[str], name: str, options: Mapping[str, object]) -> str:
+    """Return the lines that define `results`, followed by those that show its figure."""
+    arguments = [repr(name), *(f"{key}={value!r}" for key, value in options.items())]
+    return "\n".join(
+        [*lines, f"figure = results.figure({', '.join(arguments)})", "figure.show()\n"]
+    )
 
 
 def _code_to_select(run_ids: Sequence[str] | None) -> list[str]:

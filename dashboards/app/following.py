@@ -66,9 +66,9 @@ def page_marker(results: ResultIndex, change: Change, query: str) -> Any:
     """Return a hidden element with the current token, for `activity.js` to compare with later ones.
 
     Call this before the page is laid out, so that no change is missed. If the query names a
-    `folder`, the results of other folders do not count.
+    `folder` and no `baseline`, the results of other folders do not count.
     """
-    folder = requested_folder(query)
+    folder = "" if "baseline" in parse_qs(query) else requested_folder(query)
     attributes: Any = {
         "data-change": change.value,
         "data-folder": folder,

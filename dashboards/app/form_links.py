@@ -97,17 +97,23 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def change_button(results: ResultIndex, folder: str) -> list[Any]:
-    """Return a list with the button "Change and run", if a folder's sweep can be changed."""
+    """Return a list with the button "Edit and rerun", if a folder's sweep can be changed."""
     if not _can_change(results, folder):
         return []
     # The keyboard stops only at the link.
-    button = dmc.Button("Change and run", tabIndex=-1)
+    button = dmc.Button("Edit and rerun", tabIndex=-1)
     return [prefix.link(button, FormQuery(folder=folder).address)]
 
 
 def change_address(results: ResultIndex, folder: str, change: Change) -> str:
     """Return the address of the form with a change of a folder's sweep, or "" if there is none."""
     return prefix.address(_query(folder, change).address) if _can_change(results, folder) else ""
+
+
+def add_points_path(folder: str) -> str:
+    """Return the path of the form that continues a folder, or "" if the form cannot name it."""
+    query = FormQuery(folder=folder, entries={NAME: folder})
+    return query.address if destination.is_plain_name(folder) else ""
 
 
 def _can_change(results: ResultIndex, folder: str) -> bool:

@@ -13,10 +13,9 @@ from flask import Response, request, send_file
 from dashboards.app.figure_table import to_csv
 from dashboards.app.result_index import ResultIndex
 from dashboards.paper.tables import latex_with_notes
-from dashboards.report import folder_report
+from dashboards.report import folder_report, suite_report
 from experiments.errors import InputError
 from experiments.results.comparison.frame import as_frame
-from experiments.results.storage.store import ResultsError
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -24,10 +23,14 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
     def send_report(name: str) -> Response:
         try:
+            if baseline := request.args.get("baseline"):
+                return _download(
+                    suite_report.render_pair(results.pair(name, baseline)), name, "html"
+                )
             is_reproduction = name in results.reproductions()
             folder = results.reproduction(name) if is_reproduction else results.path(name)
             page = folder_report.render(folder)
-        except ResultsError as error:
+        except InputError as error:
             return Response(f"{error}\n", status=404, mimetype="text/plain")
         return _download(page, name, "html")
 
@@ -35,7 +38,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         name = request.args.get("folder", "")
         try:
             choices = request.args.get("subject", ""), request.args.get("measure", "")
-            study = results.study(name)
+            study = results.study(name, request.args.get("baseline", ""))
             table = study.table(*choices)
         except InputError as error:
             return Response(f"{error}\n", status=404, mimetype="text/plain")
@@ -50,7 +53,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def _download(text: str, name: str, ending: str) -> Response:
-    """Return a file that is named after its folder."""
+    """Return a file that is named after its folder, and after the request's baseline."""
     file_name = "-".join(["paxoscope", *Path(name).parts])
+    if baseline := request.args.get("baseline"):
+        file_name = "-".join([file_name, "vs", *Path(baseline).parts])
     content = BytesIO(text.encode())
     return send_file(content, as_attachment=True, download_name=f"{file_name}.{ending}")

@@ -6,16 +6,17 @@ relative to the root. Names come from links, so those that lead out of the root 
 """
 
 import os
+import posixpath
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property
 from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from threading import Lock
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 import pandas as pd
-from flask import g, has_app_context
+from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
@@ -28,12 +29,14 @@ from experiments.analysis.result_checks import (
     check_results,
 )
 from experiments.overview.study import Study
+from experiments.overview.sweep_pair import Side, SweepPair
 from experiments.reproduction.figures import FIGURES
 from experiments.results import suite_order
 from experiments.results.comparison.variation import rows_of
 from experiments.results.estimates.points import POINT, aggregate_repeats
 from experiments.results.storage import progress_file, store
 from experiments.results.storage.atomic_files import link_out
+from experiments.results.storage.notes import read_notes
 from experiments.results.storage.progress_file import PROGRESS_FILE, Progress
 from experiments.results.storage.reproduction_files import SCORECARD
 from experiments.results.storage.store import RUNS_FILE, ResultsError
@@ -45,18 +48,11 @@ DEPTH_MAX = 3
 
 T = TypeVar("T")
 
+_Listing = tuple[str, list[str], list[str]]
+"""A folder's name, the names of its searched subfolders, and its files."""
+
 Stamp = tuple[int, int]
 """When a file was written, in ns, and its size in bytes. Both show whether it changed."""
-
-
-class Folder(NamedTuple):
-    """A result folder: its name, relative to the root, and the reason if it cannot be read.
-
-    A folder whose name is not UTF-8 cannot be read. Its name is written with escapes.
-    """
-
-    name: str
-    problem: str = ""
 
 
 class _CachedFolder:
@@ -106,32 +102,52 @@ class ResultIndex:
     @property
     def is_empty(self) -> bool:
         """Whether there is no result folder."""
-        return not self._has_results(self.root)
+        return not self._has_results(".")
 
-    def folders(self) -> list[Folder]:
-        """Return all folders that hold results, the latest first, with their problems.
+    def all_names(self) -> list[str]:
+        """Return the names of all result folders, the latest first, without reading them.
 
         The suites of a reproduction stay together, and begin with its main comparison.
         """
-        by_command: dict[PurePosixPath, list[str]] = {}
+        reproductions = self.stamps(SCORECARD)
+        by_command: dict[str, list[str]] = {}
         for name in self._folders_with(RUNS_FILE):
-            path = PurePosixPath(name)
-            is_in_reproduction = os.path.isfile(self.root / path.parent / SCORECARD)
-            by_command.setdefault(path.parent if is_in_reproduction else path, []).append(name)
-        names = [name for each in by_command.values() for name in sorted(each, key=_figure_rank)]
-        return [Folder(_printable(name), self._problem(name)) for name in names]
+            parent = posixpath.dirname(name) or "."
+            by_command.setdefault(parent if parent in reproductions else name, []).append(name)
+        for name in by_command.keys() & reproductions.keys():
+            by_command[name].sort(key=_figure_rank)
+        return [name for names in by_command.values() for name in names]
+
+    def names(self) -> list[str]:
+        """Return those of `all_names` that a page can show: the ones in UTF-8."""
+        return list(filter(_is_valid_unicode, self.all_names()))
+
+    def problem(self, name: str) -> str:
+        """Return why a folder cannot be read, or "" if it can."""
+        try:
+            self._read(name)
+        except ResultsError as error:
+            return str(error)
+        return ""
+
+    def latest(self) -> str:
+        """Return the first of the `names` that can be read, or else the first, or else ""."""
+        names = self.names()
+        return next((name for name in names if not self.problem(name)), names[0] if names else "")
+
+    def parent(self, name: str) -> str:
+        """Return the sweep that a readable folder reruns, or "" if none can be read."""
+        relative = read_notes(self.root / name).parent
+        parent = posixpath.join(posixpath.dirname(name), relative)
+        return parent if relative and not self.problem(parent) else ""
 
     def skipped_links(self) -> list[str]:
         """Return the names of the symbolic links that hide results."""
         if self._follows_links:
             return []
-        children = (folder / name for folder, names, _ in self._walk(self.root) for name in names)
-        links = [child for child in children if os.path.islink(child) and self._has_results(child)]
-        return sorted(_printable(link.relative_to(self.root).as_posix()) for link in links)
-
-    def readable(self) -> list[str]:
-        """Return the names of the `folders` that can be read."""
-        return [folder.name for folder in self.folders() if not folder.problem]
+        children = (child for _, subfolders, _ in self._tree() for child in subfolders)
+        links = (child for child in children if os.path.islink(os.path.join(self.root, child)))
+        return sorted(printable(link) for link in links if self._has_results(link))
 
     def runs(self, names: Iterable[str]) -> pd.DataFrame:
         """Return the runs of folders, with their `folder` and the id of their `point`.
@@ -147,16 +163,23 @@ class ResultIndex:
         """
         return _concat(folder.points for folder in self._read_all(names))
 
-    def study(self, name: str) -> Study:
-        """Return the study of a folder. Raises ResultsError if it cannot be read."""
-        return self._read(name).study
+    def study(self, name: str, baseline: str = "") -> Study:
+        """Return the study of a folder, joined with a baseline's if given. Raises InputError."""
+        return self.pair(name, baseline).study if baseline else self._read(name).study
+
+    def pair(self, name: str, baseline: str) -> SweepPair:
+        """Return a folder with its baseline. Raises ResultsError."""
+        if name == baseline:
+            raise ResultsError(f"{name}: cannot be its own baseline")
+        before, after = (Side(each, self.study(each)) for each in (baseline, name))
+        return self.cached("pair", [name, baseline], lambda: SweepPair(before, after))
 
     def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
         """Return what `compute` returns, cached by `key` until a folder in `names` changes."""
         # The first folder holds the cache, which is dropped when its runs change.
         # The stamps of the other folders are part of the key, so their changes count, too.
         first, *other_folders = map(self._read, names)
-        key = (key, *(folder.stamp for folder in other_folders))
+        key = (key, *names, *(folder.stamp for folder in other_folders))
         if key not in first.cached:
             first.cached[key] = compute()
         return cast(T, first.cached[key])
@@ -182,7 +205,7 @@ class ResultIndex:
     def path(self, name: str) -> Path:
         """Return the path of a result folder. Raises ResultsError if there is none of that name."""
         if not _is_valid_unicode(name):
-            raise ResultsError(f"{_printable(name)}: its name is not UTF-8")
+            raise ResultsError(f"{printable(name)}: its name is not UTF-8")
         folder = self.root / name
         if not self._is_searchable(name) or not os.path.isfile(folder / RUNS_FILE):
             raise ResultsError(f"{name}: no result folder of that name")
@@ -216,12 +239,11 @@ class ResultIndex:
     def stamps(self, file: str) -> dict[str, Stamp]:
         """Return the stamp of each file of this name, by the name of its folder."""
         stamps = {}
-        for folder, _, files in self._walk(self.root):
+        for name, _, files in self._tree():
             if file not in files:
                 continue
             with suppress(OSError):  # It was deleted after the search, or is a broken link.
-                status = (folder / file).stat()
-                name = folder.relative_to(self.root).as_posix()
+                status = os.stat(os.path.join(self.root, name, file))
                 stamps[name] = status.st_mtime_ns, status.st_size
         return stamps
 
@@ -249,26 +271,29 @@ class ResultIndex:
         written_at_ns = {name: at_ns for name, (at_ns, _size) in stamps.items()}
         return sorted(written_at_ns, key=lambda name: written_at_ns[name], reverse=True)
 
-    def _has_results(self, top: Path) -> bool:
+    def _has_results(self, top: str) -> bool:
         return any(RUNS_FILE in files for _, _, files in self._walk(top))
 
-    def _walk(self, top: Path) -> Iterator[tuple[Path, list[str], list[str]]]:
-        """Yield each folder from `top` on that may hold results, with its subfolders and files."""
-        # `DEPTH_MAX` ends a cycle of links.
-        for name, subfolders, files in os.walk(top, followlinks=self._follows_links):
-            folder = Path(name)
-            if len(folder.relative_to(self.root).parts) == DEPTH_MAX or RUNS_FILE in files:
-                subfolders.clear()  # A result folder holds tables, no further results.
-            subfolders[:] = [child for child in subfolders if not child.startswith(".")]
-            yield folder, subfolders, files
+    def _tree(self) -> list[_Listing]:
+        """Return the `_walk` of the root. An HTTP request needs it often, and makes it once."""
+        if not has_request_context():
+            return list(self._walk("."))
+        if "tree" not in g:
+            g.tree = list(self._walk("."))
+        return cast(list[_Listing], g.tree)
 
-    def _problem(self, name: str) -> str:
-        """Return why a folder cannot be read, or "" if it can."""
-        try:
-            self._read(name)
-        except ResultsError as error:
-            return str(error)
-        return ""
+    def _walk(self, name: str) -> Iterator[_Listing]:
+        """Yield the folder of this name, and each folder below it that may hold results."""
+        path = os.path.join(self.root, name)  # `Path` is too slow for thousands of folders.
+        _, children, files = next(os.walk(path), (path, [], []))
+        # A result folder holds tables, no further results. `DEPTH_MAX` ends a cycle of links.
+        if RUNS_FILE in files or name.count("/") + 1 == DEPTH_MAX:
+            children = []
+        visible = [f"{name}/{each}".removeprefix("./") for each in children if each[0] != "."]
+        yield name, visible, files
+        for child in visible:
+            if self._follows_links or not os.path.islink(os.path.join(self.root, child)):
+                yield from self._walk(child)
 
     def _read_all(self, names: Iterable[str]) -> Iterator[_CachedFolder]:
         """Yield those of the folders that can be read, each once."""
@@ -311,10 +336,11 @@ def _figure_rank(name: str) -> int:
 
 def _is_valid_unicode(name: str) -> bool:
     """Return whether a name is valid Unicode. Other file names cannot be sent to a page."""
-    return _printable(name) == name
+    return printable(name) == name
 
 
-def _printable(name: str) -> str:
+def printable(name: str) -> str:
+    """Return a file name with escapes for the bytes that are not UTF-8."""
     return name.encode(errors="backslashreplace").decode()
 
 

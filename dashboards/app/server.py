@@ -33,11 +33,12 @@ from dashboards.app import (
     prefix,
     reports,
     security,
+    sweep_routes,
 )
 from dashboards.app.access import Access
 from dashboards.app.components import error_alert, skipped_links
 from dashboards.app.following import Change
-from dashboards.app.pages import design, live, paper, playground, run, so_far, start
+from dashboards.app.pages import design, live, paper, playground, run, so_far, start, sweeps
 from dashboards.app.pages import results as results_page
 from dashboards.app.pages.runs import current_run
 from dashboards.app.pages.runs import page as runs
@@ -61,6 +62,7 @@ PAGES = {
     "/": Page("Results", so_far.results_layout, follows=Change.RUNS, lists_folders=True),
     start.PATH: Page("New sweep", start.layout),
     "/runs": Page("Runs", runs.layout, lists_folders=True),
+    sweeps.PATH: Page("Sweeps", sweeps.layout, lists_folders=True),
     "/run": Page("Run", run.layout, in_navigation=False),
     "/paper": Page(
         "S-Paxos paper", so_far.paper_layout, follows=Change.SCORECARDS, lists_folders=True
@@ -121,6 +123,7 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
         page.connect(app, results)
     activity_bar.connect(app, results)
     form_links.connect(app, results)
+    sweep_routes.connect(app, results)
     security.protect(app, access, [index_page.FIRST_SCRIPT])
     prefix.mount(app.server, access.prefix)
     return app

@@ -91,7 +91,7 @@ def conflict(task: Task, root: Path) -> str:
     else:
         holds_other_results = has_options or (has_suite and not _has_shipped_suite(folder))
     if holds_other_results:
-        return f"{folder} holds results with other settings; rename that folder to start anew"
+        return f"{folder} holds results with other settings; rename that folder to start over"
     return ""
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from dashboards.report import model_reports, reproduction_report, suite_report
 from experiments.overview.study import Study
+from experiments.overview.summary import save_summary, stamp_of, summarize
 from experiments.results.model.model_errors import VALIDATION_FILE
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.calibration_file import CALIBRATION_FILE
@@ -18,11 +19,13 @@ from experiments.results.storage.store import REPORT_FILE, RUNS_FILE, result_fol
 def write(folder: Path, study: Study | None = None) -> Path:
     """Write the report of a folder into it, and return its path. Raises ResultsError.
 
-    `study` is that of the runs of a suite, if the caller has it.
+    `study` is that of the runs of a suite, if the caller has it. Its summary is then stored, too.
     """
     folder = result_folder(folder)
     path = folder / REPORT_FILE
     replace_file(path, render(folder, study).encode())
+    if study is not None:
+        save_summary(folder, summarize(study, stamp_of(folder)))
     return path
 
 

@@ -33,13 +33,16 @@ from dashboards.style.markup import plain_text, shorten
 from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import group_by_rule
+from experiments.form.rerun import rerun_command
 from experiments.overview.headline import Headline, headline
 from experiments.overview.places import place_name
 from experiments.overview.study import Study
+from experiments.overview.sweep_pair import SweepPair
 from experiments.overview.tags import Tag
 from experiments.overview.text_table import text_table
 from experiments.results.estimates.points import is_valid
 from experiments.results.storage import store
+from experiments.results.storage.notes import read_notes
 from experiments.results.storage.store import ResultsError
 from experiments.results.word_lists import listed
 from experiments.suite.profile_file import Profile, is_own
@@ -74,11 +77,28 @@ def render_folder(folder: Path, study: Study | None = None) -> str:
     files, and names the figures that cannot be drawn.
     """
     study = study or Study(store.runs(folder), folder)
+    command = rerun_command(study.runs, ["run", store.SUITE_FILE, "--out", "again"])
+    return _render(folder, study, [command])
+
+
+def render_pair(pair: SweepPair) -> str:
+    """Return the report of a sweep and its baseline. Raises InputError if no points match."""
+    assert pair.study.folder is not None
+    commands = [
+        rerun_command(study.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
+        for name, study in (pair.baseline, pair.current)
+    ]
+    return _render(pair.study.folder, pair.study, commands, pair)
+
+
+def _render(
+    folder: Path, study: Study, commands: Sequence[str], compared: SweepPair | None = None
+) -> str:
     runs, warnings = study.all_runs, study.all_warnings
     advice = None  # A recommended design, if the runs were made to choose one.
     read_error = ""
     try:
-        advice = Advice.stored(folder)
+        advice = None if compared else Advice.stored(folder)
         store.read_suite(folder)
     except ResultsError as error:
         read_error = str(error)
@@ -91,7 +111,10 @@ def render_folder(folder: Path, study: Study | None = None) -> str:
     return html.render(
         "suite.html",
         **screen,
-        title=f"Paxoscope: {runs['suite'].iloc[0]}",
+        title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
+        compared=compared,
+        commands=commands,
+        user_note=read_notes(folder).note,
         period=_period(runs),
         percentile=study.percentile,
         notes=[*filter(None, [introduction]), *_notes_on_predictions(runs), *notes_on_regions],

@@ -74,6 +74,7 @@
         globalThis.dash_clientside.set_props("redraw-query", { data: location.search });
         if (fire(document.getElementById("redraw"), change, state)) {
             redrawnQuery = location.search;
+            isOutdated = false;
         }
     }
 
@@ -206,7 +207,7 @@
         pageShown(title) {
             document.title = title;
             // A redraw has undone what the reader chose while it was under way. The address has it.
-            isOutdated = redrawnQuery !== null && redrawnQuery !== location.search;
+            isOutdated ||= redrawnQuery !== null && redrawnQuery !== location.search;
             redrawnQuery = null;
             if (isOutdated) {
                 clicked.delete(document.getElementById("redraw"));
@@ -216,6 +217,18 @@
                 document.body.style.minHeight = "";
             }
             requestAnimationFrame(() => setTimeout(poll));
+        },
+
+        open,
+
+        // Lay out the page again, as soon as possible.
+        redraw() {
+            if (!document.getElementById("followed")) {
+                location.reload();
+            }
+            isOutdated = true;
+            clicked.delete(document.getElementById("redraw"));
+            poll();
         },
 
         // Click a trigger soon, even if nothing has changed.

@@ -5,7 +5,7 @@
     const clientside = (globalThis.dash_clientside ??= {});
 
     // The folder that the page shows. Other pages have none.
-    const shownFolder = () => document.getElementById("further-figures")?.dataset.folder;
+    const shownFolder = () => document.getElementById("shown-sweep")?.dataset.folder;
 
     const hasPoint = () => new URLSearchParams(location.search).has("point");
 

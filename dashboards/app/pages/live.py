@@ -121,13 +121,12 @@ def _shown_folder(results: ResultIndex, folder: str) -> str | None:
 
     If there is none with runs, return the latest result folder of the command, or None.
     """
-    names = results.readable()
     if progress := results.progress(folder):
         current = PurePosixPath(folder, progress.sweep_folder).as_posix()
-        if current in names:
+        if not results.problem(current):
             return current
-    for name in names:
+    for name in results.names():
         parent = PurePosixPath(name).parent.as_posix()  # A reproduction has a folder per suite.
-        if folder in (name, parent):
+        if folder in (name, parent) and not results.problem(name):
             return name
     return None

@@ -20,7 +20,6 @@ from dashboards.app.components import (
     error_alert,
     graph,
     link,
-    missing_folders,
     note,
     open_chosen_folder,
     report_link,
@@ -51,10 +50,13 @@ def layout(results: ResultIndex, query: str) -> Any:
         text = f"There is no reproduction in {results.root} yet. This takes a few minutes:"
         return empty_state("Nothing to show yet", text, "paxoscope reproduce --quick")
     requested = parse_qs(query).get("folder", [""])[-1]
-    name = requested if requested in names else names[0]
+    name = requested or names[0]
+    if name not in names:
+        latest = link("See the latest reproduction", "/paper")
+        return dmc.Alert(latest, title=f"The reproduction {name} is gone", color="orange")
     label: Any = {"aria-label": "Reproduction"}
     choice = select("paper-folder", "", {folder: folder for folder in names}, name, **label)
-    parts = [*missing_folders([requested], names), *preliminary(results, name)]
+    parts = preliminary(results, name)
     try:
         parts += list(_page(results, name, choice))
     except ResultsError as error:
@@ -108,8 +110,11 @@ def _page(results: ResultIndex, name: str, folder_choice: Any) -> Iterator[Any]:
 
 def _opening(results: ResultIndex, name: str, available: Sequence[Figure]) -> Opening:
     """Return what the page shows, from the suites that can be read. Raises ResultsError."""
-    readable = set(results.readable())
-    figures = [figure for figure in available if readable.issuperset(_folders(name, figure.suites))]
+    figures = [
+        figure
+        for figure in available
+        if not any(map(results.problem, _folders(name, figure.suites)))
+    ]
     others = list(_readable_sides(results))
     describe = partial(reproduction_report.opening, results.reproduction(name), figures, others)
     suites = [folder for figure in figures for folder in _folders(name, figure.suites)]

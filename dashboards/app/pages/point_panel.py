@@ -65,6 +65,8 @@ def layout(results: ResultIndex, choices: Choices) -> list[Any]:
 
 def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | None:
     """Return the panel's title and body, or None if the chosen point does not exist."""
+    sweeps = choices.folders
+    choices = choices.of_point(results)
     study = results.study(choices.folder)
     point_of_run = dict(zip(study.runs["run_id"], study.runs["point"], strict=True))
     point_id = point_of_run.get(choices.point, choices.point)
@@ -82,7 +84,8 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
     )
     settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
     facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
-    return title_of(study, point), [
+    sweep = f", {choices.folder}" if len(sweeps) > 1 else ""
+    return title_of(study, point) + sweep, [
         html.Div(list(_tiles(point, percentile)), className="tiles"),
         html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
         *_folded_warnings(warnings),
@@ -111,8 +114,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
     def show_point(query: str | None) -> tuple[str, list[Any]]:
         if query is None:
             raise PreventUpdate
-        choices = Choices.parse(query)
-        shown = content(results, choices) if choices.folder in results.readable() else None
+        choices = Choices.of_link(results, query).drawable(results)
+        shown = None if results.problem(choices.folder) else content(results, choices)
         return shown or ("Point not found", [note("The comparison table has no such point.")])
 
 

@@ -20,13 +20,13 @@ from experiments.overview.study import Study
 
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:
     """Return the cards of the chosen folder. They follow the first screen's selectors."""
-    study = results.study(choices.folder)
+    study = results.study(*choices.folders)
     components = []
     for each in further_figures(study, study.table(), choices.percentile):
-        card = _draw(results, choices.folder, each)
+        card = _draw(results, choices.folders, each)
         printed = facts_of(card.figure).get("printed", ()) if isinstance(card, Card) else ()
         if where := choices.values_among(printed):
-            narrowed = _draw(results, choices.folder, each.with_options(where=where))
+            narrowed = _draw(results, choices.folders, each.with_options(where=where))
             card = narrowed if isinstance(narrowed, Card) else card
         components.append(component(card, study, choices.switches))
     return components
@@ -71,6 +71,6 @@ def connect(app: Dash) -> None:
     )
 
 
-def _draw(results: ResultIndex, name: str, illustration: Illustration) -> Card | Failure:
+def _draw(results: ResultIndex, names: list[str], illustration: Illustration) -> Card | Failure:
     key = "card", illustration.plot.__name__, repr(illustration.options)
-    return results.cached(key, [name], lambda: cards.draw(illustration, results.study(name)))
+    return results.cached(key, names, lambda: cards.draw(illustration, results.study(*names)))

@@ -11,20 +11,24 @@ from urllib.parse import parse_qs
 from dash import ALL, Dash, Input, Output, State
 
 from dashboards.app.components import select, switch
+from dashboards.app.result_index import ResultIndex
 from dashboards.plots.curves import PERCENTILES as COLUMNS
 from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
 from experiments.overview.names import Names
 from experiments.overview.numbers import measure_heading
 from experiments.overview.study import Study
+from experiments.overview.sweep_pair import SweepPair
 from experiments.results.comparison.question import Question
 from experiments.results.comparison.table import ComparisonTable
 from experiments.results.measures import WAIT
 from experiments.results.phases import PHASE_COLUMNS
+from experiments.results.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import format_value
 
-FOLDER_SELECT = "findings-folder"
+SHOWN_SWEEP = "shown-sweep"
+"""The id of the element whose data attributes name the folder and the baseline of the page."""
 
 WHERE = "where."
 """What the name of a setting follows in a link."""
@@ -42,6 +46,13 @@ class Choices(NamedTuple):
     """The positions of the cards' switches, by option."""
     point: str = ""
     """The id of the point in the side panel, or of one of its runs."""
+    baseline: str = ""
+    """The folder to compare with."""
+
+    @property
+    def folders(self) -> list[str]:
+        """The folder, and then the baseline if there is one."""
+        return [self.folder, self.baseline] if self.baseline else [self.folder]
 
     @classmethod
     def parse(cls, query: str) -> Self:
@@ -60,7 +71,39 @@ class Choices(NamedTuple):
                 if given.get(each.option) in each.positions
             },
             point=given.get("point", ""),
+            baseline=given.get("baseline", ""),
         )
+
+    @classmethod
+    def of_link(cls, results: ResultIndex, query: str) -> Self:
+        """Return the choices with their defaults: the latest folder, and its parent as baseline.
+
+        An empty `baseline` in the link turns the comparison off.
+        """
+        choices = cls.parse(query)
+        folder, baseline = choices.folder or results.latest(), choices.baseline
+        given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
+        if "baseline" not in given and not results.problem(folder):
+            baseline = results.parent(folder)
+        return choices._replace(folder=folder, baseline="" if baseline == folder else baseline)
+
+    def pair(self, results: ResultIndex) -> SweepPair | None:
+        """Return the two sweeps, or None unless there is a baseline and both can be read."""
+        if self.baseline and not any(map(results.problem, self.folders)):
+            return results.pair(self.folder, self.baseline)
+        return None
+
+    def drawable(self, results: ResultIndex) -> Self:
+        """Return the choices without a baseline that is gone, or has no matching point."""
+        pair = self.pair(results)
+        return self if pair and pair.is_comparable else self._replace(baseline="")
+
+    def of_point(self, results: ResultIndex) -> Self:
+        """Return the choices for the one folder that holds the chosen `point`."""
+        point = self.point.removeprefix(BASELINE_PREFIX)
+        is_baseline = point != self.point or point in results.points([self.baseline]).index
+        folder = self.baseline if is_baseline and self.baseline else self.folder
+        return self._replace(folder=folder, baseline="", point=point)
 
     def values_among(self, printed: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
         """Return the chosen value of each `Printed` setting of a figure that offers it."""
@@ -118,7 +161,7 @@ def connect(app: Dash) -> None:
         Output("address", "href", allow_duplicate=True),
         Input(every_control, "value"),
         State(every_control, "id"),
-        State(FOLDER_SELECT, "value", allow_optional=True),
+        State(SHOWN_SWEEP, "data-folder", allow_optional=True),
         prevent_initial_call=True,
     )
 

@@ -40,20 +40,20 @@ class Drawn(NamedTuple):
         return [each for each in facts_of(self.figure)["printed"] if len(each["values"]) > 1]
 
 
-def draw_first(
-    results: ResultIndex, name: str, table: ComparisonTable, choices: Choices
-) -> list[Drawn]:
+def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -> list[Drawn]:
     """Draw the two figures of a folder, with the chosen values of the settings that they print.
 
     Settings that have panels stay as they are. Values that no point has are ignored.
     """
     figures = []
-    for place in first_screen.places(results.study(name), table.question):
+    for place in first_screen.places(results.study(*choices.folders), table.question):
         takes_percentile = "percentile" in CATALOGUE[place.name].choices
         options = {"percentile": choices.percentile} if takes_percentile else {}
-        drawn = _draw(results, name, place, options)
+        drawn = _draw(results, choices.folders, place, options)
         where = choices.values_among(drawn.printed)
-        narrowed = _draw(results, name, place, {**options, "where": where}) if where else drawn
+        narrowed = (
+            _draw(results, choices.folders, place, {**options, "where": where}) if where else drawn
+        )
         figures.append(drawn if isinstance(narrowed.figure, Failure) else narrowed)
     return figures
 
@@ -86,12 +86,14 @@ def _selectors(figures: Iterable[Drawn]) -> list[Any]:
     return [html.Div(selectors, className="choices")] if selectors else []
 
 
-def _draw(results: ResultIndex, name: str, place: Place, options: Mapping[str, Any]) -> Drawn:
+def _draw(
+    results: ResultIndex, names: list[str], place: Place, options: Mapping[str, Any]
+) -> Drawn:
     illustration = place.illustration.with_options(**options)
 
     def compute() -> Drawn:
-        study = results.study(name)
+        study = results.study(*names)
         figure = first_screen.draw(illustration, study)
         return Drawn(place, figure, illustration_code(study, illustration))
 
-    return results.cached(("first screen", place.name, repr(illustration.options)), [name], compute)
+    return results.cached(("first screen", place.name, repr(illustration.options)), names, compute)

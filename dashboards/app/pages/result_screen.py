@@ -27,8 +27,8 @@ class Screen:
     def __init__(self, results: ResultIndex, name: str, choices: Choices | None = None) -> None:
         self._results = results
         self._name = name
-        self._study = results.study(name)
-        chosen = choices or Choices()
+        chosen = choices or Choices(name)
+        self._study = results.study(*chosen.folders)
         self._chosen = chosen._replace(percentile=chosen.percentile or self._study.percentile)
         self._choices = self._chosen if choices else None
         self.table = None if self._study.points.empty else self._chosen.table(self._study)
@@ -39,11 +39,11 @@ class Screen:
         self._address_of = partial(form_links.change_address, results, name)
         self.figures: Sequence[Drawn] = ()
         if self.table is not None:
-            self.figures = result_figures.draw_first(results, name, self.table, self._chosen)
+            self.figures = result_figures.draw_first(results, self.table, self._chosen)
 
-    def layout(self, actions: Sequence[Any]) -> Any:
-        """Return the screen, with some buttons or links beside its title."""
-        parts = [head(headline(self._study, self.table), actions, self._address_of)]
+    def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
+        """Return the screen, with `actions` beside its title and `remarks` above its figures."""
+        parts = [head(headline(self._study, self.table), actions, self._address_of), *remarks]
         if self.table is not None:
             parts += [result_figures.card(self.figures, self._choices), self._table_card()]
         return html.Div(parts, className="result")

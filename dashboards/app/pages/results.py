@@ -17,18 +17,22 @@ from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     explained_graph,
     link,
-    missing_folders,
     no_results,
-    open_chosen_folder,
     report_address,
-    select,
     table_address,
     warnings_alert,
 )
 from dashboards.app.figure_code import figure_code
-from dashboards.app.pages import point_panel, result_cards, result_choices, result_screen
+from dashboards.app.pages import (
+    point_panel,
+    result_cards,
+    result_choices,
+    result_screen,
+    result_sweeps,
+    sweeps,
+)
 from dashboards.app.pages.design_answer import number_components
-from dashboards.app.pages.result_choices import FOLDER_SELECT, Choices
+from dashboards.app.pages.result_choices import SHOWN_SWEEP, Choices
 from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
@@ -52,62 +56,67 @@ _RULES_COVERED_BY_ADVICE = (
 
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page for the `folder` of a link and its choices, or for the latest folder."""
-    names = results.readable()
-    if not names:
+    choices = Choices.of_link(results, query)
+    name = choices.folder
+    if not name:
         return no_results("No results yet", results.root)
-    choices = Choices.parse(query)
-    name = choices.folder if choices.folder in names else names[0]
-    notes = [*missing_folders([choices.folder], names), *preliminary(results, name)]
-    label: Any = {"aria-label": "Result folder"}
-    folders = {folder: folder for folder in names}
-    folder_choice = select(FOLDER_SELECT, "", folders, name, searchable=True, **label)
-    actions = [folder_choice, *form_links.change_button(results, name)]
+    if alerts := sweeps.unavailable(results, [name]):
+        return dmc.Stack(alerts)
+    notes = sweeps.unavailable(results, choices.folders[1:], "baseline")
+    notes += preliminary(results, *choices.folders)
+    actions = [result_sweeps.picker(results, name), *result_sweeps.edit_button(results, name)]
     advice = stored_advice(results.path(name))
     if advice is None:
         parts = _of_sweep(results, f"{query}&{urlencode({'folder': name})}", actions)
     else:
         parts = _of_advice(results, name, advice, actions)
-    return dmc.Stack([*notes, *parts], gap="sm")
+    shown: Any = {"data-folder": name, "data-baseline": choices.drawable(results).baseline}
+    return dmc.Stack([*notes, *parts, html.Div(id=SHOWN_SWEEP, hidden=True, **shown)], gap="sm")
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
     """Follow the choices of the reader, add the cards, and open the side panel."""
-    open_chosen_folder(app, FOLDER_SELECT, "/")
     result_choices.connect(app)
     result_cards.connect(app)
     point_panel.connect(app, results)
 
     @app.callback(Output("further-figures", "children"), Input("further-query", "data"))
     def show_further_figures(query: str) -> list[Any]:
-        choices = Choices.parse(query)
-        if choices.folder not in results.readable() or results.study(choices.folder).points.empty:
+        choices = Choices.of_link(results, query).drawable(results)
+        if results.problem(choices.folder) or results.study(*choices.folders).points.empty:
             raise PreventUpdate
         return result_cards.below_table(results, choices)
 
 
 def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Iterator[Any]:
-    choices = Choices.parse(query)
-    name = choices.folder
+    wanted = Choices.of_link(results, query)
+    choices = wanted.drawable(results)
+    name, baseline = choices.folder, choices.baseline
     screen = Screen(results, name, choices)
-    files = {"Report (HTML)": report_address(name)}
+    files = {"Report (HTML)": report_address(name, baseline)}
     if screen.table is not None:
-        files["Table (CSV)"] = table_address(name, "csv", screen.table.question, screen.percentile)
-        files["Table (LaTeX)"] = table_address(
-            name, "tex", screen.table.question, screen.percentile
-        )
+        shown = screen.table.question, screen.percentile, baseline
+        files["Table (CSV)"] = table_address(name, "csv", *shown)
+        files["Table (LaTeX)"] = table_address(name, "tex", *shown)
     drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
     graphs = {each.name: each.place.illustration.plot.title for each in drawn}
-    yield screen.layout([*actions, export.page_menu(files, graphs)])
-    study = results.study(name)
+    if len(results.names()) > 1:
+        actions = [*actions, result_sweeps.compare_button(name)]
+    actions = [*actions, *form_links.change_button(results, name), export.page_menu(files, graphs)]
+    remarks = list(result_sweeps.note(results, name))
+    if pair := wanted.pair(results):
+        remarks.append(result_sweeps.baseline_bar(pair))
+    yield screen.layout(actions, remarks)
+
+    study = results.study(name, baseline)
     warnings = screen.unstated(study.shown(study.warnings))
     is_error = warnings["severity"] == "error"
-    yield warnings_alert(warnings[is_error], results.runs([name]))
+    yield warnings_alert(warnings[is_error], study.all_runs)
     # They come with a request of their own, so that they do not delay the first screen.
     yield dcc.Store(id="further-query", data=query)
-    folder: Any = {"data-folder": name}  # For `results.js`.
-    yield html.Div(id="further-figures", **folder)
+    yield html.Div(id="further-figures")
     yield from point_panel.layout(results, choices)
-    yield from _foot(results, name, warnings[~is_error])
+    yield from _foot(results, choices.folders, warnings[~is_error])
 
 
 def _of_advice(
@@ -118,6 +127,7 @@ def _of_advice(
     menu = export.page_menu({"Report (HTML)": report_address(name)}, {})
     texts = Headline(findings.sentence, [Tag(advice.hosts)], (), "")
     yield html.Div(result_screen.head(texts, [*actions, menu]), className="result")
+    yield from result_sweeps.note(results, name)
     yield dmc.Text(findings.reason, c="dimmed")
     if findings.plot is None:
         yield from number_components(advice)
@@ -127,11 +137,11 @@ def _of_advice(
         figure = Illustration(findings.plot).draw(study)
         yield explained_graph("findings", findings.plot, figure, code)
     warnings = study.shown(study.all_warnings)
-    yield from _foot(results, name, warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
+    yield from _foot(results, [name], warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
 
 
-def _foot(results: ResultIndex, name: str, warnings: pd.DataFrame) -> Iterator[Any]:
+def _foot(results: ResultIndex, names: list[str], warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield the folded warnings, and a link to the runs."""
-    if alert := warnings_alert(warnings, results.runs([name])):
+    if alert := warnings_alert(warnings, results.study(*names).all_runs):
         yield html.Details([html.Summary("Warnings"), alert], className="card", id="warnings")
-    yield link("See the runs", f"/runs{RunsState(folders=(name,)).to_query()}")
+    yield link("See the runs", f"/runs{RunsState(folders=tuple(names)).to_query()}")

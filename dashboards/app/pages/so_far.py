@@ -22,9 +22,9 @@ from experiments.results.storage.reproduction_files import OPTIONS_FILE
 
 def results_layout(results: ResultIndex, query: str) -> Any:
     """Return the first page: the results, or what there is to see before the first result."""
-    if not results.is_empty:
-        return results_page.layout(results, query)
     running = activity.running_commands(results)
+    if not results.is_empty or (following.requested_folder(query) and not running):
+        return results_page.layout(results, query)
     if running:
         title = "The results appear when a run has finished"
         return _waiting_page(results, running, running[0].folder, title)

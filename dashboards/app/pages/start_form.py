@@ -11,7 +11,7 @@ import dash_mantine_components as dmc
 from dash import ALL, ClientsideFunction, Dash, Input, Output, Patch, State, dcc, html, no_update
 
 from dashboards.app import activity, activity_bar, following, prefix, tasks
-from dashboards.app.command_controls import running_notice
+from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url
 from dashboards.app.following import Change
 from dashboards.app.form_links import PATH, FormQuery
@@ -30,6 +30,7 @@ from experiments.form.fields import (
     with_unit,
 )
 from experiments.form.origins import Origin
+from experiments.form.rerun import hardware_change
 from experiments.form.review import WHOLE_SWEEP, Review, ready_to_start, review
 from experiments.overview.last_suite import is_of_last_suite
 from experiments.suite import AUTO
@@ -81,12 +82,13 @@ def layout(results: ResultIndex, query_text: str) -> Any:
     try:
         origin = query.origin(results)
     except InputError as error:
-        alert = error_alert("The form cannot be filled in as the link says", str(error))
+        alert = error_alert("This link cannot fill in the form", str(error))
         return dmc.Stack([alert, layout(results, "")])
     marked = [*query.changes, *query.to_choose]
     head = [
         _origin_choice(results, query),
         *_earlier_runs_note(results, query.folder),
+        *_add_points_alert(query),
         *_changes_alert(query, query.unchanged_origin(results), origin),
         start_fields.lists_help(),
     ]
@@ -110,7 +112,7 @@ def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
     """Return the choice of what to start from. The value of each option is its address."""
     chosen = FormQuery(suite=query.suite, folder=query.folder).address
     groups = {"New": {FormQuery().address: "A new comparison"}}
-    groups["Your sweeps"] = {FormQuery(folder=name).address: name for name in results.readable()}
+    groups["Your sweeps"] = {FormQuery(folder=name).address: name for name in results.names()}
     for subject, suites in suites_by_subject().items():
         groups[subject] = {
             FormQuery(suite=name).address: f"{summary} ({name})" for name, summary in suites.items()
@@ -127,13 +129,19 @@ def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
 
 def _earlier_runs_note(results: ResultIndex, folder: str) -> Iterator[Any]:
     """Yield a note if a folder has runs that its suite does not describe."""
-    if folder not in results.readable():
+    if results.problem(folder):
         return
     if not is_of_last_suite(results.runs([folder]), results.path(folder)).all():
         yield note(
             f"The form has the suite that ran last in {folder}. That folder also has runs with "
             "earlier settings, which are left out here."
         )
+
+
+def _add_points_alert(query: FormQuery) -> Iterator[Any]:
+    if query.folder and query.entries.get(NAME) == query.folder and not query.changes:
+        text = "Add values to the fields that are filled in. Only the new points will run."
+        yield dmc.Alert(text, title=f"Add points to {query.folder}", color="blue", py="xs")
 
 
 def _changes_alert(query: FormQuery, before: Origin, after: Origin) -> Iterator[Any]:
@@ -152,7 +160,7 @@ def _changes_alert(query: FormQuery, before: Origin, after: Origin) -> Iterator[
         if any(key in case for case in before.suite.cases.values()):
             former += " and the values in the cases"
         if values(after, key) or former != "its default":
-            lines.append(f"{label}: {values(after, key) or AUTO}, in place of {former}.")
+            lines.append(f"{label}: {values(after, key) or AUTO} instead of {former}.")
     if query.to_choose:
         labels = " or ".join(FIELDS[key].label for key in query.to_choose)
         lines.append(f"Choose a new value for {labels}.")
@@ -168,7 +176,7 @@ def _summary() -> Any:
         dmc.Button("Download the suite", id="form-download", variant="default", disabled=True),
     ]
     limits = (
-        f"The limits here are {size.RUNS_MAX:,} runs, {size.PEAKS_MAX} searched peaks and "
+        f"Limits: {size.RUNS_MAX:,} runs, {size.PEAKS_MAX} peak searches and "
         f"{size.HOURS_MAX} hours."
     )
     parts = [
@@ -223,7 +231,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         return (
             [form.review.errors.get(key) for key in form.entries],
             [_reading(results, form, key) for key in form.entries],
-            list(_size_and_errors(form)),
+            [*_size_and_errors(form), *_hardware_alert(results, form)],
             suite.to_toml() if suite else "",
             suite is None,
             form.edited_query.text,
@@ -296,8 +304,9 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
         if not clicks:  # Dash also calls this when the form appears, as its output is elsewhere.
             return no_update, no_update
         try:
-            suite, destination = ready_to_start(_Form(results, *state).review)
-            activity.start_suite(results, suite, destination.folder)
+            form = _Form(results, *state)
+            suite, destination = ready_to_start(form.review)
+            activity.start_suite(results, suite, destination.folder, parent=form.query.folder)
         except InputError as error:
             return no_update, error_alert("The sweep was not started", str(error))
         return prefix.address(activity_bar.live_link(destination.folder)), None
@@ -331,6 +340,18 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
         yield dmc.Text(_error_in_words(result, key, form), size="sm", className="form-error")
     for text in explanations.notes(form.origin, result):
         yield note(text, mt=6)
+
+
+def _hardware_alert(results: ResultIndex, form: _Form) -> Iterator[Any]:
+    """Yield a warning if the sweep would not get the hardware of the sweep that it reruns."""
+    result, origin = form.review, form.query.folder
+    if not (origin and result.suite and result.points):
+        return
+    if change := hardware_change(results.root / origin, result.suite):
+        out = results.root / (result.destination.folder if result.destination else origin)
+        command = change.command(["run", f"{result.suite.name}.toml", "--out", str(out)])
+        parts = [change.warning, copyable_command(command), "Download the suite first."]
+        yield dmc.Alert(dmc.Stack(parts, gap=6), title="Different hardware", color="yellow", mt=8)
 
 
 def _error_in_words(result: Review, key: str, form: _Form) -> str:

@@ -93,7 +93,7 @@ class Site:
     def close(self) -> None:
         # With another address, the browser would end the process of the page.
         self.open("/_favicon.ico")
-        self.page.evaluate("localStorage.clear()")
+        self.page.evaluate("localStorage.clear(); sessionStorage.clear()")
         self.page.remove_listener("console", self._on_console)
         self.page.remove_listener("pageerror", self._on_error)
         self.page.emulate_media(color_scheme="null")

@@ -68,8 +68,8 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
             page.get_by_role("menuitem", name="Report").click()
         assert download.value.suggested_filename == "paxoscope-before.html"
 
-        page.get_by_role("combobox", name="Result folder").click()
-        page.get_by_role("option", name="after").click()
+        page.get_by_role("button", name="Switch sweep").click()
+        page.locator("sweep-list a[href*='folder=after']").click()
         page.wait_for_url(f"{proxy.address}/?folder=after*")
         expect(page.locator("a[href$='/runs?folders=after']")).to_be_visible()
         while not page.evaluate(CLICK_UNTIL_RUNS_OPEN):

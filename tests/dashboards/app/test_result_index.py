@@ -40,7 +40,7 @@ def test_nested_folders_are_found_and_the_latest_comes_first(tmp_path: Path) -> 
     record(tmp_path / "old")
     record(tmp_path / "reproduction" / "suite")
     os.utime(tmp_path / "old" / "runs.parquet", (1, 1))
-    names = [folder.name for folder in ResultIndex(tmp_path).folders()]
+    names = ResultIndex(tmp_path).names()
     assert names == ["reproduction/suite", "old"]
 
 
@@ -56,13 +56,13 @@ def test_a_reproduction_begins_with_its_main_comparison(
         record(tmp_path / name)
         os.utime(tmp_path / name / "runs.parquet", (written_at_s, written_at_s))
     (tmp_path / "paper" / "scorecard.json").write_text("[]")
-    assert ResultIndex(tmp_path).readable() == ["later", main, *side_studies, "between"]
-    assert ResultIndex(tmp_path / "paper").readable()[0] == suites[0]
+    assert ResultIndex(tmp_path).names() == ["later", main, *side_studies, "between"]
+    assert ResultIndex(tmp_path / "paper").names()[0] == suites[0]
 
 
 def test_a_root_that_is_a_result_folder_itself_is_found(tmp_path: Path) -> None:
     record(tmp_path / "one")
-    assert [folder.name for folder in ResultIndex(tmp_path / "one").folders()] == ["."]
+    assert ResultIndex(tmp_path / "one").names() == ["."]
 
 
 def test_a_broken_folder_is_reported_and_the_others_are_read(tmp_path: Path) -> None:
@@ -70,7 +70,7 @@ def test_a_broken_folder_is_reported_and_the_others_are_read(tmp_path: Path) -> 
     (tmp_path / "bad").mkdir()
     (tmp_path / "bad" / "runs.parquet").write_bytes(b"half a fi")
     results = ResultIndex(tmp_path)
-    problems = {folder.name: folder.problem for folder in results.folders()}
+    problems = {name: results.problem(name) for name in results.names()}
     assert problems["good"] == ""
     assert "cannot be read" in problems["bad"]
     assert set(results.points(["good", "bad"])["folder"]) == {"good"}
@@ -82,7 +82,7 @@ def test_a_damaged_table_breaks_no_page(tmp_path: Path) -> None:
     path = tmp_path / "bad" / "runs.parquet"
     path.write_bytes(path.read_bytes().replace(b"commit", b"commi\xff"))
     results = ResultIndex(tmp_path)
-    problems = {folder.name: folder.problem for folder in results.folders()}
+    problems = {name: results.problem(name) for name in results.names()}
     assert problems["good"] == ""
     assert str(path) in problems["bad"]
     for page in (results_page, runs_page, paper):
@@ -110,7 +110,7 @@ def test_folders_inside_results_or_behind_links_are_ignored(tmp_path: Path) -> N
     record(tmp_path / "elsewhere")
     (tmp_path / "root" / "link").symlink_to(tmp_path / "elsewhere")
     results = ResultIndex(tmp_path / "root")
-    assert [folder.name for folder in results.folders()] == ["one"]
+    assert results.names() == ["one"]
     for name in ("one/below", "a/b/c/too-deep", "link", "./one", "one/"):
         assert results.runs([name]).empty
 
@@ -125,7 +125,7 @@ def test_links_that_hide_results_are_named_or_followed(tmp_path: Path) -> None:
         (root / name).symlink_to(tmp_path / target)
     assert ResultIndex(root).skipped_links() == ["a", "b"]
     following = ResultIndex(root, follows_links=True)
-    assert (sorted(following.readable()), following.skipped_links()) == (["a", "b/one"], [])
+    assert (sorted(following.names()), following.skipped_links()) == (["a", "b/one"], [])
 
 
 @pytest.mark.long
@@ -209,7 +209,7 @@ def test_links_out_of_the_root_are_not_followed(tmp_path: Path) -> None:
     progress_file.write(secret, PROGRESS)
     (root / "two" / "progress.json").symlink_to(secret / "progress.json")
     results = ResultIndex(root)
-    problems = {folder.name: folder.problem for folder in results.folders()}
+    problems = {name: results.problem(name) for name in results.names()}
     assert problems["one"] == ""
     assert "leads out of the folder" in problems["two"]
     assert results.runs(["two"]).empty
@@ -243,7 +243,7 @@ def test_folders_with_broken_links_are_ignored(tmp_path: Path) -> None:
         (tmp_path / "gone").mkdir(exist_ok=True)
         (tmp_path / "gone" / name).symlink_to(tmp_path / "nothing")
     results = ResultIndex(tmp_path)
-    assert [folder.name for folder in results.folders()] == ["one"]
+    assert results.names() == ["one"]
     assert results.reproductions() == []
 
 
@@ -264,7 +264,7 @@ def test_a_missing_column_is_reported(tmp_path: Path) -> None:
     results, runs = ResultIndex(tmp_path), runs_of(clients=(1,))
     for key in {*store.RUNS_COLUMNS} - {"results_format", *store.ADDED_COLUMNS}:
         runs.drop(columns=key).to_parquet(tmp_path / "old" / "runs.parquet")
-        problems = {folder.name: folder.problem for folder in results.folders()}
+        problems = {name: results.problem(name) for name in results.names()}
         assert problems["new"] == ""
         assert f"lacks the column {key}" in problems["old"]
 

@@ -5,7 +5,7 @@ in the store `runs-choices`. A setting of which the figure prints one value has 
 which changes the filter.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
@@ -13,7 +13,8 @@ import dash_mantine_components as dmc
 import plotly.graph_objects as go
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc
 
-from dashboards.app.components import report_link, select
+from dashboards.app import prefix
+from dashboards.app.components import report_address, report_link, select
 from dashboards.app.pages.runs.filters import filter_text
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
 from dashboards.app.pages.runs.plot_catalog import (
@@ -30,14 +31,15 @@ from dashboards.plots.catalogue import CATALOGUE
 from dashboards.plots.curves import LATENCIES
 from dashboards.plots.grid import facts_of
 from experiments.overview import setting_words
+from experiments.results.storage.notes import read_notes
 from experiments.suite.run_config import DECLARED
 
 _LABELS = {
     "figure": "Figure",
     "y": "Vertical axis",
     "x_axis": "Horizontal axis",
-    "columns": "Columns of panels",
-    "rows": "Rows of panels",
+    "columns": "Panel columns",
+    "rows": "Panel rows",
     "percentile": "Latency percentile",
     "x_scale": "Horizontal scale",
     "y_scale": "Vertical scale",
@@ -83,7 +85,7 @@ def layout(results: ResultIndex, state: RunsState) -> list[Any]:
             setattr(control, attribute, setting)
         controls.append(control)
     figure, *of_view = controls
-    report = [report_link(name, "button") for name in state.folders[:1]]
+    report = _report_button(results, state.folders)
     return [
         dmc.Group([figure, _filter(results, state), *report], className="choice-of-figure"),
         dmc.Group(of_view, className="choice-of-view"),
@@ -177,9 +179,31 @@ def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
 
 
 def folder_options(results: ResultIndex) -> list[dict[str, str]]:
-    """Return the options of the list of folders. The folder "." is labelled with its real name."""
-    root = results.root.absolute().name
-    return [{"value": name, "label": root if name == "." else name} for name in results.readable()]
+    """Return the options of the folder list, with users' titles. "." gets its real name."""
+    options = []
+    for name in results.names():
+        folder = results.root.absolute().name if name == "." else name
+        title = read_notes(results.root / name).title
+        options.append({"value": name, "label": f"{title} ({folder})" if title else folder})
+    return options
+
+
+def _report_button(results: ResultIndex, folders: Sequence[str]) -> list[Any]:
+    """Return one report for one or two folders. Any that no report can combine get a menu."""
+    names = [name for name in folders if not results.problem(name)]
+    if len(names) < 2:
+        return [report_link(name, "button") for name in names]
+    name, baseline, *others = names
+    if results.parent(baseline) == name:
+        name, baseline = baseline, name
+    if not others and results.pair(name, baseline).is_comparable:
+        return [report_link(name, "button", baseline)]
+    items = [
+        dmc.MenuItem(each, href=prefix.address(report_address(each)), refresh=True)
+        for each in names
+    ]
+    button = dmc.Button("Reports", variant="default", size="xs")
+    return [dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")]
 
 
 def _filter(results: ResultIndex, state: RunsState) -> Any:

@@ -36,16 +36,14 @@ from dashboards.app import activity, following
 from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     conditions_line,
-    error_alert,
     graph,
     help_button,
     link,
-    missing_folders,
     no_results,
     note,
     sync_url,
 )
-from dashboards.app.pages import live, run
+from dashboards.app.pages import live, run, sweeps
 from dashboards.app.pages.runs import (
     controls,
     current_run,
@@ -56,7 +54,7 @@ from dashboards.app.pages.runs import (
 )
 from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
 from dashboards.app.pages.runs.url_state import RunsState
-from dashboards.app.result_index import Folder, ResultIndex
+from dashboards.app.result_index import ResultIndex
 from dashboards.style.phrases import count
 from experiments.results.estimates.points import is_valid
 
@@ -75,18 +73,16 @@ def layout(results: ResultIndex, query: str) -> Any:
     # are made before the results are read, so that a run that ends in between is not missed.
     marker = following.page_marker(results, following.Change.RUNS, "")
     update_triggers = updates.components(results)
-    folders = results.folders()
-    names = [folder.name for folder in folders if not folder.problem]
-    if not names:
-        return dmc.Stack([_page_without_results(results), *_unreadable_folders(folders), marker])
     requested = RunsState.from_query(query)
-    state = _drop_missing_folders_and_points(results, requested, names)
+    if results.is_empty and (not requested.folders or activity.running_commands(results)):
+        return dmc.Stack([_page_without_results(results), marker])
+    requested = replace(requested, folders=requested.folders or (results.latest(),))
+    alerts = sweeps.unavailable(results, requested.folders)
+    state = _drop_missing_folders_and_points(results, requested)
+    if not state.folders:
+        return dmc.Stack([*alerts, marker])
     content = _content(results, state, update_triggers)
-    return dmc.Stack(
-        [*missing_folders(requested.folders, names), *content, *_unreadable_folders(folders)],
-        gap="xs",
-        className="runs",
-    )
+    return dmc.Stack([*alerts, *content], gap="xs", className="runs")
 
 
 def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any]) -> list[Any]:
@@ -134,16 +130,9 @@ def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any])
     ]
 
 
-def _drop_missing_folders_and_points(
-    results: ResultIndex, requested: RunsState, names: Sequence[str]
-) -> RunsState:
-    """Return the state of a link without the folders and points that do not exist.
-
-    `names` are the readable folders. The first one is shown if the link names none of them.
-    """
-    folders = tuple(name for name in requested.folders if name in names)
-    if not folders:
-        folders = (names[0],)
+def _drop_missing_folders_and_points(results: ResultIndex, requested: RunsState) -> RunsState:
+    """Return the state of a link without the folders and points that cannot be read."""
+    folders = tuple(name for name in requested.folders if not results.problem(name))
     point_ids = results.points(folders).index
     ticked = tuple(point_id for point_id in requested.ticked if point_id in point_ids)
     return replace(requested, folders=folders, ticked=ticked)
@@ -351,7 +340,7 @@ def _toolbar(conditions_text: str, command: str, row_count: int) -> Any:
     """Return the line below the figure: the conditions, and the table's count and buttons."""
     explanations = (
         "Click a row to open its run. Tick rows to plot only those, or two to compare them. "
-        "Filter with the menu of a column.",
+        "Use the column menus to filter.",
         "Numbers are medians, with the range of the repeats or their 95% confidence interval.",
     )
     button_style: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
@@ -371,12 +360,3 @@ def _toolbar(conditions_text: str, command: str, row_count: int) -> Any:
     ]
     tools = dmc.Group(buttons, gap="xs")
     return html.Div([conditions_line(conditions_text), tools], className="toolbar")
-
-
-def _unreadable_folders(folders: Sequence[Folder]) -> list[Any]:
-    """Return an alert about the folders that cannot be read, if there are any."""
-    reasons = [folder.problem for folder in folders if folder.problem]
-    if not reasons:
-        return []
-    subject = "A folder" if len(reasons) == 1 else f"{len(reasons)} folders"
-    return [error_alert(f"{subject} cannot be read", *reasons)]

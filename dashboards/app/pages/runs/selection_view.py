@@ -5,7 +5,6 @@ filters. They must also pass the control "Filter".
 """
 
 import json
-import shlex
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -22,6 +21,7 @@ from dashboards.plots.failures import Failure, attempt
 from dashboards.style import theme
 from experiments.analysis.result_checks import PERCENTILE
 from experiments.errors import InputError
+from experiments.form.rerun import rerun_command
 from experiments.overview import tags
 from experiments.overview.setting_words import phrase
 from experiments.results.comparison.variation import KEYS, swept_settings
@@ -29,7 +29,7 @@ from experiments.results.estimates.points import is_valid, varying_settings
 from experiments.results.rows import cell, points_in
 from experiments.results.storage.store import ResultsError
 
-_NOT_SETTINGS = ("folder", "own_files")
+_NOT_SETTINGS = ("own_files",)
 """Columns that can distinguish points, but that a command cannot set."""
 
 _COMPACT_HEIGHT_PIXELS = 350
@@ -50,7 +50,7 @@ class Drawing(NamedTuple):
 def drawing(chosen: Selection) -> Drawing | str:
     """Draw a selection, or return the reason why there is no figure."""
     if not chosen.state.folders:
-        return "No results are chosen. Choose some above."
+        return "Choose a sweep above."
     if chosen.points.empty:
         return "No valid run passes these filters. Remove one of them."
     name = plot_catalog.plot_of(chosen)
@@ -125,20 +125,28 @@ def _comparison(chosen: Selection) -> Any:
         return None
     points = points_in(chosen.points.loc[list(chosen.state.ticked)])
     all_points = chosen.results.points(chosen.state.folders)
-    differing = varying_settings(chosen.points, swept_settings(all_points, KEYS))
+    differing = varying_settings(chosen.points, table.setting_keys(all_points))
     headings = []
     for point in points:
         labels = [phrase(key, cell(point, key)) for key in differing]
         headings.append(", ".join(text for text in labels if text))
-    return components.table(["", *headings, "second relative to first"], table.compare(*points))
+    return components.table(["", *headings, "second vs. first"], table.compare(*points))
 
 
 def _command(chosen: Selection) -> str:
-    """Return the command that repeats the chosen runs: their suite, limited to their settings."""
-    all_points = chosen.results.points(chosen.state.folders)
-    points = all_points.loc[chosen.points.index]  # Their cases are not labelled with folders.
-    folder = chosen.folders[points["folder"].iloc[0]]
-    command = ["paxoscope", "run", str(folder / "suite.toml"), "--out", "again"]
+    """Return the commands that repeat the chosen runs, one line per folder."""
+    names = chosen.points["folder"].unique()
+    return "\n".join(
+        _command_of_folder(chosen, name, f"again/{name}" if len(names) > 1 else "again")
+        for name in names
+    )
+
+
+def _command_of_folder(chosen: Selection, name: str, out: str) -> str:
+    """Return the command that runs a folder's suite, limited to the chosen settings."""
+    all_points = chosen.results.points([name])  # Their cases are not labelled with folders.
+    points = all_points[all_points.index.isin(chosen.points.index)]
+    command = ["run", str(chosen.folders[name] / "suite.toml"), "--out", out]
     for key in swept_settings(all_points, KEYS):
         values = points[key].unique().tolist()
         is_filtered = len(values) < all_points[key].nunique()
@@ -146,7 +154,7 @@ def _command(chosen: Selection) -> str:
             value = values[0] if len(values) == 1 else values
             text = value if isinstance(value, str) else json.dumps(value)
             command += ["--set", f"{key}={text}"]
-    return shlex.join(command)
+    return rerun_command(chosen.results.runs([name]), command)
 
 
 def _warnings(chosen: Selection) -> pd.DataFrame:

@@ -92,7 +92,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     points = results.points(folders)
     if runs.empty:
         return []
-    keys = _setting_keys(runs)
+    keys = setting_keys(runs)
     valid = is_valid(runs)
     notes = _notes(results.warnings(folders), len(points))
     points = points.sort_values(keys)
@@ -179,7 +179,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
         )
     ]
     return [
-        *map(_setting_column, _setting_keys(runs)),
+        *map(_setting_column, setting_keys(runs)),
         *measures,
         {"field": "limited_by", "headerName": "Bottleneck", "minWidth": 195},
         {"field": "repeats", "filter": "agNumberColumnFilter"},
@@ -187,7 +187,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
     ]
 
 
-def _setting_keys(runs: pd.DataFrame) -> list[str]:
+def setting_keys(runs: pd.DataFrame) -> list[str]:
     """Return the settings that get a column."""
     distinguishing = [*swept_settings(runs, KEYS), *changed_between_folders(runs)]
     return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))

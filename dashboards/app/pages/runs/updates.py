@@ -77,10 +77,10 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def run_stamps(results: ResultIndex) -> dict[str, str]:
-    """Return the stamp of each readable result folder, as text."""
+    """Return the stamp of each result folder, as text."""
     stamps = results.stamps(RUNS_FILE)
     # As a number, the time in nanoseconds would be rounded by the browser.
-    return {name: repr(stamps[name]) for name in results.readable() if name in stamps}
+    return {name: repr(stamps[name]) for name in results.names() if name in stamps}
 
 
 def changed_parts(

@@ -71,10 +71,11 @@ def test_a_reader_chooses_the_subject_and_the_measure_and_exports_that_table(
 @pytest.mark.long
 def test_other_results_are_chosen_by_name(site: Site) -> None:
     page = site.open("/", folder="before")
-    page.get_by_role("combobox", name="Result folder").click()
-    page.get_by_role("option", name="after").click()
+    page.get_by_role("button", name="Switch sweep").click()
+    expect(page.locator("sweep-list tbody tr")).to_have_count(3)
+    page.keyboard.type("after\n")
     page.wait_for_url("**folder=after")
-    expect(page.get_by_role("combobox", name="Result folder")).to_have_value("after")
+    expect(page.get_by_role("button", name="Switch sweep")).to_have_text("after")
 
 
 @pytest.mark.long

@@ -144,7 +144,7 @@ def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
 ) -> None:
     buttons = links(form_links.change_button(results, finished.name))
     before = load_suite(str(finished / SUITE_FILE))
-    again, new_folder = ready_to_start(opened(results, *buttons["Change and run"]))
+    again, new_folder = ready_to_start(opened(results, *buttons["Edit and rerun"]))
     assert list(again.points()) == list(before.points())
     assert not (results.root / new_folder.folder).exists()
     more_repeats = form_links.change_address(results, finished.name, {"repeats": 3})

@@ -20,6 +20,7 @@ from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
 from tests.support.page_content import texts, unknown_choices, values
+from tests.support.sweeps import sweep_of
 
 pytestmark = pytest.mark.slow
 
@@ -43,11 +44,11 @@ def test_only_ticked_rows_are_drawn_and_two_are_compared(site: Site) -> None:
     expect(page.locator(POINTS)).to_have_count(1)
     tick(page, 2)
     expect(page.locator(POINTS)).to_have_count(2)
-    expect(page.get_by_role("columnheader", name="second relative to first")).to_be_visible()
+    expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
     expect(page.get_by_text(re.compile(r"^[\d.]+ times")).first).to_be_visible()
     page.wait_for_url(lambda url: url.count("ticked=") == 2)
     page.reload()
-    expect(page.get_by_role("columnheader", name="second relative to first")).to_be_visible()
+    expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
 
 
 def test_a_laptop_shows_the_figure_and_rows_and_explanations_only_on_request(site: Site) -> None:
@@ -202,7 +203,7 @@ def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> No
 def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     """A shell must not execute the text of a setting."""
     name = "x; touch here"
-    write_results(tmp_path / "one", runs_of(clients=(10, 100, 1000)).assign(case=name))
+    write_results(tmp_path / "one", sweep_of(clients=[10, 100, 1000], case=[name, "other"]))
     write_results(tmp_path / "two", runs_of(clients=(10, 100, 1000)))
     results = ResultIndex(tmp_path)
     points = results.points(["one", "two"])
@@ -223,8 +224,10 @@ def test_links_do_not_depend_on_the_location_of_the_results(tmp_path: Path) -> N
 @pytest.mark.long
 def test_a_link_to_missing_results_shows_an_error(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(10,)))
-    page = runs_page.layout(ResultIndex(tmp_path), "folders=gone&ticked=0123&percentile=p50")
-    assert "gone: no such results" in texts(page)
+    page = runs_page.layout(
+        ResultIndex(tmp_path), "folders=gone&folders=one&ticked=0123&percentile=p50"
+    )
+    assert "gone is gone" in texts(page)
     assert "No valid run" not in texts(page)
     assert values(page)["Latency percentile"] == "p50"
 

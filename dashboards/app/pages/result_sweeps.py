@@ -1,0 +1,78 @@
+"""The parts of "Results" that choose, annotate and compare sweeps.
+
+The buttons need no callbacks: `sweep_dialogs.js` handles their data attributes.
+"""
+
+from collections.abc import Iterator
+from typing import Any
+from urllib.parse import urlencode
+
+from dash import html
+
+from dashboards.app import activity, prefix
+from dashboards.app.result_index import ResultIndex
+from experiments.overview.differences import Difference
+from experiments.overview.sweep_pair import SweepPair
+from experiments.results.storage.notes import read_notes
+
+
+def picker(results: ResultIndex, name: str) -> Any:
+    """Return the button that opens the sweep list."""
+    text = results.root.absolute().name if name == "." else name
+    return _list_button(html.Span(text), "folder", name, f"Switch sweep: {text}", "button picker")
+
+
+def compare_button(name: str) -> Any:
+    """Return the button that chooses a baseline."""
+    return _list_button("Compare with…", "baseline", name, "Compare with…", "button")
+
+
+def edit_button(results: ResultIndex, name: str) -> Iterator[Any]:
+    """Yield the button that edits the title and the note, if this reader may."""
+    if activity.can_start_suites(results):
+        label = "Edit title and note"
+        attributes: Any = {"data-edit": name, "aria-label": label}
+        yield html.Button(className="button icon edit", title=label, **attributes)
+
+
+def note(results: ResultIndex, name: str) -> Iterator[Any]:
+    """Yield the user's note about a sweep, if there is one."""
+    if text := read_notes(results.root / name).note:
+        yield html.P(text, className="sweep-note")
+
+
+def baseline_bar(pair: SweepPair) -> Any:
+    """Return the line that names the baseline, and what has changed since."""
+    name, baseline = pair.current.name, pair.baseline.name
+    title, _ = pair.baseline.study.description
+    label: Any = {"aria-label": "Comparison"}
+    links = [
+        prefix.link("Swap", _address(baseline, name)),
+        prefix.link("Stop comparing", _address(name, "")),
+    ]
+    parts = [
+        html.Span("Baseline", className="role"),
+        prefix.link(baseline, _address(baseline, ""), title=title, className="name"),
+        *map(_difference, pair.differences),
+        html.Span(pair.remark, className="remark" if pair.is_comparable else "tag warning"),
+        html.Span(links, className="ends"),
+    ]
+    return html.Section(parts, className="baseline", **label)
+
+
+def _difference(difference: Difference) -> Any:
+    return html.Span(difference.text, className="tag changed" if difference.is_setting else "tag")
+
+
+def _address(name: str, baseline: str) -> str:
+    return f"/?{urlencode({'folder': name, 'baseline': baseline})}"
+
+
+def _list_button(content: Any, parameter: str, name: str, label: str, class_name: str) -> Any:
+    attributes: Any = {
+        "data-choose": parameter,
+        "data-shown": name,
+        "aria-label": label,
+        "aria-haspopup": "dialog",
+    }
+    return html.Button(content, className=class_name, **attributes)

@@ -1,0 +1,110 @@
+"""The JSON routes of the sweep list: read it, and edit, delete or restore a sweep.
+
+A change has the same protection as starting a sweep: `activity.can_start_suites` must hold, and the
+request must be JSON, which foreign websites cannot send.
+"""
+
+from collections.abc import Callable, Mapping
+
+import msgspec
+from dash import Dash
+from flask import Response, abort, request
+
+from dashboards.app import activity
+from dashboards.app.result_index import ResultIndex, printable
+from dashboards.app.sweep_list import SweepList
+from experiments.errors import InputError
+from experiments.results.storage import trash
+from experiments.results.storage.notes import read_notes, update_notes
+
+PATH = "/activity/sweeps"
+"""A new top-level route would rule out a proxy prefix of the same name."""
+
+_SUMMARIES_MAX = 4
+"""Summaries per request, so that no request holds a server thread for long."""
+
+
+class _Body(msgspec.Struct):
+    name: str = ""
+    names: list[str] = []
+    title: str = ""
+    note: str = ""
+    id: str = ""
+
+
+def connect(app: Dash, results: ResultIndex) -> None:
+    """Add the routes of `sweep_actions.js`."""
+    routes = _Routes(results)
+    app.server.add_url_rule(PATH, view_func=routes.list_sweeps)
+    app.server.add_url_rule(f"{PATH}/<action>", view_func=routes.act_on_sweeps, methods=["POST"])
+
+
+class _Routes:
+    def __init__(self, results: ResultIndex) -> None:
+        self._results = results
+        self._list = SweepList(results)
+
+    def list_sweeps(self) -> Response:
+        root = self._results.root
+        can_edit = activity.can_start_suites(self._results)
+        deleted = [
+            {"id": each.id, "name": each.name, "title": read_notes(each.folder).title}
+            for each in (trash.contents(root) if can_edit else ())
+        ]
+        return _json(
+            {
+                "sweeps": self._list.rows(self._list.names()),
+                "can_edit": can_edit,
+                "trash": deleted,
+                "trash_folder": printable(str(root / trash.TRASH_FOLDER)),
+            }
+        )
+
+    def act_on_sweeps(self, action: str) -> Response:
+        changes: Mapping[str, Callable[[_Body], object]] = {
+            "edit": self._edit,
+            "delete": self._delete,
+            "restore": lambda body: trash.restore(self._results.root, body.id),
+        }
+        if action not in (*changes, "summarize"):
+            abort(404)
+        if not request.is_json:
+            abort(415)
+        try:
+            body = msgspec.json.decode(request.get_data(), type=_Body)
+            if action not in changes:
+                return _json(self._summarize(body))
+            if reason := activity.why_no_suites(self._results):
+                raise InputError(reason)
+            with activity.changing_folders:
+                return _json(changes[action](body) or {})
+        except (InputError, msgspec.DecodeError, UnicodeDecodeError) as error:
+            return _json({"error": printable(str(error))}, 400)
+        except OSError as error:
+            return _json({"error": f"Cannot {action} this sweep: {error.strerror}."}, 400)
+
+    def _summarize(self, body: _Body) -> object:
+        wanted = body.names[:_SUMMARIES_MAX]
+        names = [name for name in self._list.names() if printable(name) in wanted]
+        for name in names:
+            self._list.summarize(name)
+        return {"sweeps": self._list.rows(names)}
+
+    def _edit(self, body: _Body) -> None:
+        folder = self._results.root / self._listed(body.name)
+        update_notes(folder, title=" ".join(body.title.split()), note=body.note.strip())
+
+    def _delete(self, body: _Body) -> object:
+        (row,) = self._list.rows([self._listed(body.name)])
+        if row.is_running:
+            raise InputError(f"{row.name} is running. Stop it first.")
+        return {"id": trash.delete(self._results.root, body.name).id}
+
+    def _listed(self, name: str) -> str:
+        if name not in self._list.names():
+            raise InputError(f"There is no sweep named {name}.")
+        return name
+
+
+def _json(content: object, status: int = 200) -> Response:
+    return Response(msgspec.json.encode(content), status, mimetype="application/json")

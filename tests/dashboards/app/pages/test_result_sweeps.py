@@ -1,0 +1,126 @@
+"""The pages, exports and commands of a sweep with a baseline."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser, expect
+
+from dashboards.app import server
+from dashboards.app.pages import point_panel, results
+from dashboards.app.pages.result_cards import below_table
+from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages.runs import page as runs_page
+from dashboards.app.pages.runs import selection_view, table
+from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.result_index import ResultIndex
+from experiments.cli import compare
+from experiments.overview.headline import headline
+from experiments.results.storage.notes import update_notes
+from experiments.suite import Suite
+from tests.dashboards.app.browsing import open_site
+from tests.dashboards.app.pages.test_results import traces
+from tests.dashboards.report.test_suite_report import write_results
+from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.sweeps import sweep_of, without_noise
+
+pytestmark = pytest.mark.slow
+
+
+def write_sweep(folder: Path, *delays_ms: float, clients: tuple[int, ...] = (10, 100)) -> None:
+    """Write runs whose throughput is 1,000 / delay. The folder's suite has the last delay."""
+    axes = {"protocol": ["jpaxos", "spaxos"], "clients": list(clients)}
+    runs = without_noise(sweep_of(network_delay_ms=delays_ms, **axes))
+    suite = Suite(name="synthetic", base={"network_delay_ms": delays_ms[-1]}, axes=axes)
+    write_results(folder, runs.assign(throughput_rps=1000 / runs["network_delay_ms"]), suite)
+
+
+@pytest.fixture
+def index(tmp_path: Path) -> ResultIndex:
+    write_sweep(tmp_path / "old", 1.0)
+    write_sweep(tmp_path / "new", 4.0)
+    update_notes(tmp_path / "new", parent="old")
+    return ResultIndex(tmp_path)
+
+
+def test_the_parent_is_the_baseline_unless_the_link_has_another(index: ResultIndex) -> None:
+    expected = {"": "old", "&baseline=": "", "&baseline=x": "x", "&baseline=new": ""}
+    for query, baseline in expected.items():
+        assert Choices.of_link(index, f"folder=new{query}").baseline == baseline
+    shutil.rmtree(index.root / "old")
+    assert not Choices.of_link(index, "folder=new").baseline
+    assert "old is gone" in texts(results.layout(index, "folder=new&baseline=old"))
+
+
+def test_a_baseline_without_matching_points_is_named_but_not_exported(index: ResultIndex) -> None:
+    write_sweep(index.root / "other", 4.0, clients=(7, 8))
+    page = results.layout(index, "folder=new&baseline=other")
+    assert "No points match" in texts(page)
+    assert links(page)["Report (HTML)"] == ["/report/new"]
+
+
+def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultIndex) -> None:
+    state = RunsState(folders=("old", "new"))
+    page = runs_page.layout(index, state.to_query())
+    assert "4 ms" in graphs(page)["runs"].to_json()
+    assert "network_delay_ms" in [each["field"] for each in table.columns(index, state.folders)]
+    assert links(page)["Report"] == ["/report/new?baseline=old"]
+    chosen = Selection.of(index, state, index.points(state.folders).index)
+    suites = [Path(line.split()[2]) for line in selection_view._command(chosen).splitlines()]
+    assert [suite.parent.name for suite in suites] == ["old", "new"]
+
+
+def test_compare_agrees_with_the_page_about_a_reused_folder(
+    index: ResultIndex, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_sweep(index.root / "reused", 1.0, 4.0)
+    study = index.study("reused", "old")
+    answer = headline(study, study.table()).answer
+    assert "0.25" in answer
+    assert compare.run(index.root / "old", index.root / "reused", 5) == 1
+    printed = " ".join(capsys.readouterr().out.split())
+    assert answer in printed
+    assert printed.count("-75.0%") == 4
+
+
+@pytest.mark.long
+def test_copies_with_equal_run_ids_have_all_figures_code_panels_and_exports(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    index, choices = ResultIndex(root), Choices("after", baseline="before")
+    page = [results.layout(index, "folder=after&baseline=before"), *below_table(index, choices)]
+    assert {"throughput", "latency-breakdown", "usage-of-hosts"} <= graphs(page).keys()
+    assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
+    for run in index.study("after", "before").runs.iloc[[0, -1]].itertuples():
+        for point in (run.run_id, run.point):
+            title, _ = point_panel.content(index, choices._replace(point=point))
+            assert title.endswith(run.folder)
+    client = server.create(index).server.test_client()
+    for item in ("Table (CSV)", "Table (LaTeX)"):
+        text = client.get(*links(page)[item]).text
+        assert all(name in text for name in choices.folders)
+
+
+@pytest.mark.long
+def test_a_chosen_baseline_follows_the_reader_and_can_be_restored_from_its_link(
+    browser: Browser, index: ResultIndex
+) -> None:
+    with open_site(browser, index.root) as site:
+        page = site.open("/", folder="old")
+        bar = page.get_by_role("region", name="Comparison")
+        page.get_by_role("button", name="Compare with").click()
+        page.locator("sweep-list td.date").click()
+        expect(bar).to_contain_text("4 → 1 ms")
+        for title in ("S-Paxos paper", "Runs", "Results"):
+            page.get_by_role("navigation", name="Pages").get_by_role("link", name=title).click()
+            expect(page).to_have_title(f"{title} - Paxoscope")
+        page.get_by_role("button", name="Switch sweep: old").click()
+        page.get_by_role("button", name="Delete: new").click()
+        expect(bar).to_have_count(0)
+        page.keyboard.press("Escape")
+        page.get_by_role("button", name="Restore", exact=True).click()
+        bar.get_by_role("link", name="Swap").click()
+        expect(bar).to_contain_text("1 → 4 ms")
+        bar.get_by_role("link", name="Stop comparing").click()
+        expect(bar).to_have_count(0)
