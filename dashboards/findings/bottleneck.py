@@ -65,9 +65,11 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
     if is_peak(run):
         return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
     if cause_of(run) is Cause.LAGGING_FOLLOWER:
-        return BottleneckSummary(f"The run is not sustainable: it had {limit}", sentences)
+        return BottleneckSummary(f"The throughput is unsustainable: the run had {limit}", sentences)
     if is_unsustainable(run):
-        headline = f"The run is not sustainable: it saturated {limit}, and a replica fell behind"
+        headline = (
+            f"The throughput is unsustainable: the run saturated {limit}, and a replica fell behind"
+        )
         return BottleneckSummary(headline, sentences)
     if capacities and not run["tuned"]:  # `tuned` is empty unless the peak was searched for.
         sentences.append("To find the peak, run the suite with --peak.")
@@ -78,17 +80,17 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
 def _describe_real_limits(run: Run) -> Iterator[str]:
     """Describe the signs of saturation that the utilization of a real host does not show."""
     if run.get("throttled_share", 0.0) >= _NOTABLE_SHARE:
-        yield f"A host used up its CPU quota for {run['throttled_share']:.0%} of the time."
+        yield f"A host was throttled by its CPU quota {run['throttled_share']:.0%} of the time."
     elif cause_of(run) is Cause.CPU and has_real_hosts(run) and not is_real(run):
-        yield "An actor has one thread, so it cannot use more than one core."
+        yield "An actor is single-threaded, so it can use at most one core."
     if run.get("congested_share", 0.0) >= _NOTABLE_SHARE:
-        yield f"Data of a host waited for the network for {run['congested_share']:.0%} of the time."
+        yield f"A host's link was congested {run['congested_share']:.0%} of the time."
 
 
 def _compare_with_capacity(run: Run) -> str:
     """Compare the throughput of a run with the capacity that is computed for its hosts."""
     if not math.isfinite(run["capacity_rps"]):
-        return "The capacity of these hosts is not known for this protocol."
+        return "This protocol has no computed capacity."
     reached = run["throughput_rps"] / run["capacity_rps"]
     if not is_unsustainable(run):  # A burst can exceed it slightly.
         reached = min(reached, 1.0)
@@ -129,7 +131,7 @@ def _format_mean_shares(shares: pd.DataFrame) -> str:
 def _describe_machine_usage(run: Run, counters: pd.DataFrame, usage: pd.DataFrame) -> Iterator[str]:
     """Describe the CPU usage of the machine or the Ray nodes that ran the hosts and clients."""
     if run["backend"] == "simulation":
-        yield "CPU cost is not modelled, so only the network takes time."
+        yield "CPU time is not modelled, so all latency comes from the network."
         return
     start_s, length_s = measured_window(run)
     window = in_window(counters, start_s, length_s)

@@ -106,7 +106,7 @@ def findings_of(study: Study) -> Findings:
 
 def _without_points(study: Study) -> Findings:
     if is_valid(study.runs).any():
-        return Findings(f"No settings have a 99th percentile of at most {study.p99_ms_max:g} ms.")
+        return Findings(f"No configuration meets the p99 target of {study.p99_ms_max:g} ms.")
     reasons = dict.fromkeys(map(failure_reason, runs_in(study.runs)))
     return Findings("No run is valid, so there is nothing to compare.", "\n".join(reasons))
 

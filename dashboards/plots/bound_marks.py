@@ -39,9 +39,9 @@ def bar_marker(bounds: Sequence[Bound]) -> dict[str, Any]:
 def explanations(bounds: Collection[Bound], *, has_bars: bool) -> Iterator[tuple[go.Scatter, str]]:
     """Yield a legend entry and a caption sentence for each direction among `bounds`."""
     if "at least" in bounds or "unknown" in bounds:
-        name, meaning = "lower bound", "only lower bounds"
+        name, meaning = "lower bound", "lower bounds"
         if "unknown" in bounds:
-            name = meaning = "not at a peak"
+            name = meaning = "not saturated"
         if has_bars:
             pale = {"symbol": "square", "size": 11, "opacity": _PALE}
             yield legend_entry(name, marker=pale), f"Pale bars are {meaning}."
@@ -51,7 +51,10 @@ def explanations(bounds: Collection[Bound], *, has_bars: bool) -> Iterator[tuple
         if has_bars:
             yield _outline("upper bound (hatched)", "line-ne"), "Hatched bars are upper bounds."
         else:
-            yield _outline("upper bound", "circle-open-dot"), "Dotted markers are upper bounds."
+            yield (
+                _outline("upper bound", "circle-open-dot"),
+                ("Markers with a centre dot are upper bounds."),
+            )
 
 
 def _outline(name: str, shape: str) -> go.Scatter:

@@ -157,7 +157,7 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
         for column, (label, panel) in enumerate(zip(("lowest load", "peak"), pair, strict=True))
     ]
     points = pd.concat([lowest.points, peak.points])
-    tuning = "with the clients and settings that the peak search chose"
+    tuning = "with the client counts and settings from the peak search"
     return replace(peak, panels=panels, points=points, tuning=tuning)
 
 
@@ -195,7 +195,7 @@ def _notes(runs: pd.DataFrame, phases: pd.DataFrame) -> Iterator[str]:
         if phases.loc[phases["run_id"].isin(own["run_id"]), "leads"].all():
             yield f"With {phrase('clients', clients)}, only the leader's host serves requests."
     if (error_ms := np.max(runs.get("clock_error_ms", 0.0))) > 0:
-        yield f"Clock error between To host and To client: up to {rounded(error_ms)} ms."
+        yield f"Clock skew may shift up to {rounded(error_ms)} ms between To host and To client."
 
 
 # --- Drawing ------------------------------------------------------------------------------------

@@ -155,19 +155,21 @@ class Entry(NamedTuple):
         name = self.plot.__name__
         for key in _LATENCY_LINES:
             if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):
-                advice = f"choose only with {', '.join([*self.choices, 'where'])}"
-                raise InputError(f"figure {name!r}: {key} must be left out; {advice}")
+                advice = f"its options are {', '.join([*self.choices, 'where'])}"
+                raise InputError(f"figure {name!r}: {key} is not supported; {advice}")
         if self.takes_view:
             options["view"] = view
         if not view.where or (self.takes_view and (self.takes_points or self.of_study)):
             return self.plot(*self.read(folder, runs), **options)
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
-            raise InputError(f"figure {name!r}: where leaves no valid run")
+            raise InputError(f"figure {name!r}: the where filter matches no valid run")
         suits = self.suits_filtered or self.suits
         if not suits(aggregate_repeats(shown)) and suits(aggregate_repeats(runs)):
-            advice = "keep more values, or choose another figure"
-            raise InputError(f"figure {name!r}: where leaves no runs that it can show; {advice}")
+            advice = "widen the filter, or choose another figure"
+            raise InputError(
+                f"figure {name!r}: the where filter matches no run that it can show; {advice}"
+            )
         figure = self.plot(*self.read(folder, shown), **options)
         return _with_filter(figure, view, runs, shown)
 
@@ -292,7 +294,7 @@ def _study_entry(
     def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
         study = Study(runs, folder)
         if study.points.empty:
-            raise InputError(f"figure {plot.__name__!r}: no point is within the latency bound")
+            raise InputError(f"figure {plot.__name__!r}: no point meets the latency target")
         return of_study(study)
 
     return Entry(plot, read, of_study=of_study, **further)

@@ -96,13 +96,13 @@ def panel_of(point: Point) -> Panel:
     if point["regions"]:
         return Panel(Condition.REGIONS, 0, "Hosts in several regions", MEAN_LATENCY)
     if point["arrival_rate_rps"]:
-        title = f"A load of {point['arrival_rate_rps']:,.0f} requests/s"
+        title = f"Offered load: {point['arrival_rate_rps']:,.0f} requests/s"
         return Panel(Condition.OFFERED_LOAD, 0, title, MEAN_LATENCY)
     if point["kv_conflict_fraction"]:
-        title = f"{point['kv_conflict_fraction']:.0%} of the requests for one key"
+        title = f"{point['kv_conflict_fraction']:.0%} of requests on one hot key"
         return Panel(Condition.HOT_KEY, 0, title, THROUGHPUT)
     size = point["request_bytes"]
-    return Panel(Condition.REQUEST_SIZE, size, f"Requests of {size:,} bytes", THROUGHPUT)
+    return Panel(Condition.REQUEST_SIZE, size, f"{size:,}-byte requests", THROUGHPUT)
 
 
 def design_name(point: Point) -> str:
@@ -198,11 +198,11 @@ def _share_one_setup(prices: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Ways to offload a leader, and their costs",
-    "The first panels show the peak throughput for each size of requests, if possible against the "
-    "number of hosts. The other panels show one further measure of each design.",
-    caption="Peak throughput against the number of hosts (lines), or the effect of one condition "
-    "(bars), for each way to offload a leader.",
+    "Leader offloading: gains and costs",
+    "The first panels show peak throughput per request size, vs. host count if that varies. Each "
+    "other panel compares the designs on one more metric.",
+    caption="Peak throughput vs. host count (lines), and the effect of one condition (bars), for "
+    "each leader-offloading design.",
     suits=has_designs,
 )
 def designs(points: pd.DataFrame) -> go.Figure:
@@ -290,7 +290,7 @@ def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Pla
         figure.add_trace(line, **place)
     title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
     figure.update_yaxes(theme.linear_axis(title), **place)
-    figure.update_xaxes(Axis.of("replicas", "Hosts (count)").layout(points), **place)
+    figure.update_xaxes(Axis.of("replicas", "Hosts").layout(points), **place)
 
 
 def _add_bars(

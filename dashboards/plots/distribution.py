@@ -61,11 +61,11 @@ def _cumulative_steps(buckets: pd.DataFrame) -> pd.DataFrame:
 
 @theme.plot(
     "Latency distribution by protocol",
-    "All repeats are pooled. Left: the share of "
-    "requests that took at most the given time. Right: the share that took longer, which shows the "
-    f"tail. A tail ends where fewer than {FEW_REQUESTS} samples remain.",
-    caption="Cumulative distribution of the latency {drawn_load}, and its complement on a "
-    f"logarithmic scale, which ends where fewer than {FEW_REQUESTS} samples remain. {{pooled}}",
+    "All repeats are pooled. Left (CDF): the fraction of requests that finished within a given "
+    "time. Right (CCDF): the fraction that took longer. The tail is cut off where fewer than "
+    f"{FEW_REQUESTS} samples remain.",
+    caption=f"Latency CDF {{drawn_load}}, and CCDF on a log scale, cut off where fewer than "
+    f"{FEW_REQUESTS} samples remain. {{pooled}}",
     suits=has_points,
 )
 def latency_cdf(
@@ -141,9 +141,8 @@ _RARITY_MAX = 1.2 / (1 - _LABELLED_SHARES[-1])
 
 @theme.plot(
     "Latency distribution",
-    "Left: the latency by percentile. The line is dotted where fewer than 10 samples lie above "
-    "it, because such values are noisy. Right: the number of requests by latency. Both show the "
-    "measurement window.",
+    "Left: latency by percentile, dotted where fewer than 10 slower samples make it noisy. Right: "
+    "the latency histogram. Both cover the measurement window.",
 )
 def latency_distribution(
     run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
@@ -167,7 +166,7 @@ def latency_distribution(
     latency_axis = theme.padded_log_axis("Latency (ms)", buckets["latency_ms"], theme.PLAIN_TICKS)
     figure.update_yaxes(latency_axis, col=1)
     figure.update_xaxes(latency_axis, col=2)
-    figure.update_yaxes(theme.linear_axis("Requests (count)"), col=2)
+    figure.update_yaxes(theme.linear_axis("Requests"), col=2)
     return figure.update_layout(showlegend=False)
 
 

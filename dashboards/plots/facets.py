@@ -37,7 +37,9 @@ _CAPACITY_MARK = {"symbol": "line-ew-open", "size": 18}
 _CAPACITY_TIMES_MAX = 5
 """A limit is left out if it is more than this many times the highest throughput of its panel."""
 
-_BOUND_MEANING = f"{AT_LEAST} marks a lower bound: requests were still waiting when the load ended."
+_BOUND_MEANING = (
+    f"{AT_LEAST} marks a lower bound: requests were still pending when the load stopped."
+)
 
 _COVERING_SHARE = 0.02
 """A marker covers another if both of their values differ by less than this."""
@@ -140,7 +142,7 @@ def lines(
     explained = [mark for kind, mark in known.items() if kind in kinds]
     notes = [*notes, *_gaps(layout, x, measures)]
     if has_distant_limits:
-        times = f"{_CAPACITY_TIMES_MAX} times the highest throughput of a panel"
+        times = f"{_CAPACITY_TIMES_MAX} times the panel's highest throughput"
         notes.append(f"Not drawn: computed limits that exceed {times}.")
     if not is_against_setting:
         notes.insert(0, labels_note(layout))
@@ -227,7 +229,7 @@ def title_against(layout: Layout, usual_x: str, usual_title: str, measure: str) 
     if layout.x == usual_x:
         return usual_title
     name = setting_axis(layout).name
-    return f"{measure} against {name[0].lower()}{name[1:]}"
+    return f"{measure} vs. {name[0].lower()}{name[1:]}"
 
 
 # --- Places and axes ----------------------------------------------------------------------------
@@ -408,7 +410,7 @@ def _gaps(layout: Layout, x: Axis, measures: Sequence[Shown]) -> Iterator[str]:
     for axis in [*axes, x] if layout.is_x_numeric else axes:
         numbers = _numbers(points, [axis.column])
         if axis.is_log and (numbers <= 0).any() and (numbers > 0).any():
-            yield "Not drawn: values of 0, on a logarithmic axis."
+            yield "Not drawn: zeros on a logarithmic axis."
             return
 
 

@@ -35,7 +35,7 @@ _SHADES_MAX = 4
 _SUBJECT_PANELS_MAX = 12
 
 
-@theme.plot("Throughput", "Higher is better.", caption="Throughput against the varied setting.")
+@theme.plot("Throughput", "Higher is better.", caption="Throughput vs. the swept setting.")
 def throughput(
     comparison: Comparison | None,
     points: pd.DataFrame | None = None,
@@ -49,7 +49,7 @@ def throughput(
     return _draw(throughput.title, points, view, subject, THROUGHPUT)
 
 
-@theme.plot("Latency", "Lower is better.", caption="Latency against the varied setting.")
+@theme.plot("Latency", "Lower is better.", caption="Latency vs. the swept setting.")
 def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the median latency and a further percentile, for each region if the points have one."""
     percentile = view.percentile or suite_order.named(points).percentile
@@ -61,9 +61,9 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
 
 
 @theme.plot(
-    "Longest wait",
-    "The longest time for which a client waited for a reply. Lower is better.",
-    caption="Longest wait of a client for a reply. {faults}",
+    "Downtime",
+    "The longest time that any client waited for a reply. Lower is better.",
+    caption="Downtime: the longest time that any client waited for a reply. {faults}",
 )
 def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the longest wait of a client."""
@@ -72,7 +72,7 @@ def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = ""
 
 @theme.plot(
     "Cost per request",
-    "The bytes, messages, CPU time or time in one phase that a request costs. Lower is better.",
+    "Bytes, messages, CPU time or phase duration per request. Lower is better.",
 )
 def request_cost(
     points: pd.DataFrame,

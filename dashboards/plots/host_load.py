@@ -120,8 +120,8 @@ def _of_each_host(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
 
 
 @theme.plot(
-    "Load on each host",
-    "The leader and the other hosts each show their busiest resource.",
+    "Busiest resource per host",
+    "Each bar shows the most heavily used resource of the leader or of the other hosts.",
 )
 def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
     """Plot the usage of the leader's host and of the others in the compared runs.

@@ -29,9 +29,9 @@ def has_slow_hosts(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Clients by the host that serves them",
-    "The latency includes requests that still wait.",
-    caption="Throughput and mean latency of the clients of each host.",
+    "Throughput and latency per serving host",
+    "Clients are grouped by the host that serves them. Latency includes pending requests.",
+    caption="Throughput and mean latency per serving host.",
     suits=has_slow_hosts,
 )
 def service_by_host(
@@ -41,7 +41,7 @@ def service_by_host(
     layout = place_at_highest_load(runs, view, ["clients"])
     served = served_by_run(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
     if served.empty:
-        raise InputError("figure 'service_by_host': these runs have not counted clients by host")
+        raise InputError("figure 'service_by_host': these runs have no per-host client metrics")
     subplots = [
         subplot
         for panel in layout.panels

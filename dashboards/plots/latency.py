@@ -52,10 +52,10 @@ from experiments.results.rows import cell, points_in
 
 
 @theme.plot(
-    "Latency percentiles against clients",
-    "A protocol has a long tail if its line is much higher at a high percentile than at the "
-    "median. Beyond saturation, more clients only increase the latency.",
-    caption="Latency percentiles against the number of clients.",
+    "Latency percentiles vs. clients",
+    "A high percentile far above the median means a long tail. Beyond saturation, more clients "
+    "only add latency.",
+    caption="Latency percentiles vs. client count.",
     suits=has_closed_loads,
 )
 def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -77,9 +77,7 @@ def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
 
 
 _KNEE = "knee"
-_KNEE_MEANING = (
-    "A pale disc marks the knee of the median, where throughput divided by latency is highest."
-)
+_KNEE_MEANING = "A pale disc marks the knee, where throughput / median latency is highest."
 _KNEE_PERCENTILE = "p50"
 _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
 
@@ -170,12 +168,11 @@ def _look(percentile: str) -> dict[str, Any]:
 
 
 @theme.plot(
-    "Latency without load",
-    "The load is so low that no request queues, so the latency consists of message delays and "
-    "processing time. A percentage compares a protocol with JPaxos, for the same number of "
-    "hosts and the same receivers of phase 2b messages.",
-    caption="Mean latency without load, by the number of hosts and the receivers of phase 2b "
-    "messages. Percentages are relative to JPaxos.",
+    "Unloaded latency",
+    "No request queues at this load, so latency is only message delays and processing time. "
+    "Percentages are relative to JPaxos with the same host count and phase 2b recipients.",
+    caption="Mean unloaded latency by host count and phase 2b recipients. Percentages are "
+    "relative to JPaxos.",
 )
 def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
@@ -240,7 +237,7 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Delays side by side",
+    "Client wait time",
     "Bars show how long clients waited. Lower is better.",
     caption="{delays}.",
     suits=_has_few_delays,
@@ -279,12 +276,11 @@ def has_trials(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Distribution of the failover time",
-    "Each step is a trial with a fault at a random time. A line shows the share of trials that "
-    "took at most the given time. The time without a leader counts from the fault until another "
-    "replica leads. The longest wait is that of a client for a reply. A line ends below 100% if "
-    "trials failed.",
-    caption="Cumulative distribution of the failover time, over {trials} per line. {faults}",
+    "Failover time distribution",
+    "Each step is one trial with a randomly timed fault. The time without a leader runs from the "
+    "fault until another replica takes over. Downtime is the longest time that any client waited "
+    "for a reply. A line ends below 100% if trials failed.",
+    caption="Failover time CDF, over {trials} per line. {faults}",
     suits=has_trials,
 )
 def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -299,7 +295,7 @@ def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
     # Runs without faults are not among the trials, so the faults are printed even if all are equal.
     view = replace(view, where={"faults": trials["faults"].unique(), **view.where})
     layout = place_settings(trials, view, x="", directions=["rows"])
-    share_axis = {"title": {"text": "Share of trials (%)"}, "tickformat": ".0%"}
+    share_axis = {"title": {"text": "Trials (cumulative %)"}, "tickformat": ".0%"}
     times = {
         key: [panel.points[key].dropna().to_numpy(float) for panel in layout.panels]
         for key in measures
@@ -323,7 +319,7 @@ def _trials_line(curve: Curve, measure: str) -> dict[str, Any]:
     """Return the distribution of a measure over the trials of one point."""
     rows = curve.rows.dropna(subset=measure).sort_values(measure)
     rows = pd.concat([rows.head(1), rows])  # The line rises from 0 at the shortest time.
-    hover = "%{y:.0%} of the trials: at most %{x:.3~g} s<extra></extra>"
+    hover = "%{y:.0%} of trials: at most %{x:.3~g} s<extra></extra>"
     shares = np.arange(len(rows)) / len(curve.rows)
     line = step_line(curve, rows[measure], shares, hover, is_first=True)
     return dict(line.update(customdata=list(rows.index), cliponaxis=False).to_plotly_json())
@@ -358,9 +354,8 @@ def has_map(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Latency by region",
-    "Bars show the median latency by the region of the clients, and dots the 99th percentile.",
-    caption="Median (bars) and 99th percentile (dots) of the latency, by the region of the "
-    "clients.",
+    "Bars show the median latency per client region, and dots the p99.",
+    caption="Median (bars) and p99 (dots) latency per client region.",
     suits=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -411,18 +406,17 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 
 @theme.plot(
     "Fastest protocol by region",
-    "Each label names the protocol with the lowest median latency in a region. A grey mark has "
-    f"no clear winner: the difference is below {SAME_SHARE:.0%} or inconclusive. "
-    "Squares are regions with a host.",
-    caption="The protocol with the lowest median latency in each region with clients. A grey "
-    f"mark has no clear winner: the difference is below {SAME_SHARE:.0%} or inconclusive. Squares "
-    "mark regions with a host. {numbers}",
+    "Each label names the protocol with the lowest median latency in a region. Grey means a tie "
+    f"(within {SAME_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host.",
+    caption="The protocol with the lowest median latency per client region. Grey means a tie "
+    f"(within {SAME_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host. "
+    f"{{numbers}}",
     suits=has_map,
 )
 def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a map, by default for the most hosts. `regions` is as for `latency_by_region`."""
     if view.rows or view.columns:
-        raise InputError("figure 'latency_map' has one panel; choose only with where")
+        raise InputError("figure 'latency_map' has one panel; its only option is where")
     if varies(regions["replicas"]):
         hosts = regions["replicas"][view.is_shown(regions)].max()
         view = replace(view, where={**view.where, "replicas": hosts})

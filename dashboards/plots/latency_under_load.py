@@ -43,9 +43,9 @@ _SINGLE_PANEL_PIXELS = 220
 
 @theme.plot(
     "Latency vs. throughput",
-    "Lower and further right is better. A line that turns upwards has reached its peak: more load "
-    "only increases the latency.",
-    caption="A percentile of the latency against throughput.",
+    "Lower and further right is better. A line turns upwards at saturation, where more load only "
+    "adds latency.",
+    caption="One latency percentile vs. throughput.",
 )
 def latency_under_load(
     runs: pd.DataFrame,

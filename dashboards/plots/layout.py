@@ -72,9 +72,9 @@ _UNSAID_IN_LEGENDS = ("tuned", "peak_role", "own_files")
 
 _LABEL_LENGTH_MAX = 72
 
-_AT_PEAKS = "at each peak, with the clients and settings that a search found"
+_AT_PEAKS = "at each peak, with tuned client counts and settings"
 _AT_LOWEST_LOADS = "at the lowest load below each peak"
-_AT_SOME_LOADS = "with the settings that a search found for each peak"
+_AT_SOME_LOADS = "with settings tuned for each peak"
 
 
 class Printed(NamedTuple):
@@ -169,7 +169,9 @@ def place_settings(
         if key and key not in table:
             raise InputError(f"{place} {key!r}: this figure cannot be split by it")
     if view.x and x == "":
-        raise InputError(f"x {view.x!r}: must be left out, as this figure has no axis of a setting")
+        raise InputError(
+            f"x {view.x!r}: not supported, because this figure has no setting on its x axis"
+        )
     is_shown = view.is_shown(table)
     chosen = [key for key in (view.columns, view.rows) if key]
     if "clients" in (view.x, *chosen):
@@ -408,8 +410,8 @@ def _choose_panels(
     places = {"columns": view.columns, "rows": view.rows}
     if (count := size(view.columns) * size(view.rows)) > _CHOSEN_PANELS_MAX:
         keys = " and ".join(filter(None, places.values()))
-        advice = f"at most {_CHOSEN_PANELS_MAX} can be drawn, so choose some values with where"
-        raise InputError(f"panels by {keys}: these are {count:,}; {advice}")
+        advice = f"the limit is {_CHOSEN_PANELS_MAX}, so filter the values with where"
+        raise InputError(f"splitting by {keys} gives {count:,} panels; {advice}")
     values_max = _VALUES_MAX if len(directions) > 1 else _IN_ONE_DIRECTION_MAX
     for key in varying:
         is_full = sum(map(bool, places.values())) >= len(directions)

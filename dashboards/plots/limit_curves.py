@@ -10,11 +10,12 @@ from dashboards.style import theme
 from dashboards.style.markup import figure_text
 from experiments.advice.answer import Advice
 from experiments.advice.computing import tuned_config
+from experiments.overview import setting_words
 from experiments.results.bottlenecks.limit_words import short_name
 from experiments.results.bottlenecks.limits import Cause
 from experiments.results.model.capacity import capacity
 
-ALONG = {"request_bytes": "Request size (bytes)", "replicas": "Hosts (count)"}
+ALONG = {key: setting_words.title(key) for key in ("request_bytes", "replicas")}
 """The settings against which it can plot, with the titles of their axes."""
 
 _VALUES = {
@@ -43,7 +44,7 @@ def limit_curves(advice: Advice, along: str) -> go.Figure:
         if not design.moves_only_leader and along not in design.settings
     ]
     rates = []
-    figure = theme.figure("Where the limit moves (computed)", height=420)
+    figure = theme.figure("Computed peak throughput and bottleneck", height=420)
     for design in designs:
         peaks = [capacity(tuned_config(question, design, {along: value})) for value in values]
         rates += [peak.throughput_rps for peak in peaks]
@@ -55,7 +56,7 @@ def limit_curves(advice: Advice, along: str) -> go.Figure:
             line=theme.line(design.variant, theme.dash(advice.designs.index(design))),
             marker={"symbol": [_SYMBOLS[peak.limit.cause] for peak in peaks], "size": 8},
             text=[short_name(peak.limit) for peak in peaks],
-            hovertemplate="%{y:,.3r} requests/s, limited by %{text}",
+            hovertemplate="%{y:,.3r} requests/s, bottleneck: %{text}",
         )
     figure.add_vline(asked_value, line={"color": theme.MUTED, "width": 6}, opacity=0.3)
     if along == "replicas":

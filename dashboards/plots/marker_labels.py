@@ -37,7 +37,7 @@ def labels_note(layout: Layout) -> str:
     name = " in ".join(filter(None, [setting_words.noun(layout.x), setting_words.unit(layout.x)]))
     swept = sorted(set(layout.points[layout.x]))
     if layout.tuning or len(swept) > 12:
-        return f"Numbers at markers: {name}."
+        return f"Marker labels: {name}."
     return f"Numbers at markers: {name} ({'; '.join(map(format_value, swept))})."
 
 

@@ -131,7 +131,7 @@ class _Drawing:
         bounds = {cell.estimate.bound for curve in self._curves for cell in self._cells(curve)}
         yield from bound_marks.explanations(bounds, has_bars=self._has_bars)
         if OVERLOADED in kinds:
-            sentence = "An arrow marks an overloaded system, whose latency has no steady value."
+            sentence = "An arrow marks overload, where latency grows without bound."
             yield legend_entry(OVERLOADED, marker=_OVERLOAD_MARK), sentence
         if crossings.NAME in kinds:
             yield crossings.explanation()

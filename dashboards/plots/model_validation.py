@@ -28,7 +28,7 @@ from experiments.results.rows import as_point
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
 
 
-BAR_LABELS = {"limit": "computed limit", "simulation": "virtual time", "ray": "real time on Ray"}
+BAR_LABELS = {"limit": "computed limit", "simulation": "simulated", "ray": "on Ray"}
 """The three bars of each protocol: the computed capacity, and the throughput on two backends."""
 
 _OPACITIES = {"limit": 0.0, "simulation": 0.4, "ray": 1.0}
@@ -75,11 +75,10 @@ def _compares_backends(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Computed limit, virtual time and Ray",
-    "Each protocol has three bars: the computed limit of the hosts, the throughput in virtual "
-    "time, and that of real processes on Ray. Percentages are relative to the limit.",
-    caption="Computed capacity of the hosts, and the highest throughput in the simulator and on "
-    "Ray.",
+    "Computed limit vs. simulator vs. Ray",
+    "Each protocol has three bars: the hosts' computed limit, the simulated throughput, and the "
+    "throughput of real processes on Ray. Percentages are relative to the limit.",
+    caption="Computed host capacity vs. the highest throughput in the simulator and on Ray.",
     suits=_compares_backends,
 )
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
@@ -131,7 +130,7 @@ def _bar_hover_text(row: dict[Hashable, Any]) -> str:
     facts = {}
     if not math.isnan(row["capacity_rps"]):
         share = row["throughput_rps"] / row["capacity_rps"]
-        facts["Of the limit"] = f"{share:.1%} ({row['bottleneck']})"
+        facts["Share of limit"] = f"{share:.1%} ({row['bottleneck']})"
     return hover_text(f"{row['group']}, {BAR_LABELS[row['bar']]}", as_point(row), facts)
 
 
@@ -165,12 +164,12 @@ def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
 
 
 @theme.plot(
-    "Effect of the assumed share of execution",
-    "The CPU time of a request at the leader is fitted, and the share of execution in it is "
-    "assumed. The band shows the throughput of S-Paxos for all tested shares. Dotted lines are "
-    "single shares, and the solid line is that of the host profile.",
-    caption="Throughput against the number of hosts, for several assumed shares of execution "
-    "in the CPU time of a request.",
+    "Sensitivity to the assumed execution share",
+    "The leader's CPU time per request is fitted, but the share spent on execution is assumed. "
+    "The band spans S-Paxos throughput over all tested shares. Each dotted line is one share, and "
+    "the solid line uses the host profile's share.",
+    caption="Throughput vs. host count, for several assumed execution shares of the CPU time per "
+    "request.",
 )
 def calibration(points: pd.DataFrame) -> go.Figure:
     """Plot throughput against replicas: JPaxos as lines, S-Paxos as a band over all shares."""

@@ -27,11 +27,10 @@ def _has_curve(design: Design) -> bool:
 
 
 @theme.plot(
-    "Latency against load",
-    "Each marker is a simulation with all hosts, and a ringed one is a simulation while hosts are "
-    "down. A line that turns upwards ends at the peak of its design. "
-    "A design meets your need if it is not overloaded, and if its markers at your load are below "
-    "the star.",
+    "Latency vs. load",
+    "Each marker is one simulation; ringed markers have hosts down. A line turns upwards at its "
+    "design's peak. A design meets your target if it is not overloaded and its markers at your "
+    "load are below the star.",
 )
 def need_curves(advice: Advice) -> go.Figure:
     """Plot a line for each design that has run, and the need as a point."""
@@ -44,7 +43,7 @@ def need_curves(advice: Advice) -> go.Figure:
     latencies_ms = [latency for trace in figure.data for latency in trace.y]
     return figure.update_layout(
         xaxis=theme.linear_axis("Load (requests/s)"),
-        yaxis=theme.padded_log_axis("99th percentile (ms)", latencies_ms, theme.PLAIN_TICKS),
+        yaxis=theme.padded_log_axis("p99 latency (ms)", latencies_ms, theme.PLAIN_TICKS),
         legend={"orientation": "h", "x": 0, "yanchor": "top", "y": -0.25},
     )
 
@@ -96,7 +95,7 @@ def _add_need(figure: go.Figure, advice: Advice) -> None:
         figure.add_scatter(
             x=[load_rps or 0],
             y=[p99_ms],
-            name="your need",
+            name="your target",
             mode="markers",
             marker={"symbol": "star", "size": 18, "color": theme.MUTED},
             hovertemplate="%{y:,.3r} ms",

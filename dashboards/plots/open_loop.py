@@ -51,11 +51,11 @@ LOAD_PANELS = {
 
 
 @theme.plot(
-    "Latency at the same offered load",
-    "The latency counts from the arrival of a request. The service time counts from when it was "
-    "sent, which is all that closed-loop clients measure.",
-    caption="Latency against offered load: the median and the 99th percentile from the arrival of "
-    "a request, and the 99th percentile from when it was sent (service time).",
+    "Latency vs. offered load",
+    "Latency starts when a request arrives, so it includes queueing at the client. Service time "
+    "starts when the request is sent, and is all that closed-loop clients measure.",
+    caption="Latency vs. offered load: median and p99 from a request's arrival, and p99 from when "
+    "it was sent (service time).",
     suits=has_offered_loads,
 )
 def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -69,7 +69,7 @@ def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Fi
     hollow = legend_entry(
         _OVERLOADED, marker={"size": 9, "symbol": "circle-open", "line": {"width": 2}}
     )
-    meaning = "At hollow points the system is overloaded, so the latency grows with time."
+    meaning = "Hollow markers are overloaded, so their latency grows with the run length."
     return lines(
         title_against(layout, rate, latency_at_equal_load.title, "Latency"),
         layout,

@@ -186,11 +186,11 @@ def in_order(protocols: Iterable[str]) -> list[str]:
 
 @theme.plot(
     "Throughput gain from offloading the leader",
-    "Each cell divides the peak throughput with offloading by that of a leader that sends every "
-    "request to all followers, on equal hosts. A bold number means that offloading helps. A "
-    "number is a lower bound (\u2265) if the first peak was not reached, an upper bound (\u2264) "
-    "if the second was not, and in parentheses if neither was. "
-    "The bars show the latency at low load.",
+    "Each cell is the peak throughput with offloading, relative to a leader that sends every "
+    "request to all followers on the same hosts. Bold means that offloading helps. A ratio is a "
+    "lower bound (\N{GREATER-THAN OR EQUAL TO}) if the offloading design did not reach its peak, "
+    "an upper bound (\N{LESS-THAN OR EQUAL TO}) if the plain leader did not, and in parentheses "
+    "if neither did. Bars show the latency at low load.",
     caption="Highest throughput relative to {baseline} (cells), and median latency with "
     "{low_load} (bars).",
     suits=_has_relief_at_peaks,

@@ -42,7 +42,7 @@ def scatter_plot(
     of `along`. With `facet`, each value of that setting has its own column of panels.
     """
     layout = place_settings(points, View(columns=facet), x=along)
-    return lines(f"{y.name} against {x.name}", layout, [Shown(y)], x=x)
+    return lines(f"{y.name} vs. {x.name}", layout, [Shown(y)], x=x)
 
 
 @theme.plot(scatter_plot.title, scatter_plot.description)
@@ -66,7 +66,7 @@ def custom(
     layout = place_settings(points, replace(view, x=along, columns=columns, percentile=percentile))
     x_axis = axis_of(x, percentile) if is_against_measure else setting_axis(layout)
     y_axis = axis_of(y, percentile)
-    return lines(f"{y_axis.name} against {x_axis.name}", layout, [Shown(y_axis)], x=x_axis)
+    return lines(f"{y_axis.name} vs. {x_axis.name}", layout, [Shown(y_axis)], x=x_axis)
 
 
 def axis_of(key: str, percentile: str = "p99") -> Axis:

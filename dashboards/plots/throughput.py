@@ -19,9 +19,9 @@ from experiments.results.rows import points_in
 
 
 @theme.plot(
-    "Throughput against clients",
+    "Throughput vs. clients",
     "With closed-loop clients, a line flattens when a resource is saturated.",
-    caption="Throughput against the number of clients.",
+    caption="Throughput vs. client count.",
     suits=has_closed_loads,
 )
 def throughput_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -35,7 +35,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Throughput against the number of hosts",
+    "Throughput vs. hosts",
     "A flat line means that a protocol keeps its throughput as hosts are added.",
     suits=_has_several_replicas,
 )
@@ -50,9 +50,9 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Throughput against request or record size",
-    "A flat line means that the size does not matter to the throughput.",
-    caption="Throughput against the {size}.",
+    "Throughput vs. request or record size",
+    "A flat line means that throughput does not depend on size.",
+    caption="Throughput vs. {size}.",
     suits=_has_several_sizes,
 )
 def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -80,10 +80,9 @@ def has_workloads(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Throughput by workload",
-    "In each workload, the protocol with the highest throughput has 100%. The numbers are "
-    "requests/s. Writes are updates in YCSB A and B, inserts in D and E, and read-modify-writes "
-    "in F.",
-    caption="Throughput in each workload, relative to the protocol with the highest throughput.",
+    "Bars are relative to the fastest protocol in each workload, and labels are in requests/s. "
+    "Writes are updates in YCSB A and B, inserts in D and E, and read-modify-writes in F.",
+    caption="Throughput per workload, relative to the fastest protocol.",
     suits=has_workloads,
 )
 def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
@@ -112,11 +111,10 @@ def _is_landscape(points: pd.DataFrame) -> bool:
 
 
 @theme.plot(
-    "Throughput and latency by number of hosts",
+    "Throughput and latency vs. hosts",
     "A flat line means that a protocol keeps its throughput as hosts are added. The middle row "
-    "divides the throughput by the number of hosts.",
-    caption="Throughput, throughput per host and median latency against the number of hosts, for "
-    "each {size}.",
+    "shows throughput per host.",
+    caption="Throughput, throughput per host and median latency vs. host count, for each {size}.",
     suits=_is_landscape,
 )
 def landscape(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:

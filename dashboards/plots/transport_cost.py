@@ -31,7 +31,7 @@ _PER_MESSAGE = "host_us_per_message"
 PANELS = {
     "throughput_rps": MEASURES["throughput_rps"].title,
     "latency_ms_p50": MEASURES["latency_ms_p50"].title,
-    _PER_MESSAGE: "CPU of hosts (µs/message)",
+    _PER_MESSAGE: "Host CPU (µs/message)",
 }
 """The title of each panel, by its measure."""
 
@@ -92,29 +92,28 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
         if ray and sockets:
             ratios = {key: ratio_in_words(ray, sockets, key) for key in PANELS}
             yield (
-                f"<b>{theme.label(str(protocol))}</b>: with Ray calls, the throughput is "
-                f"{ratios['throughput_rps']} that over sockets, the median latency "
-                f"{ratios['latency_ms_p50']}, and the CPU of a message "
-                f"{ratios['host_us_per_message']}."
+                f"<b>{theme.label(str(protocol))}</b>, Ray calls vs. sockets: "
+                f"{ratios['throughput_rps']} the throughput, {ratios['latency_ms_p50']} the "
+                f"median latency, and {ratios['host_us_per_message']} the CPU time per message."
             )
     null_points = points_in(table[table["backend"] == "null_actor"].sort_values("clients"))
     if null_points:
         fewest_clients = null_points[0]
         busiest = max(null_points, key=lambda point: float(point["throughput_rps"]))
         yield (
-            f"The round trip of an empty Ray call takes "
+            "An empty Ray call has a round-trip time of "
             f"{theme.measured(fewest_clients, 'latency_ms_p50', 'ms')}. An actor serves at most "
-            f"{theme.measured(busiest, 'throughput_rps')} of them per second."
+            f"{theme.measured(busiest, 'throughput_rps')} calls per second."
         )
 
 
 @theme.plot(
-    "Cost of the actor runtime",
-    "The same code runs with messages over sockets and as Ray calls. The distance between two "
-    "lines of one colour is the cost of Ray calls. A message can contain many requests, and a "
-    "call many messages.",
-    caption="Throughput, median latency and CPU time per message against the number of clients, "
-    "for each transport.",
+    "Actor runtime overhead",
+    "The same code sends its messages over sockets or as Ray calls. The gap between two lines of "
+    "one colour is the overhead of Ray calls. A message can carry many requests, and a call many "
+    "messages.",
+    caption="Throughput, median latency and CPU time per message vs. client count, for each "
+    "transport.",
     suits=has_both_transports,
 )
 def transport_costs(table: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:

@@ -46,8 +46,8 @@ _TUNABLE = (
 
 _FRONTIER = "Pareto frontier"
 _FRONTIER_MEANING = (
-    "Steps show the Pareto frontier: no other settings of the protocol reach more throughput at "
-    "this latency or a lower one."
+    "Steps show the Pareto frontier: no other configuration of the protocol has more throughput "
+    "at the same or lower latency."
 )
 
 
@@ -58,9 +58,8 @@ def has_many_settings(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Highest throughput at each latency",
-    "Each marker is one combination of settings: point at it to see them.",
-    caption="Throughput against the 99th percentile of the latency, with a marker for each "
-    "combination of settings.",
+    "Each marker is one configuration. Hover over it to see its settings.",
+    caption="Throughput vs. p99 latency, with one marker per configuration.",
     suits=has_many_settings,
 )
 def best_settings(
@@ -93,7 +92,10 @@ def best_settings(
         marks.append(_FRONTIER_MEANING)
     if math.isfinite(p99_ms_max):
         legend.append(halo(None, None, theme.MUTED, "best"))
-        marks.append("A dashed line shows the latency bound, and a pale disc the best within it.")
+        marks.append(
+            "The dashed line is the latency target, and a pale disc the best configuration that "
+            "meets it."
+        )
     notes = list(_search_notes(layout, tuned, p99_ms_max))
     return draw_grid(best_settings.title, layout, subplots, legend=legend, notes=notes, marks=marks)
 
@@ -114,7 +116,7 @@ def _search_traces(panel: Panel, tuned: Sequence[str], p99_ms_max: float) -> lis
             traces.insert(0, _mark_best(curve, accepted).to_plotly_json())
     if has_bound and panel.curves:
         ends = [p99_ms_max] * 2, [0, panel.points[THROUGHPUT].max()]
-        bound = guide(*ends, f"bound: {p99_ms_max:g} ms", line={"dash": "dash"})
+        bound = guide(*ends, f"target: {p99_ms_max:g} ms", line={"dash": "dash"})
         traces.append(bound.to_plotly_json())
     return traces
 
@@ -133,7 +135,7 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
     for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
         for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
             phrases = (setting_words.phrase(key, cell(best, key)) for key in tuned)
-            yield f"Best of {plain_text(curve.name)}: {', '.join(phrases)}."
+            yield f"Best for {plain_text(curve.name)}: {', '.join(phrases)}."
 
 
 def _pareto_frontier(curve: Curve, by_latency: pd.DataFrame) -> go.Scatter:
@@ -165,19 +167,16 @@ _SPACING = 0.2
 _HEADING_PIXELS = 56
 
 _HEAT_MAPS = {
-    "jpaxos": {"window": "Window (open instances)", "batch_bytes_max": "Batch size (bytes)"},
-    "spaxos": {
-        "dissemination_window": "Dissemination window (open batches per host)",
-        "dissemination_batch_bytes_max": "Disseminated batch size (bytes)",
-    },
+    "jpaxos": ("window", "batch_bytes_max"),
+    "spaxos": ("dissemination_window", "dissemination_batch_bytes_max"),
 }
-"""The settings on the horizontal and the vertical axis of each protocol, with their titles."""
+"""The settings on the horizontal and the vertical axis of each protocol."""
 
 
 @theme.plot(
     "Throughput by batch size and window",
-    "Each cell shows the throughput in requests/s, and a stronger colour means more. Each "
-    "protocol has its own colour scale.",
+    "Cells show throughput in requests/s; a stronger colour is higher. Each protocol has its own "
+    "colour scale.",
     caption="Throughput in requests/s by batch size and window.",
 )
 def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
@@ -190,7 +189,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
         horizontal_spacing=_SPACING,
     )
     for column, protocol in enumerate(protocols, start=1):
-        window_title, batch_title = _HEAT_MAPS[protocol].values()
+        window_title, batch_title = map(setting_words.title, _HEAT_MAPS[protocol])
         right_edge = figure.get_subplot(1, column).xaxis.domain[1]
         cells = _heat_map(protocol, points[points["protocol"] == protocol], right_edge)
         figure.add_trace(cells, row=1, col=column)
@@ -203,7 +202,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
 def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
     """Return a heat map. `right` is the position of its scale, from 0 to 1 of the plot width."""
     name = theme.label(protocol)
-    axes = _HEAT_MAPS[protocol]
+    axes = {key: setting_words.title(key) for key in _HEAT_MAPS[protocol]}
     hovers = [
         hover_text(name, row, {title: f"{cell(row, key):,}" for key, title in axes.items()})
         for row in points_in(rows)
@@ -226,8 +225,8 @@ _SWITCHED_SETTINGS = ["batch_bytes_max", "window", "ack_delay_ms"]
 
 @theme.plot(
     "Effect of batching, pipelining and piggybacking",
-    "The groups enable these optimisations, from none to all. The largest step in the upper panel "
-    "shows the most important one. The lower panel shows the latency with the same clients.",
+    "Each group enables some of these optimizations, from none to all. Top: throughput, where the "
+    "largest step shows which one matters most. Bottom: latency at the same client count.",
     caption="Throughput (top) and median latency (bottom) with and without batching, pipelining "
     "and piggybacking.",
 )
@@ -254,8 +253,8 @@ def has_readers(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Throughput and latency by read path",
-    "The upper panel shows the throughput at the peak, or with the most clients. The lower panel "
-    "shows the latency with the fewest clients.",
+    "Top: throughput at the peak, or at the highest client count. Bottom: latency at the lowest "
+    "client count.",
     caption="Throughput {high_load} (top) and median latency with {fewest_clients} (bottom), with "
     "reads served {reads}.",
     suits=has_readers,
@@ -275,9 +274,9 @@ def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 
 
 @theme.plot(
-    "Latency of reads and writes",
-    "Bars show the median latency with the fewest clients.",
-    caption="Median latency of reads and writes. Reads were served {reads}.",
+    "Read and write latency",
+    "Bars show the median latency at the lowest client count.",
+    caption="Median read and write latency. Reads were served {reads}.",
     suits=has_own_latencies,
 )
 def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:

@@ -91,7 +91,7 @@ class View:
             shown &= passes
         if not shown.any():
             chosen = (f"{k}={','.join(map(format_value, v))}" for k, v in self.where.items())
-            raise InputError(f"where {' '.join(chosen)}: no point has all of these; leave one out")
+            raise InputError(f"where {' '.join(chosen)}: no point matches all of these; remove one")
         return shown
 
 

@@ -35,7 +35,7 @@ class Switch(NamedTuple):
 SWITCHES: Mapping[theme.Plot[...], Switch] = {
     latency_breakdown: Switch("requests", "Requests in the breakdown", REQUESTS),
     usage_of_hosts: Switch(
-        "scale", "Scale of the host load", {UTILIZATION: "Utilization", PER_REQUEST: "Per request"}
+        "scale", "Host load scale", {UTILIZATION: "Utilization", PER_REQUEST: "Per request"}
     ),
 }
 

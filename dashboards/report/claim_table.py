@@ -80,8 +80,8 @@ class Table(NamedTuple):
     def footnote(self) -> str:
         """The line below it."""
         if any(row.mark for row in self.rows):
-            return f"{_MARK} This number has a caveat. Open its row."
-        return "Open a row for its reasons."
+            return f"{_MARK} This number has a caveat. Expand the row to read it."
+        return "Expand a row for details."
 
 
 @cache

@@ -66,7 +66,7 @@ _ENVIRONMENT.globals |= {
     "result_style": Markup(look.RESULT_RULES),  # noqa: S704 - our own style sheet.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
     "trailing_marks": OPEN + WARNED,
-    "warnings_heading": "Warnings about runs",
+    "warnings_heading": "Run warnings",
 }
 
 

@@ -78,9 +78,9 @@ def _plot_pairs(
         for pair in pairs:
             values += [pair.model, pair.measured]
     figure = theme.figure(
-        "Predicted against measured",
+        "Predicted vs. measured",
         xaxis=theme.log_axis(f"Measured {quantity} ({unit})", values, ticks),
-        yaxis=theme.log_axis(f"{quantity.capitalize()} of the model ({unit})", values, ticks),
+        yaxis=theme.log_axis(f"Predicted {quantity} ({unit})", values, ticks),
         height=620,
     )
     figure.add_traces(_error_guides(min(values) / _MARGIN, max(values) * _MARGIN, quantity))
@@ -146,7 +146,7 @@ def peaks_by_hosts(calibration: Calibration) -> go.Figure:
     points.sort(key=lambda point: point.replicas)
     host_counts = sorted({point.replicas for point in points})
     figure = theme.figure(
-        "Peaks by the number of hosts",
+        "Peak throughput vs. hosts",
         xaxis={"title": {"text": "Hosts"}, "tickvals": host_counts},
         yaxis=theme.linear_axis("Peak throughput (requests/s)"),
     )

@@ -249,8 +249,8 @@ def _outdated_note(scores: Sequence[Score]) -> str:
     if all("evidence" in score for score in scores):
         return ""
     return (
-        "An earlier release has judged some of these claims. It used fixed numbers of clients, "
-        "which understate the peaks of S-Paxos. Run the reproduction again to search the peaks."
+        "Some verdicts come from an earlier release, whose fixed client counts understate "
+        "S-Paxos's peak throughput. Rerun the reproduction to search for the peaks."
     )
 
 

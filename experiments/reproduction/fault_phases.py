@@ -51,7 +51,7 @@ def costs_of(run: Run, timeline: pd.DataFrame, events: pd.DataFrame) -> Costs:
     name = f"{run['protocol']}, {run['case']}"
     faults_s = events.loc[events["event"].isin(FAULTS), "time_s"]
     if faults_s.empty or _nearest_bin_s(faults_s.min()) <= run["warmup_s"]:
-        raise RunFailed(f"{name}: it needs a fault after the start of its window")
+        raise RunFailed(f"{name}: needs a fault inside the measurement window")
     fault_s = _nearest_bin_s(faults_s.min())
     repairs_s = events.loc[events["event"].isin(REPAIRS), "time_s"]
     after_s = fault_s + PHASE_S if repairs_s.empty else _nearest_bin_s(repairs_s.min())

@@ -88,20 +88,20 @@ ON_REAL_HOSTS = "measured"
 EVALUATIONS = {
     DEFAULT: Evaluation(
         "The S-Paxos evaluation, reproduced",
-        "The claims of the S-Paxos paper (SRDS 2012), and the objections to it, are compared with "
-        "runs of our implementation of both protocols.",
+        "We test the claims of the S-Paxos paper (SRDS 2012), and the objections to it, on our "
+        "implementation of both protocols.",
         tuple(name for name in FIGURES if name not in (*_FAMILY_FIGURES, *_MEASURED_FIGURES)),
     ),
     ON_REAL_HOSTS: Evaluation(
         "The S-Paxos evaluation, measured",
-        "The claims of the S-Paxos paper (SRDS 2012) are compared with measurements of our "
-        "implementation of both protocols. Nothing is modelled, and no cost is assumed.",
+        "We test the claims of the S-Paxos paper (SRDS 2012) by measuring our implementation of "
+        "both protocols. Nothing is modelled, and no cost is assumed.",
         _MEASURED_FIGURES,
     ),
     "family": Evaluation(
         "Protocols that offload the leader",
-        "Relays, shared dissemination, rotating owners and groups are compared on equal hosts, and "
-        "with what their papers claim.",
+        "We compare relays, shared dissemination, rotating owners and groups on identical hosts, "
+        "and test their papers' claims.",
         (*_FAMILY_FIGURES, "messages"),
     ),
 }

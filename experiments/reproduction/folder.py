@@ -48,7 +48,7 @@ def name_of(evaluation: str, *, quick: bool, precision: float | None = None) -> 
 def lock_options(folder: Path, options: Mapping[str, object]) -> None:
     """Reserve a folder for these options, because runs with other options must not be mixed in."""
     if link := link_out(folder, folder):
-        raise InputError(f"{link}: leads out of {folder}; choose --out")
+        raise InputError(f"{link}: points outside {folder}; choose another folder with --out")
     path = folder / files.OPTIONS_FILE
     content = json.dumps(options).encode()
     try:
@@ -58,7 +58,9 @@ def lock_options(folder: Path, options: Mapping[str, object]) -> None:
     make_folder(folder)
     replace_file(path, json.dumps(existing).encode())
     if existing != json.loads(content):
-        reason = f"holds a reproduction of another kind, {existing}; choose --out"
+        reason = (
+            f"holds a reproduction of another kind, {existing}; choose another folder with --out"
+        )
         raise InputError(f"{folder}: {reason}")
 
 

@@ -30,6 +30,8 @@ class Group(NamedTuple):
         """Return a verdict in the words of this group: an objection is confirmed, for example."""
         if verdict == "trend":
             return f"partly {self.success}"
+        if verdict == "undecided":
+            return "inconclusive"
         return verdict.replace("reproduced", self.success)
 
     def counts(self, scores: Sequence[Score]) -> dict[Verdict, str]:
@@ -49,7 +51,7 @@ class Group(NamedTuple):
         return texts
 
     def tally(self, scores: Sequence[Score]) -> str:
-        """Return the `counts` in one line, such as "4 of 6 reproduced, 2 undecided"."""
+        """Return the `counts` in one line, such as "4 of 6 reproduced, 2 inconclusive"."""
         return ", ".join(self.counts(scores).values())
 
 
@@ -80,22 +82,22 @@ _EXCERPT = Source(
 )
 
 _AT_SECOND_HAND = (
-    "We know the paper's results only at second hand. The ratio, both peaks and the latency "
-    "are from Heidi Howard's notes. The growth of S-Paxos with its hosts is from the authors' "
-    "README. The claims on the leader's network, and on the clients, hosts and followers of "
-    "JPaxos, are from a reader's excerpt, apparently of the paper's introduction."
+    "We know the paper's results only from secondary sources. The speedup, both peaks and the "
+    "latency come from Heidi Howard's notes. The scaling of S-Paxos with host count comes from "
+    "the authors' README. The claims about the leader's network and about JPaxos's clients, hosts "
+    "and followers come from a reader's excerpt, apparently of the paper's introduction."
 )
 
 REAL_HOSTS = Group(
-    title="What the paper claims, measured",
+    title="The paper's claims, measured",
     about=_AT_SECOND_HAND,
     sources=(_PAPER, _NOTES, _README, _EXCERPT),
     claimant="Paper",
     success="reproduced",
 )
 PAPER = Group(
-    title="What the paper claims",
-    about=f"{_AT_SECOND_HAND} The hosts have the profile srds12. Fitted and assumed results are no "
+    title="The paper's claims",
+    about=f"{_AT_SECOND_HAND} Hosts use the srds12 profile. Fitted and assumed results are not "
     "evidence.",
     sources=(_PAPER, _NOTES, _README, _EXCERPT),
     claimant="Paper",
@@ -103,31 +105,30 @@ PAPER = Group(
 )
 MEASURED = Group(
     title="The main claims, with costs measured in the authors' code",
-    about="These rest on no assumed share of execution. We measured the authors' JPaxos and "
-    "S-Paxos. The profile java17 has the costs of their JPaxos of 2021, and the latency is "
-    "compared with their JPaxos of 2012. This is Java 17 on a CPU of today, not the paper's test "
-    "bed.",
+    about="These verdicts assume no execution share: we measured the authors' JPaxos and S-Paxos. "
+    "The java17 profile has the costs of their 2021 JPaxos, and the latency baseline is their "
+    "2012 JPaxos. We used Java 17 on a modern CPU, not the paper's test bed.",
     sources=(),
     claimant="Paper",
     success="reproduced",
 )
 RELATED = Group(
-    title="What related papers claim",
+    title="Claims of related papers",
     about="These claims come from the papers on PigPaxos, Compartmentalized MultiPaxos and "
     "Mandator.",
     sources=(),
-    claimant="Its paper",
+    claimant="Paper",
     success="reproduced",
 )
 NOTES = Group(
-    title="What the notes object",
+    title="Objections to the paper",
     about="Heidi Howard's notes question how the paper compares the two systems.",
     sources=(_NOTES._replace(title="Paper notes on S-Paxos, by Heidi Howard"),),
     claimant="Notes",
     success="confirmed",
 )
 MODEL = Group(
-    title="Our checks of the model",
+    title="Model checks",
     about="These test Paxoscope itself, and say nothing about the paper.",
     sources=(),
     claimant="Expected",

@@ -90,14 +90,14 @@ def _judge_ratio(points: Points) -> Finding:
         mark=Mark("claimed: 5 times", "y", 5),
     )
     return finding._replace(
-        reason=f"This is the ratio of the simulated peaks with {hosts} hosts. On "
-        f"{most_real_hosts} real hosts, a request cost the leader of JPaxos "
-        f"{real_ratios[most_real_hosts]:.1f} times as much as the busiest host of S-Paxos.",
+        reason=f"Simulated peak speedup on {hosts} hosts. On {most_real_hosts} real hosts, the "
+        f"JPaxos leader used {real_ratios[most_real_hosts]:.1f} times as much CPU per request as "
+        "the busiest S-Paxos host.",
         evidence=evidence,
         caveat=sentences(
             finding.caveat,
-            "It gives both protocols the costs of JPaxos, whereas the measured ratio also compares "
-            "two code bases.",
+            "The simulation gives both protocols JPaxos's costs, whereas the measured ratio also "
+            "compares two code bases.",
         ),
     )
 
@@ -115,14 +115,14 @@ def _judge_followers(_points: Points) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title="CPU relative to the leader (%)",
-        series=(Series.of("follower of JPaxos", "jpaxos", percents),),
+        series=(Series.of("JPaxos follower", "jpaxos", percents),),
         mark=Mark("claimed: lightly loaded", "y", 0, LIGHT_LOAD_PERCENT_MAX),
         kind="bars",
     )
     return Finding(
         ours=f"{min(percents.values()):.0f}% to {highest:.0f}% of the leader's CPU",
         verdict=grade(reproduced=highest <= LIGHT_LOAD_PERCENT_MAX, trend=False),
-        reason="This is the measured CPU time of the authors' JPaxos, and needs no model.",
+        reason="CPU time measured in the authors' JPaxos, without any model.",
         evidence=evidence,
     )
 
@@ -133,16 +133,17 @@ def _judge_latency(_points: Points) -> Finding:
     percents = {hosts: 100 * increase for hosts, increase in increases.items()}
     verdict = grade_latency(increases.values())
     caveat = (
-        "Both systems look for replies to send only every 10 ms, which these latencies include."
+        "Both systems poll for outgoing replies every 10 ms, and these latencies include that "
+        "delay."
     )
     nearby = ([increase + step for increase in increases.values()] for step in (-_NARROW, _NARROW))
     if any(grade_latency(shares) != verdict for shares in nearby):
-        caveat += " One percentage point more or less would change the verdict."
+        caveat += " A difference of one percentage point would change the verdict."
     return Finding(
         ours=_format_increases(increases),
         verdict=verdict,
-        reason="This is the measured mean latency of the authors' code of 2012 at 100 requests/s. "
-        f"For the median latency, it is {of_medians}.",
+        reason="Mean latency measured in the authors' 2012 code at 100 requests/s. The median "
+        f"changes by {of_medians}.",
         evidence=latency_evidence(percents),
         caveat=caveat,
     )
@@ -159,7 +160,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="java-grows",
-        claim="With these costs, S-Paxos gains throughput with more hosts",
+        claim="With these costs, S-Paxos throughput grows with the host count",
         paper="up to 7 to 11 hosts",
         suites=(_REPLICAS,),
         judge=_judge_grows,
@@ -168,7 +169,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="java-followers",
-        claim="In the authors' code, followers of JPaxos are only lightly loaded",
+        claim="In the authors' code, JPaxos followers are only lightly loaded",
         paper="lightly",
         suites=(_REPLICAS,),
         judge=_judge_followers,
@@ -177,7 +178,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="java-latency",
-        claim="In the authors' code, S-Paxos adds only about one third to the latency",
+        claim="In the authors' code, S-Paxos has only about one third more latency",
         paper="+33%",
         suites=(_REPLICAS,),
         judge=_judge_latency,

@@ -48,7 +48,7 @@ def _judge_ray_ratio(points: Points) -> Finding:
     verdict = grade(reproduced=deviation <= 0.1, trend=deviation <= 0.2)
     reason = (
         f"On Ray actors, S-Paxos reaches {format_rate(peak_of(spaxos))} and JPaxos "
-        f"{format_rate(peak_of(jpaxos))}. They are the same modelled hosts, in dilated time."
+        f"{format_rate(peak_of(jpaxos))}. These runs use the same host model, with time dilation."
     )
     evidence = Evidence(
         x_title="Backend",
@@ -80,7 +80,7 @@ def _judge_model_ray(points: Points) -> Finding:
     deviation = (on_ray["throughput_rps"] / simulated["throughput_rps"] - 1).abs().max()
     return finding._replace(
         verdict=finding.verdict if deviation <= 0.15 else "not reproduced",
-        reason=f"{finding.reason} Ray and virtual time differ by at most {deviation:.0%}.",
+        reason=f"{finding.reason} Ray and the simulator differ by at most {deviation:.0%}.",
     )
 
 
@@ -100,7 +100,7 @@ def _judge_against_capacity(rows: pd.DataFrame) -> Finding:
     most = percents.max()
     evidence = Evidence(
         x_title="Hosts",
-        y_title="Throughput, of the capacity (%)",
+        y_title="Throughput (% of capacity)",
         series=_series_by_protocol(rows.assign(percent=percents), "replicas"),
         mark=Mark("expected", "y", 90, 100),
         kind="bars",
@@ -120,7 +120,7 @@ def _judge_littles_law(points: Points) -> Finding:
     worst = percents.abs().max()
     evidence = Evidence(
         x_title="Clients",
-        y_title="Deviation from the law (%)",
+        y_title="Deviation from Little's law (%)",
         series=_series_by_protocol(rows.assign(percent=percents), "clients"),
         mark=Mark("expected", "y", -2, 2),
         is_x_log=True,
@@ -128,7 +128,7 @@ def _judge_littles_law(points: Points) -> Finding:
     return Finding(
         f"within {worst:.1f}%",
         grade(reproduced=worst <= 2, trend=worst <= 5),
-        f"This is the largest deviation among {len(rows)} points of both protocols.",
+        f"The largest deviation among {len(rows)} points of both protocols.",
         evidence,
     )
 
@@ -146,7 +146,7 @@ def _series_by_protocol(rows: pd.DataFrame, key: str) -> tuple[Series, ...]:
 CLAIMS = (
     Claim(
         "ray-ratio",
-        "Ray actors confirm the simulated ratio of the peaks on 11 hosts",
+        "Ray actors confirm the simulated peak speedup on 11 hosts",
         "within 10%",
         (_ON_RAY,),
         _judge_ray_ratio,
@@ -154,7 +154,7 @@ CLAIMS = (
     ),
     Claim(
         "model-simulation",
-        "In virtual time, throughput is within 10% of the computed capacity",
+        "Simulated throughput is within 10% of the computed capacity",
         "90% to 100%",
         ("ethernet_100mbit",),
         _judge_model_simulation,
@@ -163,7 +163,7 @@ CLAIMS = (
     ),
     Claim(
         "model-ray",
-        "On Ray, throughput is within 10% of that capacity and 15% of virtual time",
+        "Throughput on Ray is within 10% of that capacity and 15% of the simulator",
         "90% to 100%",
         ("ethernet_100mbit",),
         _judge_model_ray,
@@ -171,7 +171,7 @@ CLAIMS = (
     ),
     Claim(
         "littles-law",
-        "Little's law holds: throughput times mean latency is the number of clients",
+        "Little's law holds: throughput \N{MULTIPLICATION SIGN} mean latency = clients",
         "within 2%",
         ("srds12_clients",),
         _judge_littles_law,

@@ -72,17 +72,17 @@ def _judge_equal_latency(points: Points) -> Finding:
     spaxos_peak = fastest(at_peaks["spaxos"])
     ours = (
         f"{format_ratio(ratio_at_median)} at a median of {EQUAL_LATENCY_MS:g} ms, "
-        f"{format_ratio(ratio_at_tail)} at that 99th percentile"
+        f"{format_ratio(ratio_at_tail)} at a p99 of {EQUAL_LATENCY_MS:g} ms"
     )
     reason = (
-        f"With {hosts} hosts, the ratio of the peaks is {format_ratio(ratio_at_peaks)}. "
-        f"There, S-Paxos has {spaxos_peak['clients']:,} clients and a median latency of "
+        f"On {hosts} hosts, the peak speedup is {format_ratio(ratio_at_peaks)}. At its peak, "
+        f"S-Paxos has {spaxos_peak['clients']:,} clients and a median latency of "
         f"{cell(spaxos_peak, _MEDIAN):,.0f} ms."
     )
     ratio_to_jpaxos_peak = spaxos_at_median.over(peak_of(at_peaks["jpaxos"]))
     caveat_on_tuning = (
-        "Both curves have the same fixed window and batches, which are not tuned for this latency. "
-        "If JPaxos reached its peak at that median, the ratio would be "
+        "Both curves use the same fixed window and batch size, which are not tuned for this "
+        "latency. If JPaxos reached its peak at that median, the speedup would be "
         f"{format_ratio(ratio_to_jpaxos_peak)}."
     )
     return Finding(
@@ -146,14 +146,14 @@ def _judge_different_workloads(points: Points) -> Finding:
         x_title="Clients",
         y_title="Offered load (requests/s)",
         series=tuple(series),
-        mark=Mark("equal clients", "x", 1000),
+        mark=Mark("same client count", "x", 1000),
         is_x_log=True,
     )
     jpaxos_text, spaxos_text = (format_rate(Bounded(each[THROUGHPUT])) for each in (jpaxos, spaxos))
     return Finding(
         ours=f"{jpaxos_text} and {spaxos_text} from 1,000 clients",
         verdict=grade_minimum(times, reproduced_from=1.5, trend_from=1.1),
-        reason="These are the rates at which closed-loop clients sent to JPaxos and to S-Paxos.",
+        reason="The request rates that closed-loop clients offered to JPaxos and to S-Paxos.",
         evidence=evidence,
     )
 
@@ -187,7 +187,7 @@ def _judge_network_load(points: Points) -> Finding:
             reproduced=spaxos_messages >= 1.5 * multipaxos_messages,
             trend=spaxos_messages > multipaxos_messages,
         ),
-        reason="The verdict counts messages without batching, and not their bytes.",
+        reason="The verdict is based on message counts without batching, not on bytes.",
         evidence=evidence,
         caveat=_cost_with_batching(points),
     )
@@ -226,7 +226,7 @@ def _judge_formulas(_: Points) -> Finding:
         series.append(Series.of(formula, protocol, by_hosts, is_secondary=is_second_formula))
     evidence = Evidence(
         x_title="Hosts",
-        y_title="Counted, of the formula (%)",
+        y_title="Messages (% of formula)",
         series=tuple(series),
         mark=Mark("formula", "y", 100),
         kind="bars",
@@ -234,8 +234,8 @@ def _judge_formulas(_: Points) -> Finding:
     return Finding(
         ours=f"{matching_counts} of {len(counts)} counts",
         verdict=grade(reproduced=matching_counts == len(counts), trend=False),
-        reason="Messages of Multi-Paxos and S-Paxos were counted with votes to all hosts, and "
-        "with votes only to the leader.",
+        reason="We counted Multi-Paxos and S-Paxos messages twice: with votes sent to all hosts, "
+        "and only to the leader.",
         evidence=evidence,
     )
 
@@ -243,7 +243,7 @@ def _judge_formulas(_: Points) -> Finding:
 CLAIMS = (
     Claim(
         claim_id="equal-latency",
-        claim="Throughput says little without its latency",
+        claim="Throughput means little without latency",
         paper="compare at equal latency",
         suites=("srds12_equal_latency", "srds12_replicas"),
         judge=_judge_equal_latency,
@@ -253,7 +253,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="different-workloads",
-        claim="Equal numbers of clients are different workloads",
+        claim="The same client count gives each protocol a different load",
         paper="different rates",
         suites=("srds12_clients",),
         judge=_judge_different_workloads,

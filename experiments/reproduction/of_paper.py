@@ -37,7 +37,9 @@ _CLIENTS = "srds12_clients"
 _UNLOADED = "srds12_unloaded"
 _REQUEST_SIZE = "srds12_request_size"
 
-_BY_ASSUMPTION = f"It assumes that execution takes {ASSUMED_SHARE:.0%} of a request's CPU time."
+_BY_ASSUMPTION = (
+    f"The model assumes that execution takes {ASSUMED_SHARE:.0%} of a request's CPU time."
+)
 
 
 def _judge_spaxos_ratio(points: Points) -> Finding:
@@ -62,7 +64,9 @@ def _judge_spaxos_peak(points: Points) -> Finding:
     results = [(share, format_rate(rate)) for share, rate in _extremes(by_share, hosts)]
     return finding._replace(
         evidence=_with_other_shares(finding, by_share),
-        caveat=sentences(finding.caveat, _dependence_on_share(results, f"On {hosts} hosts, it")),
+        caveat=sentences(
+            finding.caveat, _dependence_on_share(results, f"On {hosts} hosts, the peak")
+        ),
     )
 
 
@@ -70,14 +74,14 @@ def _judge_jpaxos_bottleneck(points: Points) -> Finding:
     finding = rules.judge_jpaxos_bottleneck(points, _REPLICAS)
     return finding._replace(
         verdict="assumed" if finding.verdict == "reproduced" else finding.verdict,
-        reason="The model makes the leader's CPU the bottleneck, so this is no evidence.",
+        reason="The model makes the leader's CPU the bottleneck, so this is not evidence.",
     )
 
 
 def _judge_jpaxos_peak(points: Points) -> Finding:
     finding = rules.judge_jpaxos_peak(points, _REPLICAS)
     verdict = "fitted" if finding.verdict == "reproduced" else finding.verdict
-    reason = "The model was fitted to this number, so it is no evidence."
+    reason = "The model was fitted to this number, so it is not evidence."
     return finding._replace(verdict=verdict, reason=reason)
 
 
@@ -85,8 +89,8 @@ def _judge_jpaxos_followers(points: Points) -> Finding:
     finding = rules.judge_followers(points, _CLIENTS)
     return finding._replace(
         verdict="assumed" if finding.verdict == "reproduced" else finding.verdict,
-        reason=f"The model gives a follower the assumed {ASSUMED_SHARE:.0%} of a request's CPU "
-        "time, so this is no evidence.",
+        reason=f"The model charges a follower the assumed {ASSUMED_SHARE:.0%} of a request's CPU "
+        "time, so this is not evidence.",
     )
 
 
@@ -133,7 +137,9 @@ def _extremes(by_share: ByShare, hosts: int) -> list[tuple[float, Bounded]]:
     return [(share, by_share[share][hosts]) for share in (max(shares), min(shares))]
 
 
-def _dependence_on_share(results_at_extremes: list[tuple[float, str]], subject: str = "It") -> str:
+def _dependence_on_share(
+    results_at_extremes: list[tuple[float, str]], subject: str = "The speedup"
+) -> str:
     """Return sentences on the assumed share, and on the results with other shares, if measured.
 
     `results_at_extremes` has the largest and the smallest share, each with its result as text.
@@ -172,7 +178,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="spaxos-grows",
-        claim="S-Paxos gains throughput with more hosts",
+        claim="S-Paxos throughput grows with the host count",
         paper="up to 7 to 11 hosts",
         suites=(_REPLICAS,),
         judge=partial(rules.judge_growth, suite=_REPLICAS),
@@ -191,7 +197,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="latency",
-        claim="S-Paxos adds only about one third to the latency of JPaxos",
+        claim="S-Paxos has only about one third more latency than JPaxos",
         paper="+33%",
         suites=(_UNLOADED,),
         judge=partial(rules.judge_latency, suite=_UNLOADED),
@@ -218,7 +224,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="jpaxos-replicas",
-        claim="More hosts lower the throughput of JPaxos slightly",
+        claim="JPaxos throughput drops slightly with more hosts",
         paper="slightly lower",
         suites=(_REPLICAS,),
         judge=partial(rules.judge_jpaxos_replicas, suite=_REPLICAS),
@@ -227,7 +233,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="jpaxos-bottleneck",
-        claim="JPaxos is limited by its leader's CPU",
+        claim="The JPaxos bottleneck is the leader's CPU",
         paper="leader's CPU",
         suites=(_REPLICAS,),
         judge=_judge_jpaxos_bottleneck,
@@ -245,7 +251,7 @@ CLAIMS = (
     ),
     Claim(
         claim_id="jpaxos-followers",
-        claim="Followers of JPaxos are only lightly loaded",
+        claim="JPaxos followers are only lightly loaded",
         paper="lightly",
         suites=(_CLIENTS,),
         judge=_judge_jpaxos_followers,

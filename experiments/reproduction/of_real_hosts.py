@@ -39,7 +39,8 @@ PREFIX = "real-"
 """Comes before the id that the same claim has on modelled hosts."""
 
 _OTHER_SYSTEM = (
-    "This is Python on today's hardware, so the rate says little about the authors' system."
+    "This is Python on modern hardware, so the absolute throughput says little about the authors' "
+    "system."
 )
 
 
@@ -80,21 +81,24 @@ def why_not_testable(hardware: Hardware) -> dict[str, str]:
     hosts = hardware.hosts_max
     if hosts < rules.CLAIMED_RATIO:
         reasons["spaxos-ratio"] = (
-            f"Only {hosts} hosts fit, and they can gain at most {hosts} times by sharing the work."
+            f"Only {hosts} hosts fit on this hardware, which caps the speedup at {hosts} times."
         )
     if len(hardware.host_counts) < 2:
-        reason = f"Only {hosts} hosts fit, so their number cannot be varied."
+        reason = f"Only {hosts} hosts fit on this hardware, so the host count cannot be varied."
         reasons |= dict.fromkeys(("spaxos-grows", "jpaxos-replicas"), reason)
     if hosts < PREDICTED_HOSTS:
-        reasons["model"] = f"It needs {PREDICTED_HOSTS} hosts, but only {hosts} fit."
+        reasons["model"] = (
+            f"This check needs {PREDICTED_HOSTS} hosts, but only {hosts} fit on this hardware."
+        )
     if hardware.has_quota:
         reason = (
-            f"Absolute numbers depend on the CPU, and a host has {hardware.host_cores:g} cores."
+            f"Absolute numbers depend on the CPU, and this hardware has {hardware.host_cores:g} "
+            "cores per host."
         )
         reasons |= dict.fromkeys(("spaxos-peak", "jpaxos-saturates", "jpaxos-peak"), reason)
         reasons["latency"] = (
-            "The hosts share their cores, so they cannot all handle the messages of a request at "
-            "the same time, as separate hosts would."
+            "The hosts share cores, so they cannot process a request's messages in parallel, as "
+            "separate machines would."
         )
     left_out = why_left_out(hardware)
     for claim_id, suite in (("latency", UNLOADED), ("leader-network", LINKS)):
@@ -108,13 +112,16 @@ def _judge_ratio(points: Points) -> Finding:
     most_hosts = points[REPLICAS]["replicas"].max()
     if most_hosts >= rules.CLAIMED_TO_GROW_UP_TO:
         return finding
-    fewer = f"The paper has up to {rules.CLAIMED_TO_GROW_UP_TO} hosts, and here {most_hosts} fit."
+    fewer = (
+        f"The paper uses up to {rules.CLAIMED_TO_GROW_UP_TO} hosts, but only {most_hosts} fit on "
+        "this hardware."
+    )
     return finding._replace(caveat=sentences(finding.caveat, fewer))
 
 
 def _judge_by_hosts(rule: Callable[[Points, str], Finding], points: Points) -> Finding:
     if points[REPLICAS]["replicas"].nunique() < 2:
-        raise NotMeasuredError("Only one number of hosts was measured.")
+        raise NotMeasuredError("Only one host count was measured.")
     return rule(points, REPLICAS)
 
 
@@ -122,7 +129,7 @@ def _judge_leader_network(points: Points) -> Finding:
     finding = rules.judge_leader_network(points, LINKS)
     most_hosts = points[LINKS]["replicas"].max()
     if cause_of(fastest(measured(points, LINKS, "jpaxos", replicas=most_hosts))) is Cause.CPU:
-        reason = sentences(finding.reason, "So one core cannot fill these links.")
+        reason = sentences(finding.reason, "One core cannot saturate these links.")
         return finding._replace(verdict="not testable", reason=reason)
     return finding
 
@@ -140,7 +147,7 @@ def _judge_model(points: Points) -> Finding:
     hosts = PREDICTED_HOSTS
     evidence = Evidence(
         x_title="Hosts",
-        y_title="Model above the measured peak (%)",
+        y_title="Model error (%)",
         series=tuple(
             Series.of(label, protocol, {hosts: percents[protocol]})
             for protocol, label in COMPARED.items()
@@ -157,8 +164,8 @@ def _judge_model(points: Points) -> Finding:
             grade(reproduced=worst <= close_percent, trend=worst <= 2 * close_percent)
             for worst in worst_errors
         ),
-        reason="One set of costs is fitted to the CPU time of both protocols on 3 and 5 hosts. The "
-        f"prediction is the capacity that these costs give {hosts} hosts.",
+        reason="One set of costs is fitted to both protocols' CPU time on 3 and 5 hosts. The "
+        f"prediction is the resulting capacity of {hosts} hosts.",
         evidence=evidence,
     )
 
@@ -198,7 +205,7 @@ CLAIMS = (
     _on_real_hosts("jpaxos-followers", partial(rules.judge_followers, suite=CLIENTS), CLIENTS),
     Claim(
         claim_id=f"{PREFIX}model",
-        claim="Calibrated on 3 and 5 hosts, the model predicts the peaks of 7",
+        claim="Calibrated on 3 and 5 hosts, the model predicts peak throughput on 7",
         paper=f"within {CLOSE_SHARE:.0%}",
         suites=(REPLICAS,),
         judge=_judge_model,

@@ -53,9 +53,9 @@ def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Find
         is_x_log=True,
     )
     return Finding(
-        f"{format_ratio(ratios[size])} with requests of {size:,} bytes",
+        f"{format_ratio(ratios[size])} with {size:,}-byte requests",
         grade_minimum(ratios[size], reproduced_from=claimed, trend_from=_TREND_RATIO_MIN),
-        f"This is the best ratio of the peaks, on {hosts} equal hosts.",
+        f"The best peak speedup on {hosts} identical hosts.",
         evidence,
         why_bounded("request_bytes", rows, jpaxos),
     )
@@ -77,7 +77,7 @@ def _judge_mandator_messages(_: Points) -> Finding:
     step = f"{_FEW_HOSTS} to {_MANY_HOSTS}"
     evidence = Evidence(
         x_title="Hosts",
-        y_title="Growth of messages (times)",
+        y_title="Message growth factor",
         series=(
             Series.of("Mandator", "mandator", {step: mandator}),
             Series.of("S-Paxos", "spaxos", {step: spaxos}),
@@ -88,7 +88,7 @@ def _judge_mandator_messages(_: Points) -> Finding:
     return Finding(
         f"{mandator:.1f} times, S-Paxos {spaxos:.0f} times",
         grade(reproduced=mandator <= _LINEAR_GROWTH_TOLERANCE * linear, trend=False),
-        f"The messages per request grow by these factors from {step} hosts.",
+        f"Growth in messages per request from {step} hosts.",
         evidence,
     )
 

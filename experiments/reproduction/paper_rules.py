@@ -69,7 +69,9 @@ _CLIENTS = "Clients"
 _PEAK = "Peak (requests/s)"
 _RATIO = "Speedup over JPaxos"
 
-_NO_DECLINE = "In the source, more clients then lower the throughput. These runs do not show that."
+_NO_DECLINE = (
+    "The source reports that throughput then drops with more clients. These runs do not show that."
+)
 
 
 # --- S-Paxos ------------------------------------------------------------------------------------
@@ -103,7 +105,7 @@ def judge_ratio(points: Points, suite: str) -> Finding:
     return Finding(
         ours=format_ratio(ratios[hosts]),
         verdict=grade_minimum(ratios[hosts], reproduced_from=4.75, trend_from=2),
-        reason=f"This is the ratio of the peaks with {hosts} hosts.",
+        reason=f"The ratio of peak throughputs on {hosts} hosts.",
         evidence=evidence,
         caveat=why_bounded("replicas", *compared),
     )
@@ -125,11 +127,11 @@ def judge_growth(points: Points, suite: str) -> Finding:
     with suppress(NotMeasuredError):  # JPaxos is only drawn for comparison.
         jpaxos = measured(points, suite, "jpaxos")
         series.append(Series.of("JPaxos", "jpaxos", peaks_by("replicas", jpaxos)))
-    mark = Mark("claimed: grows until here", "x", 7, CLAIMED_TO_GROW_UP_TO)
+    mark = Mark("claimed: scales up to here", "x", 7, CLAIMED_TO_GROW_UP_TO)
     return Finding(
         ours=f"{format_ratio(growth)} from {min(peaks)} to {most_hosts} hosts",
         verdict=verdict,
-        reason=f"This is the peak with {most_hosts} hosts, divided by that with {min(peaks)}.",
+        reason=f"Peak throughput on {most_hosts} hosts relative to {min(peaks)} hosts.",
         evidence=Evidence(x_title=_HOSTS, y_title=_PEAK, series=tuple(series), mark=mark),
         caveat=why_bounded("replicas", spaxos),
     )
@@ -149,8 +151,8 @@ def judge_spaxos_peak(points: Points, suite: str) -> Finding:
     return Finding(
         ours=format_rate(peak),
         verdict=grade_minimum(peak, reproduced_from=450e3, trend_from=200e3),
-        reason=f"This is the highest peak on up to {claimed_points['replicas'].max()} hosts. It "
-        f"has {fastest(claimed_points)['replicas']} hosts.",
+        reason=f"The highest peak on up to {claimed_points['replicas'].max()} hosts, reached on "
+        f"{fastest(claimed_points)['replicas']}.",
         evidence=evidence,
         caveat=why_bounded("replicas", claimed_points),
     )
@@ -178,7 +180,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
         raise NotMeasuredError(f"Runs in {suite} were overloaded or are missing.")
     side_by_side = zip(*map(possible_values, percents.values()), strict=True)
     verdict = agreed(grade_latency([value / 100 for value in values]) for values in side_by_side)
-    reason = "This is the mean latency without load, over one client at each host."
+    reason = "Mean unloaded latency, with one client per host."
     by_hosts = [
         f"{format_percent(percent, '+.0f')} with {hosts} hosts"
         for hosts, percent in percents.items()
@@ -193,7 +195,7 @@ def latency_evidence(percents: Mapping[int, Bounded] | Mapping[int, float]) -> E
     """Return the figure of what S-Paxos adds to the latency, by the number of hosts."""
     return Evidence(
         x_title=_HOSTS,
-        y_title="Latency above JPaxos (%)",
+        y_title="Latency increase over JPaxos (%)",
         series=(Series.of("S-Paxos", "spaxos", percents),),
         mark=Mark("claimed: +33%", "y", 33),
         kind="bars",
@@ -235,7 +237,7 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
         is_x_log=varies_size,
     )
     hosts = jpaxos_peak["replicas"]
-    requests = f"requests of {jpaxos_peak['request_bytes']:,} bytes"
+    requests = f"{jpaxos_peak['request_bytes']:,}-byte requests"
     condition = requests if varies_size else f"{hosts} hosts"
     return Finding(
         ours=f"{format_ratio(ratios[largest])} with {condition}",
@@ -264,11 +266,11 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     caveat = sentences(why_bounded("replicas", at_peak), _NO_DECLINE)
     if remaining_share.value < 1 and judge(remaining_share, 1 - SATURATED_SHARE) == "ahead":
         # A curve that declines has passed its own peak, whatever other batches would reach.
-        beyond = f"As in the source, it then declines: {most_clients:,} clients get "
+        beyond = f"As in the source, throughput then declines: {most_clients:,} clients get "
         beyond += f"{remaining_share.value:.0%} of that peak."
         caveat = ""
         if highest_rate.value < SATURATED_SHARE * peak.value:
-            caveat = f"With other batches, JPaxos reaches {format_rate(peak)}."
+            caveat = f"With other batch settings, JPaxos reaches {format_rate(peak)}."
         peak = Bounded.of(highest_rate)
     curve = {clients: Bounded.of(rate) for clients, rate in rates.items()}
     evidence = Evidence(
@@ -290,11 +292,11 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     )
     if clients == _NEVER:
         highest_share = highest_rate.value / peak.value
-        reason = f"It reaches only {highest_share:.0%} of its peak with these clients."
+        reason = f"JPaxos reaches only {highest_share:.0%} of its peak at these client counts."
         return Finding(f"over {most_clients:,} clients", verdict, reason, evidence)
     reason = (
-        f"There it reaches {SATURATED_SHARE:.0%} of its peak. The number is interpolated between "
-        "two runs."
+        f"The client count at which JPaxos reaches {SATURATED_SHARE:.0%} of its peak, "
+        "interpolated between two runs."
     )
     return Finding(
         ours=f"about {clients:,} clients",
@@ -337,9 +339,9 @@ def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
         grade(reproduced=-20 <= percent < -RESOLUTION_PERCENT, trend=-30 <= percent <= 1)
         for percent in possible_values(change)
     )
-    reason = f"This compares the peak with {most_hosts} hosts to that with {fewest_hosts}."
+    reason = f"Peak throughput on {most_hosts} hosts vs. {fewest_hosts} hosts."
     if abs(change.value) <= RESOLUTION_PERCENT:
-        reason += f" We cannot tell peaks apart that are within {RESOLUTION_PERCENT}%."
+        reason += f" The peak search cannot resolve differences within {RESOLUTION_PERCENT}%."
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=f"Change from {fewest_hosts} hosts (%)",
@@ -375,7 +377,7 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
     return Finding(
         ours=short_name(limit),
         verdict="undecided" if limit.bound == "at least" else verdict,
-        reason=f"With {hosts} hosts, it is limited by {_limit(point)}.",
+        reason=f"On {hosts} hosts, JPaxos is limited by {_limit(point)}.",
         evidence=evidence,
         caveat=why_bounded("replicas", rows),
     )
@@ -399,7 +401,7 @@ def judge_jpaxos_peak(points: Points, suite: str) -> Finding:
     return Finding(
         ours=format_rate(peak),
         verdict=if_exact(peak, verdict),
-        reason=f"This is the peak with {min(peaks)} hosts.",
+        reason=f"Peak throughput on {min(peaks)} hosts.",
         evidence=evidence,
         caveat=why_bounded("replicas", jpaxos),
     )
@@ -414,7 +416,7 @@ def judge_followers(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_CLIENTS,
         y_title="CPU relative to the leader (%)",
-        series=(Series.of("follower of JPaxos", "jpaxos", percents),),
+        series=(Series.of("JPaxos follower", "jpaxos", percents),),
         mark=Mark("claimed: lightly loaded", "y", 0, LIGHT_LOAD_PERCENT_MAX),
         is_x_log=True,
     )
@@ -425,8 +427,8 @@ def judge_followers(points: Points, suite: str) -> Finding:
     return Finding(
         ours=f"{format_percent(percent, '.0f')} of the leader's CPU",
         verdict=verdict,
-        reason=f"This is the CPU time at the highest throughput, with {busiest['clients']:,} "
-        f"clients. The leader uses {cell(busiest, 'cpu_cores_leader_host'):.2g} cores.",
+        reason=f"CPU time at the highest throughput, with {busiest['clients']:,} clients. The "
+        f"leader uses {cell(busiest, 'cpu_cores_leader_host'):.2g} cores.",
         evidence=evidence,
     )
 
@@ -444,4 +446,4 @@ def _saturated(point: Point) -> Limit:
 
 
 def _limit(point: Point) -> str:
-    return limit_in_words(point) or "something unknown"
+    return limit_in_words(point) or "an unknown bottleneck"

@@ -116,13 +116,13 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
             bound = Limit.of(best).bound
             if bound == "at most":
                 return (
-                    f"With {key} = {value}, {name} left a replica behind, so its throughput is an "
-                    "upper bound on its sustainable peak."
+                    f"With {key} = {value}, a replica of {name} fell behind, so the throughput is "
+                    "an upper bound on the sustainable peak."
                 )
             if bound == "at least":
                 limit = limit_in_words(best) or "something other than its hosts"
                 return (
                     f"With {key} = {value}, {name} was limited by {limit}, so its throughput is "
-                    "only a lower bound of its peak."
+                    "only a lower bound on its peak."
                 )
     return ""

@@ -57,7 +57,9 @@ def layout(_results: ResultIndex, query: str) -> Any:
         dmc.Stack(id="design-status", gap="xs"),
     ]
     x_axes = [{"value": key, "label": _without_unit(title)} for key, title in ALONG.items()]
-    symbols = "Circles are limited by a CPU, triangles by a link, and squares by a disk."
+    symbols = (
+        "Markers show the bottleneck: a circle for CPU, a triangle for a link, a square for disk."
+    )
     axis_choice = dmc.SegmentedControl(id="design-along", data=x_axes, value=x_axes[0]["value"])
     figure_help = help_button("the figure", symbols, "The grey line marks your service.")
     figure = [dmc.Group([axis_choice, figure_help], mb="sm"), graph("where-the-limit-moves")]
@@ -116,7 +118,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
             computed = _computed(msgspec.json.encode(question))
         except InputError as error:
             wrong_key, reason = design_form.describe_error(error)
-            alert = error_alert("This cannot be answered", reason)
+            alert = error_alert("Invalid input", reason)
             errors = [key == wrong_key for key in design_form.FIELDS]
             return "design", alert, [], no_update, True, errors
         is_too_long = computed.expected_s > SIMULATION_S_MAX
@@ -184,7 +186,7 @@ def _simulation_status(
         yield report_link(question.folder_name)
     elif expected_s > SIMULATION_S_MAX:
         yield error_alert(
-            "Too long for this page",
+            "Too long to run in the dashboard",
             f"The simulation would take about {expected_time}, and the limit is "
             f"{SIMULATION_S_MAX / 60:g} minutes. The command below has no such limit.",
         )

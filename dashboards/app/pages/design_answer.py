@@ -41,15 +41,15 @@ def answer_components(advice: Advice) -> Iterator[Any]:
     yield from number_components(advice)
     grounds = [*advice.notes, *advice.assumption_notes, advice.model_errors]
     paragraphs = [dmc.Text(text) for text in grounds]
-    yield dmc.Stack([html.H2("What the answer rests on"), *paragraphs], gap="xs", className="card")
+    yield dmc.Stack([html.H2("Assumptions and accuracy"), *paragraphs], gap="xs", className="card")
 
 
 def _why_preliminary(advice: Advice) -> Any:
     """Return the note on an answer that simulations may still change."""
     if advice.simulated_share:
-        text = "Some of its simulations are missing, so the answer may change."
+        text = "Some simulations are missing, so the answer may change."
     else:
-        text = "The answer is only computed. Simulate to confirm peaks and to get latencies."
+        text = "This is an analytical estimate. Simulate to confirm the peaks and get latencies."
     badge = dmc.Badge("Preliminary", color="yellow", variant="light")
     return dmc.Group([badge, dmc.Text(text, size="sm")], gap="xs", className="preliminary")
 

@@ -64,7 +64,7 @@ _SERVICE_FIELDS = {
 }
 
 _NEED_FIELDS = {
-    "load_rps": Field("Load", placeholder="the highest", unit="req/s"),
+    "load_rps": Field("Load", placeholder="maximum", unit="req/s"),
     "p99_ms": Field("p99", placeholder="any", unit="ms"),
     "one_order": Field(
         "Total order", {_NOT_GIVEN: "not sure", "yes": "needed", "no": "not needed"}
@@ -77,16 +77,15 @@ FIELDS = _SERVICE_FIELDS | _NEED_FIELDS
 
 _HELP = {
     "Your service": (
-        "Numbers may have units, such as 2 kB or 2.5 Gbit/s. An empty field has the grey value.",
-        "CPU is the time to receive a request and to reply, at the host that serves its client. "
-        "Execution is the time in which every replica executes it. Delay is the one-way delay of "
-        "the network.",
+        "Numbers accept units, such as 2 kB or 2.5 Gbit/s. An empty field uses the default shown "
+        "in grey.",
+        "CPU is the serving host's time to receive a request and reply. Execution is each "
+        "replica's time to execute it. Delay is the one-way network delay.",
     ),
-    "What it needs": (
-        "The load must be served with a 99th percentile of the latency of at most p99, also while "
-        "as many hosts are down as Crashes says. Without a load and a p99, the answer is the "
-        "design with the highest peak.",
-        "If you are not sure, the answer keeps all guarantees of one leader.",
+    "Your targets": (
+        "A design must serve the load within the p99 target, even after the given number of host "
+        "crashes. Without a load or p99 target, the design with the highest peak wins.",
+        "If you are not sure, the recommendation keeps all single-leader guarantees.",
     ),
 }
 """The explanations of each part of the form."""
@@ -96,7 +95,7 @@ def components(query: str) -> list[Any]:
     """Return the titles and the inputs of the form, filled in from the query of a link."""
     in_link = dict(parse_qsl(query))
     parts = []
-    for title, fields in (("Your service", _SERVICE_FIELDS), ("What it needs", _NEED_FIELDS)):
+    for title, fields in (("Your service", _SERVICE_FIELDS), ("Your targets", _NEED_FIELDS)):
         inputs = [_input(key, in_link.get(key, "")) for key in fields]
         heading = [html.H2(title), help_button(title.lower(), *_HELP[title])]
         parts.append(dmc.Group(heading, gap="xs"))

@@ -86,7 +86,9 @@ def status(results: ResultIndex, running: Sequence[RunningCommand], folder: str)
 
 
 def _stopped_alert(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
-    text = dmc.Text("Its finished runs are saved. The same command runs the others.", size="sm")
+    text = dmc.Text(
+        "Finished runs are saved. Resume, or repeat the command, to run the rest.", size="sm"
+    )
     content = dmc.Group([text, *start_button(results, running, folder, "Resume")])
     return dmc.Alert(content, title=f"{folder} was stopped", color="yellow")
 
@@ -95,9 +97,9 @@ def _running_view(command: RunningCommand) -> Any:
     if command.progress is not None:
         return current_run.view(command.folder)
     if command.is_starting:
-        text = "Its first run appears here in a few seconds."
+        text = "The first run will appear in a few seconds."
         return dmc.Alert(text, title=f"{command.title} is starting", color="blue")
-    return dmc.Alert("It is writing its report.", title="All runs have ended", color="teal")
+    return dmc.Alert("Writing the report.", title="All runs have finished", color="teal")
 
 
 def _finished_runs(results: ResultIndex, folder: str) -> list[Any]:

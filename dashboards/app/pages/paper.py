@@ -97,15 +97,15 @@ def _page(results: ResultIndex, name: str, folder_choice: Any) -> Iterator[Any]:
     if figures := list(_main_figures(folder, opening)):
         yield html.Div(figures, className="card main-figures")
     if not opening.tables:
-        yield note("No claim is judged yet.")
+        yield note("No verdicts yet.")
     for table in opening.tables[:1]:
         yield html.Div(_table(name, table), className="card")
     if sections := list(_folded_sections(name, opening)):
         yield html.Div(sections, className="card folded")
     available_ids = {figure.figure_id for figure in available}
     if not available_ids.issuperset(reproduction_report.expected_figures(folder)):
-        title = "Some figures have no results here yet"
-        yield empty_state(title, "This command runs all that is missing:", command)
+        title = "Some figures have no results yet"
+        yield empty_state(title, "Run the missing suites:", command)
 
 
 def _opening(results: ResultIndex, name: str, available: Sequence[Figure]) -> Opening:
@@ -161,7 +161,7 @@ def _folded_sections(name: str, opening: Opening) -> Iterator[Any]:
         yield html.Details([summary, _table(name, table)])
     if opening.hardware:
         facts = html.Ul([html.Li(fact) for fact in opening.hardware])
-        yield html.Details([html.Summary(html.H3("The hosts")), facts])
+        yield html.Details([html.Summary(html.H3("Hardware")), facts])
     if opening.warnings:
         items = [html.Li(f"{rule_name(each.name)}: {each.text}") for each in opening.warnings]
         yield html.Details([html.Summary(html.H3("Warnings")), html.Ul(items)])

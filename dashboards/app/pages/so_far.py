@@ -26,7 +26,7 @@ def results_layout(results: ResultIndex, query: str) -> Any:
     if not results.is_empty or (following.requested_folder(query) and not running):
         return results_page.layout(results, query)
     if running:
-        title = "The results appear when a run has finished"
+        title = "Results appear after the first run"
         return _waiting_page(results, running, running[0].folder, title)
     return start.welcome(results, running)
 
@@ -45,9 +45,7 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
     for folder in incomplete:
         is_wanted = not requested or folder == requested
         if is_wanted and folder not in with_verdicts:
-            return _waiting_page(
-                results, running, folder, "The verdicts appear as the suites finish"
-            )
+            return _waiting_page(results, running, folder, "Verdicts appear as suites finish")
     page = paper.layout(results, query)
     if not with_verdicts:
         return dmc.Stack([page, start.reproduction_card(results, running)])

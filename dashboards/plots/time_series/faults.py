@@ -46,7 +46,7 @@ FAULT_LABEL = "fault"
 _DASHES = {"p50": "solid", "p99": "dash"}
 """The percentiles of the latency that are drawn, with their line styles."""
 
-_LASTING = "The background is grey while a fault lasts."
+_LASTING = "Grey shading marks an active fault."
 
 _FILL_OPACITY = 0.25
 _GAP_PIXELS = 16 + HEAD_PIXELS
@@ -60,11 +60,11 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Runs with faults",
-    "Each row is one run, in bins of 100 ms from the start of the measurement window. Of several "
-    "repeats, it is the one with the longest wait. All rows have the same axes. The latency has "
-    "gaps while no client gets a reply. Point at a triangle for details.",
-    caption=f"Throughput and latency over time, in bins of {1000 * BIN_S:g} ms. "
-    "{faults} Vertical lines mark events. {worst_runs}",
+    "Each row is one run, in 100 ms bins from the start of the measurement window. With repeats, "
+    "it is the run with the longest downtime. All rows share their axes. Latency has gaps while "
+    "no client gets a reply. Hover over a triangle for details.",
+    caption=f"Throughput and latency over time, in {1000 * BIN_S:g} ms bins. {{faults}} Vertical "
+    f"lines mark events. {{worst_runs}}",
     suits=_has_any_fault,
 )
 def runs_with_faults(

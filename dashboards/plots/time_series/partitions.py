@@ -34,12 +34,10 @@ def has_partitions(points: pd.DataFrame) -> bool:
 
 @theme.plot(
     "Effect of partial partitions",
-    "Top: how often the leader changed. Middle: the longest time that a client waited for "
-    f"a reply. Bottom: the throughput in the last {AFTER_S:g} s, relative to that before the "
-    "first fault.",
-    caption="Effect of partial partitions: leader changes (top), the longest wait of a client "
-    f"(middle), and the throughput in the last {AFTER_S:g} s relative to that before the "
-    "first fault (bottom).",
+    "Top: leader changes. Middle: downtime, the longest time that any client waited for a reply. "
+    f"Bottom: throughput in the last {AFTER_S:g} s, relative to pre-fault throughput.",
+    caption="Effect of partial partitions: leader changes (top), downtime (middle), and "
+    f"throughput in the last {AFTER_S:g} s relative to pre-fault throughput (bottom).",
     suits=has_partitions,
 )
 def costs_of_broken_links(

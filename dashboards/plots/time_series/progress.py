@@ -46,7 +46,7 @@ _THROUGHPUT = _Panel(Axis.of(THROUGHPUT))
 # A fault can increase latency a thousandfold. A linear axis would make all other values flat.
 _LATENCY = _Panel(Axis.of("latency_ms_p50", "Latency (ms)", is_log=True), legend="legend2")
 _HOST_PANELS = (  # They share the legend of the first.
-    _Panel(Axis.of("cpu_cores", "CPU by host (cores)"), legend="legend"),
+    _Panel(Axis.of("cpu_cores", "CPU per host (cores)"), legend="legend"),
     _Panel(Axis.of("network_mbit_s_out", "Network out (Mbit/s)")),
     _Panel(Axis.of("network_mbit_s_in", "Network in (Mbit/s)")),
 )
@@ -74,9 +74,9 @@ class _Line(NamedTuple):
 
 @theme.plot(
     "Current run",
-    "The figure grows while the run goes on. Grey areas are the warm-up and the cool-down, "
-    "which are not measured. A coloured area lasts as long as a fault, and dotted lines mark its "
-    "consequences. Point at a triangle for details.",
+    "The figure updates live. Grey areas are the warm-up and cool-down, which are not measured. A "
+    "coloured area marks an active fault, and dotted lines mark its effects. Hover over a "
+    "triangle for details.",
 )
 def run_in_progress(run: CurrentRun, *, is_narrow: bool = False) -> go.Figure:
     """Plot a run so far. `new_data` returns the updates of the figure."""
@@ -158,7 +158,7 @@ def _empty_figure(cells: Mapping[_Panel, _Cell], height_pixels: int) -> go.Figur
         figure.update_yaxes(axis, type="log" if y.is_log else None, row=row, col=column)
         is_lowest = row + rows > all_rows
         if is_lowest:
-            time = "Time since the clients started (s)"
+            time = "Time since load start (s)"
             figure.update_xaxes(title_text=time, showticklabels=True, row=row, col=column)
         if legend:
             figure.update_layout({legend: legend_above(figure, row, column)})

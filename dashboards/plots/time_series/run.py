@@ -64,10 +64,9 @@ class Panel(NamedTuple):
 
 @theme.plot(
     "Over time",
-    "Each bin is 100 ms. Grey areas are the warm-up and the cool-down, which are not measured. If "
-    "the lines still rise or fall between them, the run is too short. A coloured area lasts as "
-    "long as a fault, and dotted lines mark its consequences. Click a name to show or hide its "
-    "lines.",
+    "Bins are 100 ms. Grey areas are the warm-up and cool-down, which are not measured. If the "
+    "lines still drift between them, the run is too short. A coloured area marks an active fault, "
+    "and dotted lines mark its effects. Click a legend entry to show or hide its lines.",
 )
 def run_over_time(
     run: "pd.Series[Any]",
@@ -91,7 +90,7 @@ def run_over_time(
             _add_panel(figure, panel, row, column, end_s)
     _mark_events_and_phases(figure, run, events, end_s, panel_count=2 * len(panel_rows))
     figure.update_xaxes(range=[0, end_s])
-    return figure.update_xaxes(title_text="Time since the clients started (s)", row=len(panel_rows))
+    return figure.update_xaxes(title_text="Time since load start (s)", row=len(panel_rows))
 
 
 def _mark_events_and_phases(
@@ -138,8 +137,8 @@ def _client_panels(
             run["capacity_rps"],
         ),
         Panel("Latency<br>(ms)", theme.PLAIN_TICKS, latencies, is_log=True),
-        Panel("Requests<br>(count)", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)),
-        Panel("Ordering<br>(count)", theme.PLAIN_TICKS, _backlog_lines(run, counters)),
+        Panel("Pending<br>requests", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)),
+        Panel("Ordering<br>backlog", theme.PLAIN_TICKS, _backlog_lines(run, counters)),
     ]
 
 
@@ -160,7 +159,7 @@ def _backlog_lines(run: "pd.Series[Any]", counters: pd.DataFrame) -> list[go.Sca
     """Return lines with the backlog of ordering and execution, on the host with the highest."""
     names = {
         "open_instances": "open instances",
-        "unstable_batches": "batches not stable",
+        "unstable_batches": "batches not yet stable",
         "execution_backlog": "decided, not executed",
     }
     return _dashed_lines(run, {name: _gauge(counters, key, "max") for key, name in names.items()})
@@ -201,7 +200,7 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
     cores = capacities["cpu_cores"]
     is_modelled = np.isfinite(cores) and not has_real_hosts(as_run(run))
     cpu_counter = "modelled_cpu_s" if is_modelled else "cpu_s"
-    cpu = rate_panel("CPU of each host<br>(cores)", cpu_counter, 1.0, cores)
+    cpu = rate_panel("CPU per host<br>(cores)", cpu_counter, 1.0, cores)
     if used["cpu_cores"].isna().any():
         cpu = cpu._replace(lines=[], placeholder=theme.NOT_MODELLED)
     panels = [cpu]
@@ -212,9 +211,7 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
     queued = {
         host: _gauge(counters[counters["host"] == host], "queued_bytes", "sum") for host in leads
     }
-    panels.append(
-        Panel("Queued to send<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued))
-    )
+    panels.append(Panel("Send queue<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued)))
 
     with_lines = [panel for panel in panels if panel.lines]
     for panel in with_lines[1:]:  # The first of them has the legend for all.
@@ -233,8 +230,8 @@ def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tup
         total = _dashed_lines(run, {"all hosts": led.sum(axis=1)})
         by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
         yield (
-            Panel("Groups<br>(count)", theme.WHOLE_TICKS, total),
-            Panel("Groups led<br>(count)", theme.WHOLE_TICKS, by_host),
+            Panel("Groups with<br>a leader", theme.WHOLE_TICKS, total),
+            Panel("Groups led", theme.WHOLE_TICKS, by_host),
         )
 
 

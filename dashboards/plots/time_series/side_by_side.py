@@ -34,10 +34,10 @@ _EVENT_LINES = {
 
 @theme.plot(
     "Throughput and latency over time",
-    "Of several repeats, each line shows the one with the longest wait. The latency has gaps while "
-    "no client gets a reply.",
-    caption=f"Throughput and 99th percentile of the latency over time, in bins of "
-    f"{1000 * BIN_S:g} ms. {{faults}} Vertical lines mark these events. {{worst_runs}}",
+    "With repeats, each line shows the run with the longest downtime. Latency has gaps while no "
+    "client gets a reply.",
+    caption=f"Throughput and p99 latency over time, in {1000 * BIN_S:g} ms bins. {{faults}} "
+    f"Vertical lines mark these events. {{worst_runs}}",
 )
 def faults_over_time(
     runs: pd.DataFrame,

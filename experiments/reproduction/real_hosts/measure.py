@@ -102,7 +102,7 @@ def plan_measurement(
     hardware = earlier if earlier and is_on_own_test_bed() else find_hardware(address, hosts)
     if earlier and (differences := earlier.differences(hardware)):
         fields = listed(f"{name} = {getattr(earlier, name)}" for name in differences)
-        advice = "restore any lost nodes, or choose --out"
+        advice = "restore any lost nodes, or choose another folder with --out"
         raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
     hardware = earlier or hardware
     options = {"quick": quick, "evaluation": figures.ON_REAL_HOSTS}

@@ -18,10 +18,10 @@ from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.estimate import format_significant
 
 PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "speedup", "bottleneck")
-HEADINGS = (*PEAK_HEADINGS, "CPU of the leader (µs/request)", "CPU of the others (µs/request)")
+HEADINGS = (*PEAK_HEADINGS, "leader CPU (µs/request)", "follower CPU (µs/request)")
 NUMERIC_HEADINGS = tuple(text for text in HEADINGS if text not in ("protocol", "bottleneck"))
 
-LEGEND = "Each number is the median of the repeats. Its interval is in parentheses."
+LEGEND = "Each number is the median over repeats, with its interval in parentheses."
 
 
 def peak_rows(points: Points) -> list[list[str]]:

@@ -69,8 +69,8 @@ def _peak(points: Points, protocol: str, hosts: int) -> Measurement:
     point = fastest(measured(points, REPLICAS, protocol, replicas=hosts))
     name = f"{COMPARED[protocol]}, {hosts} hosts"
     if cause_of(point) is not Cause.CPU:
-        limit = limit_in_words(point) or "something unknown"
-        raise NotMeasuredError(f"The limit of {name} was {limit}, and not a CPU.")
+        limit = limit_in_words(point) or "unknown"
+        raise NotMeasuredError(f"The bottleneck of {name} was {limit}, not a CPU.")
     is_fitted = hosts in FITTED_HOSTS
     return Measurement(
         name,

@@ -101,15 +101,15 @@ def why_left_out(hardware: Hardware) -> dict[str, str]:
     reasons = {}
     if not hardware.hosts_apart_max:
         reasons[LINKS] = (
-            "The hosts have no links of their own. That needs a node for each host, and another "
-            "for the clients."
+            "The hosts have no dedicated links. That needs one node per host, and another for the "
+            "clients."
         )
     elif (link_mbit_s := hardware.link_mbit_s or 0) > hardware.host_cores * _MBIT_S_PER_CORE:
-        reasons[LINKS] = f"The CPU of a host cannot fill its link of {link_mbit_s:,g} Mbit/s."
+        reasons[LINKS] = f"A host's CPU cannot saturate its {link_mbit_s:,g} Mbit/s link."
     if hardware.has_quota and hardware.setup is not Setup.TEST_BED:
         reasons[UNLOADED] = (
-            f"The nodes have a CPU quota of {hardware.host_cores:g} cores, whose throttling would "
-            "decide the latency."
+            f"The nodes have a CPU quota of {hardware.host_cores:g} cores, so throttling would "
+            "dominate the latency."
         )
     return reasons
 
@@ -128,7 +128,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     batch_requests = _REQUESTS_PER_SMALL_BATCH // (2 if hardware.has_quota else 1)
     batch_bytes = RunConfig().batch_bytes_max * batch_requests // _REQUESTS_PER_SMALL_BATCH
     return {
-        "description": "peaks by the number of hosts, with small requests",
+        "description": "peak throughput vs. hosts, with small requests",
         "repeats": 3 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_SMALL_REQUESTS,
@@ -170,7 +170,7 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     request_bytes = large_request_bytes(hardware)
     batch_bytes = (_REQUESTS_PER_LARGE_BATCH + 1) * request_bytes  # With room for the headers.
     return {
-        "description": "peaks by the number of hosts, with large requests",
+        "description": "peak throughput vs. hosts, with large requests",
         "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_WITHOUT_TIMEOUTS,
@@ -202,7 +202,7 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     if not quick:
         loads = sorted([*loads, 10, 100, 30_000])
     return {
-        "description": "throughput and latency by the number of clients",
+        "description": "throughput and latency vs. clients",
         "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_SMALL_REQUESTS,
@@ -222,7 +222,7 @@ def _unloaded(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         for hosts in _host_counts(hardware.hosts_max, quick=quick)
     }
     return {
-        "description": "latency at a low load",
+        "description": "latency at low load",
         "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             "request_bytes": SMALL_REQUEST_BYTES,
@@ -239,7 +239,7 @@ def _unloaded(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 def _crashes(*, quick: bool) -> dict[str, Any]:
     crash_s = 2 if quick else 3
     return {
-        "description": "a crash of the leader, and one of a follower",
+        "description": "leader crash and follower crash",
         "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             "request_bytes": SMALL_REQUEST_BYTES,

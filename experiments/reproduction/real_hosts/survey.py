@@ -63,17 +63,17 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
     for_hosts = _cores_in_words(node for node in nodes if node.takes_hosts)
     if len({min(1.0, node.cores) for node in nodes if node.takes_hosts}) > 1:
         raise InputError(
-            f"hosts would have unequal CPUs: their nodes have {for_hosts}; give all one quota, "
-            "or at least one core, or label the others paxoscope=client_actor"
+            f"hosts would have unequal CPUs: their nodes have {for_hosts}; give all nodes the "
+            "same quota or at least one core, or label the others paxoscope=client_actor"
         )
     found = hardware.on_nodes(nodes, Setup.CLUSTER)
     if found is None:
         for_clients = _cores_in_words(node for node in nodes if node.takes_clients)
         machines = counted(len({node.machine for node in nodes}), "machine")
         raise InputError(
-            f"the cluster is too small to measure: nodes for hosts have {for_hosts}, and nodes for "
-            f"clients {for_clients}, on {machines}; 3 hosts need a physical core each, and their "
-            f"clients {hardware.client_cores(3)} more, or less in proportion to a CPU quota"
+            f"the cluster is too small to measure: host nodes have {for_hosts}, and client nodes "
+            f"{for_clients}, on {machines}; 3 hosts need a physical core each, and their clients "
+            f"{hardware.client_cores(3)} more (proportionally less with a CPU quota)"
         )
     return found
 

@@ -32,40 +32,40 @@ def hardware_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFra
     hosts_run = max((runs["replicas"].max() for runs in runs_by_suite.values()), default=0)
     client_actors = counted(hardware.client_actors(hardware.hosts_max), "process", "processes")
     return [
-        f"Measured with {hosts_in_words(hardware, hosts_run)}, with {cores} in all "
+        f"Measured with {hosts_in_words(hardware, hosts_run)}, with {cores} in total "
         f"({listed(hardware.cpu_models)}).",
         _cpu_in_words(hardware, is_on_wsl=is_on_wsl),
         *_placement_in_words(hardware, runs_by_suite),
         _links_in_words(hardware),
-        "The clients of a process share one connection to each host, and those of the peaks run in "
-        f"{client_actors}. For the peaks and the curves with small requests, each request has a "
-        "frame of its own.",
+        "Clients in one process share one connection per host, and peak runs use "
+        f"{client_actors}. In the peak runs and load curves with small requests, each request is "
+        "sent in its own frame.",
     ]
 
 
 def _cpu_in_words(hardware: Hardware, *, is_on_wsl: bool) -> str:
     if is_on_wsl and not hardware.has_quota:
-        return "Each host runs on a virtual core of WSL2, which Windows may move or share."
+        return "Each host runs on a WSL2 virtual core, which Windows may move or share."
     if not hardware.has_quota:
-        return "Each host is pinned to a core, which it shares with no other host and no client."
-    sentence = "The kernel gives each host its quota of CPU time, on cores that others use, too."
+        return "Each host is pinned to a core that no other host or client uses."
+    sentence = "Hosts share cores, and the kernel enforces each host's CPU quota."
     if hardware.setup is Setup.TEST_BED:
         sentence += " The runs with large requests, a low load or a crash have no quota."
     if hardware.keeps_cores_awake:
-        sentence += " Busy loops of the lowest priority keep the cores from sleeping."
+        sentence += " Lowest-priority busy loops keep the cores awake."
     return sentence
 
 
 def _links_in_words(hardware: Hardware) -> str:
     if hardware.setup is Setup.TEST_BED:
         return (
-            f"Links have {hardware.link_mbit_s:,g} Mbit/s in the runs with large requests or a "
-            "crash, and no limit in the others."
+            f"Links are limited to {hardware.link_mbit_s:,g} Mbit/s in runs with large requests "
+            "or a crash, and are otherwise unlimited."
         )
     if not hardware.hosts_apart_max:
-        return "Hosts share their nodes with clients or with each other, so they have no own links."
+        return "Hosts share nodes with clients or with each other, so they have no dedicated links."
     speed = "no speed" if hardware.link_mbit_s is None else f"{hardware.link_mbit_s:,g} Mbit/s"
-    return f"The links of the nodes report {speed}."
+    return f"The nodes' links report {speed}."
 
 
 def _placement_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:

@@ -54,7 +54,7 @@ def export(page: Page, item: str) -> Download:
 
 def test_a_figure_is_exported_as_png(page: Page) -> None:
     download = export(page, "Image (PNG)")
-    assert download.suggested_filename == "paxoscope-with-code-throughput-against-clients.png"
+    assert download.suggested_filename == "paxoscope-with-code-throughput-vs-clients.png"
     assert Path(download.path()).read_bytes().startswith(b"\x89PNG")
 
 
@@ -70,7 +70,7 @@ def test_an_exported_svg_contains_the_texts_and_the_conditions(page: Page) -> No
 def test_the_data_can_be_exported_as_csv_repeatedly(page: Page) -> None:
     export(page, "Data (CSV)")
     download = export(page, "Data (CSV)")
-    assert download.suggested_filename == "paxoscope-with-code-throughput-against-clients.csv"
+    assert download.suggested_filename == "paxoscope-with-code-throughput-vs-clients.csv"
     table = pd.read_csv(StringIO(Path(download.path()).read_text()))
     assert set(table["trace"]) == {"JPaxos", "S-Paxos"}
     assert len(table) == 12
@@ -168,7 +168,7 @@ def test_each_cell_of_a_heat_map_has_a_row() -> None:
     runs = runs_of(("jpaxos",), clients=(100,), repeats=1)
     both = pd.concat([runs, runs.assign(window=20)])
     table = figure_to_table(throughput_by_batch_and_window(aggregate_repeats(both)).to_dict())
-    assert list(table)[1:] == ["Window (open instances)", "Batch size (bytes)", "requests/s"]
+    assert list(table)[1:] == ["Ordering window", "Batch size (bytes)", "requests/s"]
     assert table["requests/s"].tolist() == both["throughput_rps"].tolist()
 
 

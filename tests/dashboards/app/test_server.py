@@ -186,7 +186,7 @@ def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
     for page in shown.values():
         assert to_json_plotly(page).encode()  # As Dash does.
     assert "its name is not UTF-8" in texts(shown["/runs"])
-    assert "No claim is judged" in texts(shown["/paper"])
+    assert "No verdicts yet" in texts(shown["/paper"])
     with open_site(browser, tmp_path) as site:
         expect(site.open("/runs").locator(".ag-floating-top .ag-row")).to_be_visible()
 

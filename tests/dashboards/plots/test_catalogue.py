@@ -94,14 +94,14 @@ def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
     ],
 )
 def test_a_choice_that_a_figure_would_ignore_is_refused(name: str, view: View) -> None:
-    with pytest.raises(InputError, match="must be left out"):
+    with pytest.raises(InputError, match="not supported"):
         CATALOGUE[name].draw(Path(), runs_of(repeats=1), view)
 
 
 @pytest.mark.long
 def test_a_filter_that_leaves_nothing_to_show_is_refused() -> None:
-    with pytest.raises(InputError, match="where leaves"):
+    with pytest.raises(InputError, match="filter matches no"):
         CATALOGUE["relief"].draw(Path(), relieved_runs(), View(where={"protocol": "raft"}))
     runs = results_with_faults("", "2 kill host leader").runs
-    with pytest.raises(InputError, match="where leaves"):
+    with pytest.raises(InputError, match="filter matches no"):
         CATALOGUE["runs_with_faults"].draw(Path(), runs, View(where={"faults": ""}))

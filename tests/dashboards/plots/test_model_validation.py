@@ -102,7 +102,7 @@ def test_the_legend_explains_the_bars_in_neutral_colours() -> None:
 def test_a_hover_label_names_the_bottleneck() -> None:
     texts = bars_of(capacity_and_throughput(aggregate_repeats(runs())))[2].hovertext
     assert "(egress of the leader)" in texts[0]
-    assert "Of the limit: 95.0%" in texts[0]
+    assert "Share of limit: 95.0%" in texts[0]
 
 
 def test_drawing_does_not_change_the_table() -> None:
@@ -187,7 +187,7 @@ def test_every_line_ends_with_the_label_of_its_split(points: pd.DataFrame) -> No
 
 def test_axes_have_units(points: pd.DataFrame) -> None:
     layout = calibration(points).layout
-    assert layout.xaxis.title.text == "Hosts (count)"
+    assert layout.xaxis.title.text == "Hosts"
     assert list(layout.xaxis.tickvals) == [3, 7]
     assert layout.yaxis.title.text == "Throughput (requests/s)"
 

@@ -48,7 +48,7 @@ def test_tcp_is_also_compared_with_ray_calls(runs: pd.DataFrame) -> None:
     over_tcp = runs.replace({"transport": {"sockets": "tcp"}})
     table = cost_per_curve(over_tcp, counters_of(over_tcp))
     assert "JPaxos, TCP" in set(table["curve"])
-    assert "Ray calls, the throughput is" in next(iter(summary_sentences(table)))
+    assert "Ray calls vs. sockets" in next(iter(summary_sentences(table)))
 
 
 def test_transport_costs_need_runs_that_differ_only_in_transport(runs: pd.DataFrame) -> None:

@@ -37,7 +37,7 @@ SCORES = [
     for number, verdict in enumerate(["reproduced", "trend", "not reproduced", "reproduced"])
 ]
 PROVENANCE = [
-    *("Fitted and assumed values", "Runs that do not count", WARNINGS_HEADING),
+    *("Fitted and assumed values", "Excluded runs", WARNINGS_HEADING),
     *("Running time", "Environment", "Repeating the runs"),
 ]
 
@@ -184,7 +184,7 @@ def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None
     text = words_of(page)
     assert FIGURES["throughput-clients"].caption in text
     stands_on = "From srds12_clients: 4 runs (1 per point); simulated; host profile srds12"
-    assert f"{stands_on}; 1 of them do not count." in text
+    assert f"{stands_on}; 1 excluded." in text
 
 
 @pytest.mark.long

@@ -35,7 +35,7 @@ from tests.dashboards.result_set import (
 pytestmark = pytest.mark.slow
 
 
-WARNINGS_HEADING = "Warnings about runs"
+WARNINGS_HEADING = "Run warnings"
 SYNTHETIC = Suite(name="synthetic")
 
 

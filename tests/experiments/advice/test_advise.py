@@ -264,4 +264,4 @@ def test_an_engineer_with_a_load_and_a_latency_is_told_to_move_the_leader(tmp_pa
     assert len(of_baseline) == 5
     assert (of_baseline[["window", "batch_bytes_max", "batch_delay_ms"]].nunique() == 1).all()
     assert of_baseline["window"].iloc[0] == table["window"]["one leader"]
-    assert "your need" in (tmp_path / "report.html").read_text()
+    assert "your target" in (tmp_path / "report.html").read_text()

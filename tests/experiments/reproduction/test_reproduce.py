@@ -101,7 +101,7 @@ def test_the_output_ends_with_the_score_of_the_paper_and_has_no_web_address(
 
 def test_the_runs_of_a_figure_are_made_and_reported(reproduced: Stage) -> None:
     assert {config.clients for config in reproduced.ran} == {3, 100, 300, 1000, 4000}
-    assert "Throughput against clients" in (reproduced.folder / "report.html").read_text()
+    assert "Throughput vs. clients" in (reproduced.folder / "report.html").read_text()
     assert (reproduced.folder / "srds12_clients" / "runs.parquet").is_file()
 
 
@@ -162,7 +162,7 @@ def test_other_figures_are_added_to_the_report_and_the_scorecard(reproduced: Sta
     ids = [row["id"] for row in json.loads((reproduced.folder / "scorecard.json").read_text())]
     assert ids.index("jpaxos-followers") < ids.index("formulas")
     html = (reproduced.folder / "report.html").read_text()
-    titles = ["Throughput against clients", "Messages per request", "Throughput and latency by"]
+    titles = ["Throughput vs. clients", "Messages per request", "Throughput and latency vs."]
     places = [html.index(f"<h3>{title}") for title in titles]
     assert places == sorted(places), "figures of other evaluations come last"
 
@@ -228,7 +228,7 @@ def test_nothing_is_written_through_a_link(stage: Stage, tmp_path: Path, name: s
     stage.folder.mkdir()
     (stage.folder / name).symlink_to(elsewhere)
     result = stage.run("--figure", "messages", "--figure", "throughput-clients")
-    reason = f"leads out of {stage.folder}; choose --out"
+    reason = f"points outside {stage.folder}; choose another folder with --out"
     assert (result.stderr, result.exit_code) == (f"paxoscope: {stage.folder / name}: {reason}\n", 2)
     assert not list(elsewhere.iterdir())
 
@@ -272,7 +272,7 @@ def test_only_the_suites_of_the_given_claim_are_run(stage: Stage) -> None:
         row["id"] for row in json.loads((stage.folder / "scorecard.json").read_text())
     }
     html = (stage.folder / "report.html").read_text()
-    assert "Latency without load" in html
+    assert "Unloaded latency" in html
     assert "<h2>Messages per request" not in html
 
 

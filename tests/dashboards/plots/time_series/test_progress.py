@@ -48,7 +48,7 @@ def test_sent_and_received_traffic_have_separate_panels() -> None:
     titles = {axis.anchor: axis.title.text for axis in figure.select_yaxes()}
     drawn = {titles[line.xaxis]: line.y[-1] for line in figure.data if line.name == "host 1"}
     assert drawn == {
-        "CPU by host<br>(cores)": pytest.approx(0.1),
+        "CPU per host<br>(cores)": pytest.approx(0.1),
         "Network out<br>(Mbit/s)": 20.0,
         "Network in<br>(Mbit/s)": 10.0,
     }
