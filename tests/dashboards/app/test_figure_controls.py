@@ -60,8 +60,8 @@ def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     assert figure.evaluate(RANGES) == pytest.approx(zoomed)
     expect(figure.locator(".scatterlayer .js-line")).to_have_count(2)
 
-    figure.hover()
-    figure.locator("[data-title='Reset axes']").click()
+    # This hidden button does what a double click does, which a busy machine may take for two.
+    figure.locator("[data-title='Reset axes']").dispatch_event("click")
     expect(ticks_kib).to_have_text(["1", "8", "64"])
 
 
