@@ -199,7 +199,7 @@ def bars(
         ]
         axis = y_axis | {"range": [0, ROOM_FOR_LABELS * (tops[y_scale] or 1.0)]}
         place = each.row, each.column, each.labels
-        subplots.append(Subplot(*place, traces, _axis_of_names(layout, ticks), axis, "x", y_scale))
+        subplots.append(Subplot(*place, traces, _axis_of_names(ticks), axis, "x", y_scale))
     options |= {"barmode": "group", "scattermode": "group"}
     marks = [_BOUND_MEANING] if bounds else []
     return draw_grid(title, layout, subplots, marks=marks, **options)
@@ -321,7 +321,7 @@ def _x_axes(
     if x.column != layout.x:
         return _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
     if not layout.is_x_numeric:
-        axis = _axis_of_names(layout, ticks)
+        axis = _axis_of_names(ticks)
     elif ticks:
         ends = {"range": [-0.25, len(ticks) - 0.75], "title": {"text": x.title}}
         axis = theme.categories(pd.Series(list(ticks.values()))) | ends
@@ -378,23 +378,13 @@ def _ticks(layout: Layout, cells: Sequence[_Cell]) -> dict[str, str]:
     columns = max(each.column for each in cells) + 1
     length = max(12, _TICK_CHARACTERS // (columns * len(layout.x_labels)))
     labels = [*layout.x_labels, *(x for each in cells for x in each.panel.points["x_label"])]
-    name = _common_name(layout)
-    return {label: wrapped(label.removeprefix(name), length) or " " for label in labels}
+    return {label: wrapped(label, length) or " " for label in labels}
 
 
-def _common_name(layout: Layout) -> str:
-    """Return what begins all labels of `layout.x` if they only give its value, as "window = "."""
-    name, equals, _ = layout.x_labels[0].partition(" = ")
-    is_common = all(
-        each.startswith(name + equals) and each.count(" = ") == 1 for each in layout.x_labels
-    )
-    return name + equals if is_common and layout.x not in ("case", "folder") else ""
-
-
-def _axis_of_names(layout: Layout, ticks: Mapping[str, str]) -> Json:
-    """Return an axis with the `ticks`. Its title names the setting, unless they do."""
-    axis = theme.categories(pd.Series(list(ticks.values()))) | {"range": [-0.5, len(ticks) - 0.5]}
-    return axis | {"title": {"text": _common_name(layout).removesuffix(" = ")}}
+def _axis_of_names(ticks: Mapping[str, str]) -> Json:
+    """Return an axis with the `ticks`. They name their setting, so its title is empty."""
+    axis = theme.categories(pd.Series(list(ticks.values())))
+    return axis | {"range": [-0.5, len(ticks) - 0.5], "title": {"text": ""}}
 
 
 def _gaps(layout: Layout, x: Axis, measures: Sequence[Shown]) -> Iterator[str]:

@@ -137,7 +137,7 @@ def _client_panels(
             run["capacity_rps"],
         ),
         Panel("Latency<br>(ms)", theme.PLAIN_TICKS, latencies, is_log=True),
-        Panel("Pending<br>requests", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)),
+        Panel("Pending<br>(requests)", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)),
         Panel("Ordering<br>backlog", theme.PLAIN_TICKS, _backlog_lines(run, counters)),
     ]
 

@@ -328,7 +328,7 @@ def test_regions_have_a_panel_for_each_value_of_another_setting() -> None:
     runs = runs.assign(window=1 + runs["repeat"] % 2)
     regions = latency_tables.latency_by_region(runs, tables["timeline"], tables["latency"])
     panels = latency_by_region(regions).layout.meta["panels"]
-    assert [panel["title"] for panel in panels] == ["window 1", "window 2"]
+    assert [panel["title"] for panel in panels] == ["ordering window 1", "ordering window 2"]
 
 
 def test_delays_name_the_only_fault_of_a_sweep() -> None:

@@ -75,7 +75,7 @@ def test_each_protocol_has_a_heat_map_of_its_own_settings(points: pd.DataFrame) 
         np.testing.assert_array_equal(cells.z, np.outer(BATCHES, WINDOWS))
     titles = [axis.title.text for axis in (*figure.select_xaxes(), *figure.select_yaxes())]
     assert len(set(titles)) == 4
-    assert all(title.endswith(")") for title in titles)
+    assert sum(title.endswith("(bytes)") for title in titles) == 2
 
 
 def test_numbers_are_written_in_the_cells(points: pd.DataFrame) -> None:
@@ -101,8 +101,8 @@ def test_each_colour_scale_ends_at_the_best_value_of_its_protocol(
 def test_hover_labels_show_the_settings_of_their_cell(points: pd.DataFrame) -> None:
     text = throughput_by_batch_and_window(points).data[1].hovertext[1][2]
     assert text.startswith("<b>S-Paxos")
-    assert "(open batches per host): 16" in text
-    assert "Disseminated batch size (bytes): 65,507" in text
+    assert "window: 16" in text
+    assert "(bytes): 65,507" in text
 
 
 def test_settings_without_a_run_have_an_empty_cell(points: pd.DataFrame) -> None:

@@ -212,7 +212,7 @@ def test_a_figure_without_a_valid_run_is_replaced_by_a_text(folder: Path) -> Non
         runs = failed(runs, row, outcome="no leader")
     write_suite(folder, "srds12_clients", runs)
     html = render(folder, "throughput-clients", "host-load")
-    assert html.count("No run of this figure is valid") == 2
+    assert html.count("has no valid runs") == 2
     assert "plotly-graph-div" not in html
     assert html.count("no leader") >= 2
 

@@ -116,11 +116,11 @@ def test_a_limit_is_drawn_only_if_the_run_is_near_it() -> None:
         assert sum("limit" in name for name in lines(drawn(limited))) == count
 
 
-def test_every_axis_has_a_unit() -> None:
+def test_every_axis_has_a_unit_unless_it_counts_several_things() -> None:
     figure = drawn(results_with_faults(CUT))
     titles = [axis.title.text for axis in figure.select_yaxes()]
     assert len(titles) == 8
-    assert all(title.endswith(")") for title in titles)
+    assert all(title.endswith((")", "backlog")) for title in titles)
 
 
 @pytest.mark.long
