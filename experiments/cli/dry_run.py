@@ -58,7 +58,7 @@ def _print_points(console: Terminal, suite: Suite, points: Sequence[RunConfig]) 
     if suite.peak:
         keys = list(dict.fromkeys([*keys, "clients"]))
     shown = [(point, [*_cells(with_planned_windows(point))]) for point in points[:POINTS_MAX]]
-    table = titled_table("", *keys, "Window", *numbers("Load duration", "Wall time"))
+    table = titled_table("", *keys, "Initial window", *numbers("Load duration", "Wall time"))
     for point, cells in shown:
         values = [format_value(getattr(point, key)) for key in keys]
         table.add_row(*map(Text, values + cells))
@@ -68,7 +68,7 @@ def _print_points(console: Terminal, suite: Suite, points: Sequence[RunConfig]) 
     else:
         for point, (window, load, wall) in shown:
             console.print(Text(describe_point(suite, point)))
-            console.print(Text(f"  window {window or '-'}; load duration {load}; wall time {wall}"))
+            console.print(Text(f"  initial window {window or '-'}; load {load}; wall time {wall}"))
     if len(points) > POINTS_MAX:
         console.print(f"There are {counted(len(points) - POINTS_MAX, 'more point')}.")
 

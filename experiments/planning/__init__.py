@@ -5,7 +5,7 @@ It runs nothing. The search for peaks, the advice and the estimates of time all 
 - `path` says how long a request takes, from what its protocol declares.
 - `margins` is the table of all rules of thumb that the other modules add to that.
 - `peak` plans a run at the capacity of the hosts, and `open_loop` one at a given rate.
-- `windows` plans the windows that a user has not set, for the load that the user has set.
+- `windows` guesses the windows that a user has not set. Pilots start from that guess.
 - `sizing` fits the timeouts, the buffers and the length of a run to its clients.
 - `load` predicts the throughput of given settings, and `simulation_cost` the time to simulate them.
 """

@@ -49,31 +49,6 @@ WINDOW_FACTOR = 1.2
 BATCHES_PER_BUSY_HOST = 2
 """A busy host works on one batch, and should have the next one waiting."""
 
-WINDOW_LOSSES_MAX = (0.03, 0.01)
-"""The share that a planned window may lose against a wider one, which is slower to simulate.
-
-The first is for batches of requests. The second is for ids, whose instances are fewer.
-"""
-
-CONVOY_LOSS = 0.3
-"""If all requests are in one batch, links and disks take turns, and lose this share of the time."""
-
-CONVOY_LOSS_OF_CPUS = 0.1
-"""The same if a CPU is the limit. It does most steps of a request, so it seldom has to wait."""
-
-
-CONVOY_LOSS_WITH_RELAYS = 1.0
-"""The same with relays, which do as much for a batch as the leader, but only after it."""
-
-CONVOY_WAIT = 0.2
-"""If all requests are in one batch, each waits for this share of the time that a batch is open."""
-
-OPEN_TIME_FACTOR = 2
-"""Under load, round trips and syncs take this many times as long as on idle hosts."""
-
-BUSY_SHARE_MAX = 0.95
-"""From this share of the capacity on, an offered load counts as an overload."""
-
 DELAY_LATENCY_SHARE = 1 / 8
 """At the peak, batches that need a delay to fill wait for at least this share of the latency."""
 

@@ -41,6 +41,7 @@ from experiments.results.storage.tables import OK, RunResult
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import GridPlan, Plan
+from experiments.runner.point_windows import PointWindows
 from experiments.runner.suite_plan import first_stage
 from experiments.signals import signals_deferred
 from experiments.suite import RunSpec, Suite
@@ -136,12 +137,13 @@ def drive(
     Results that were stored before an exception stay. Raises OSError if a result cannot be
     written, and ConnectionFailed if the backend is lost.
     """
+    windows = PointWindows(results)
 
     def events() -> Iterator[RunEvent]:
         while ready := plan.ready():
             backend, runs = choose_backend(ready)
             ask = partial(plan.ask, {run.config.backend for run in runs})
-            yield from backend.run_all(iter(ask, None))
+            yield from backend.run_all(map(windows.apply, iter(ask, None)))
 
     provenance = environment.describe()
     for event in events():
@@ -149,6 +151,7 @@ def drive(
             with signals_deferred():  # Ctrl-C must not lose a result that took minutes.
                 result = _fail_if_files_changed(event.run, event.result)
                 row = _store(plan.suite, event.run, result, provenance, results)
+            windows.add(row)
             plan.tell(event.run, row)
         for observer in observers:
             match event:

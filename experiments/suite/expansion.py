@@ -44,6 +44,8 @@ class RunSpec(NamedTuple):
 
     Such a run did not end early, and may also lack the digests of the user's files.
     """
+    has_final_windows: bool = False
+    """Whether its planned windows are already chosen, so that it needs no pilots."""
 
 
 def expand(suite: Suite) -> list[RunSpec]:

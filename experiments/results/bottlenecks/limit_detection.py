@@ -18,7 +18,7 @@ The first of these causes that applies is the limit:
 The columns that end in `_share` are fractions from 0 to 1.
 
 Counters do not always show a cause. For a simulated run, `experiments.runner.simulated.causes` then
-tests the `suspects` by experiment.
+tests the `suspects` with pilots.
 """
 
 import math
@@ -233,7 +233,7 @@ def _cause_on_idle_hosts(run: Run, config: RunConfig) -> Cause:
     if setting_names.disseminates and has_few_ids and run["window_full_share"] > BACKLOG_SHARE_MAX:
         return Cause.WINDOW
     # Between regions, even a batch that is not full waits for up to a long round trip.
-    # A planned window is so wide that this wait is short.
+    # Pilots have already widened a planned window as far as that helps.
     for window, column in _FULL_SHARES.items() if config.regions else ():
         is_full = column in run and cell(run, column) > WINDOW_FULL_SHARE_MAX
         if is_full and window not in config.planned.split():
@@ -249,16 +249,23 @@ def suspects(run: Run) -> list[Cause]:
     Batches that are not full grow with the clients. Whether that helps more than a larger window,
     or than waiting for requests, depends on how long the larger batches take.
     """
-    if run["backlog_share"] > BACKLOG_SHARE_MAX or run["clients"] == 1:
-        return []
     cause = cause_of(run)
+    # A backlog of full batches leaves only a window in doubt, which a peak search tests itself.
+    is_settled = run["backlog_share"] > BACKLOG_SHARE_MAX and (run["tuned"] or cause not in WINDOWS)
+    if is_settled or run["clients"] == 1:
+        return []
     setting_names = batch_settings(config_of(run))
+    windows = [Cause.WINDOW, Cause(setting_names.window)]
+    # Pilots have tried the others before the run.
+    set_windows = [window for window in windows if window not in run["planned"].split()]
     lacks_clients_on_busy_hosts = cause is Cause.CLIENTS and run["busiest_share"] > IDLE_SHARE
     waits_for_a_window = cause in WINDOWS and run["busiest_share"] > 0
     if cause in (Cause(setting_names.delay), Cause.BATCH_SIZE):
         settings = [Cause.CLIENTS, Cause(setting_names.delay), cause]
-    elif lacks_clients_on_busy_hosts or waits_for_a_window:
-        settings = [Cause.CLIENTS, Cause.WINDOW, Cause(setting_names.window)]
+    elif waits_for_a_window:
+        settings = [Cause.CLIENTS, *windows]
+    elif lacks_clients_on_busy_hosts and set_windows:
+        settings = [Cause.CLIENTS, *set_windows]
     else:
         return []
     return [*dict.fromkeys(settings), busiest_resource(run).cause]

@@ -32,7 +32,6 @@ from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
 from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
-from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.results.storage.tables import OK, RunResult, to_tables
 from experiments.runner.events import Ended, Retrying, RunEvent, Started
@@ -46,6 +45,7 @@ from experiments.runner.on_ray.machine_speed import (
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
+from experiments.runner.simulated.pilots import with_piloted_windows_isolated
 from experiments.runner.sweep import carry_out_together
 from experiments.signals import run_async
 from experiments.suite import RunSpec
@@ -81,7 +81,7 @@ class RayBackend:
         self._shortages: set[tuple[int, int]] = set()
         """The pairs (hosts, nodes) about which the user has been warned."""
         self._round_trips_s: dict[tuple[NodeSelector, ...], float] = {}
-        """By the selectors of hosts. Each is measured once, so that repeats get equal windows."""
+        """By the selectors of hosts. Each is measured once, so that all pilots assume the same."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
         self._nodes = SweepNodes(floor or PlacementFloor())
@@ -192,7 +192,7 @@ class RayBackend:
                 self._agents.shut_down()
             self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
             self._print_addresses(runs[0].config)
-            return [run._replace(config=self._with_planned_windows(run.config)) for run in runs]
+        return [self._with_final_windows(run) for run in runs]
 
     def _print_addresses(self, config: RunConfig) -> None:
         if self._is_cluster:
@@ -201,14 +201,16 @@ class RayBackend:
             of_clients = ray_nodes.ip_addresses([placement.client_selector])
             self._address_line.print(ray_nodes.ip_addresses(hosts), of_clients)
 
-    def _with_planned_windows(self, config: RunConfig) -> RunConfig:
-        """Return a run's settings with windows that suit the distance between its nodes."""
-        if not (config.planned and self._is_cluster):
-            return with_planned_windows(config)
-        selectors = tuple(placement_of(config).of_hosts(config.replicas))
-        if selectors not in self._round_trips_s:
-            self._round_trips_s[selectors] = round_trip_s(selectors)
-        return with_planned_windows(config, self._round_trips_s[selectors])
+    def _with_final_windows(self, run: RunSpec) -> RunSpec:
+        """Return a run with windows that suit the distance between its nodes."""
+        if run.has_final_windows or not run.config.planned:
+            return run
+        selectors = tuple(placement_of(run.config).of_hosts(run.config.replicas))
+        if self._is_cluster and selectors not in self._round_trips_s:
+            with noticing_lost_head():
+                self._round_trips_s[selectors] = round_trip_s(selectors)
+        config = with_piloted_windows_isolated(run.config, self._round_trips_s.get(selectors, 0.0))
+        return run._replace(config=config, has_final_windows=True)
 
     def _restart_ray(self) -> None:
         # The former actors died with Ray.

@@ -1,21 +1,20 @@
-"""Finds what limits the throughput of a simulated run, by experiment, if its counters leave doubt.
+"""Finds the bottleneck of a simulated run by pilots, if its counters leave doubt.
 
 A bottleneck is what helps when it is relaxed, and not what is busiest (Curtsinger and Berger, Coz,
-SOSP 2015). The counters name the *suspects*: settings that may be too small, such as the number of
-clients or the window. Each suspect is raised in a short further simulation, an *experiment*. The
-one that raises the throughput most is the limit. If none helps, it is the busiest resource, if
-that is saturated.
+SOSP 2015). The counters name the *suspects*: settings that may be too small, such as the client
+count or the window. A pilot raises one suspect at a time, and the largest gain names the
+bottleneck. If no suspect helps alone, it is the saturated resource, or there is none.
 """
 
 from msgspec.structs import replace
 
-from actors.simulation.run import SimulationError
-from actors.simulation.throughput import throughput_rps
 from experiments.results.bottlenecks import limit_detection
 from experiments.results.bottlenecks.limits import SATURATED_SHARE, WINDOWS, Cause, cause_of
+from experiments.results.estimates.peaks import TRIAL
 from experiments.results.model.capacity import batch_settings, open_batches
 from experiments.results.rows import Run
-from experiments.suite.run_config import RunConfig, conflicts, in_range
+from experiments.runner.simulated.pilots import run_pilot
+from experiments.suite.run_config import RunConfig, conflicts, in_range, window_max
 
 GAIN_MIN = 1.1
 """A suspect helps if it multiplies the throughput by at least this factor."""
@@ -23,15 +22,11 @@ GAIN_MIN = 1.1
 GAIN_ENOUGH = 1.7
 """A suspect with this gain is the limit, whatever others would gain."""
 
-
 BURSTS = 16
-"""How many bursts of replies an experiment measures.
+"""How many bursts of replies a pilot measures.
 
 If it adds clients, their bursts may be larger. It measures at least a quarter as many of those.
 """
-
-_KEYS_MAX = 256
-"""The most keys in an experiment. A larger key-value store would take too long to fill."""
 
 
 def cause(config: RunConfig, run: Run) -> Cause:
@@ -44,20 +39,15 @@ def cause(config: RunConfig, run: Run) -> Cause:
 
     def gain(*relaxed: Cause) -> float:
         """Return the factor by which the throughput grows if all these limits are relaxed."""
-        changed = replace(config, kv_keys=min(config.kv_keys, _KEYS_MAX))
+        changed = config
         for limit in relaxed:
             changed = relax(changed, limit, latency_s)
-        if any(conflicts(changed)):
+        if changed == config or any(conflicts(changed)):
             return 0.0
         bursts_requests = BURSTS * max(_burst_requests(config), _burst_requests(changed) // 4)
         requests = max(bursts_requests, changed.clients)
-        # An experiment that is as slow as the run has its requests in half of this time.
-        longest_s = 2 * max(requests, 2 * changed.clients) / run["throughput_rps"]
-        try:
-            rate_rps = throughput_rps(changed.workload_config(), requests, longest_s)
-        except SimulationError:
-            return 0.0
-        return rate_rps / float(run["throughput_rps"])
+        pilot = run_pilot(changed, changed.clients, requests, run["throughput_rps"])
+        return pilot.throughput_rps / run["throughput_rps"] if pilot else 0.0
 
     *suspected_settings, busiest_resource = suspects
     gains = {}
@@ -68,13 +58,13 @@ def cause(config: RunConfig, run: Run) -> Cause:
     best_setting = max(gains, key=gains.__getitem__)
     if gains[best_setting] >= GAIN_MIN:
         return best_setting
-    # No setting helps alone, but a larger window or batch may help with the clients that fill it.
-    # The first suspect is the number of clients, and the last is that of the window or the batches.
-    if gain(*suspected_settings) >= GAIN_MIN:
+    # The next trial of a peak search raises this setting together with the clients that fill it.
+    if config.peak_role == TRIAL and gain(*suspected_settings) >= GAIN_MIN:
         return suspected_settings[-1]
-    # A resource that is not saturated cannot be the limit, so the verdict of the counters stands.
     if run["busiest_share"] < SATURATED_SHARE:
-        return cause_of(run)
+        # A setting at its maximum cannot be tested, so the verdict of the counters stands.
+        is_untested = relax(config, cause_of(run), latency_s) == config
+        return cause_of(run) if is_untested or config.tuned else Cause.CLIENTS
     # Batches may fill only with many more clients, so these are doubled twice more.
     if gain(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
         return Cause.CLIENTS
@@ -92,6 +82,8 @@ def relax(config: RunConfig, limit: Cause, latency_s: float) -> RunConfig:
     factor = 8 if limit in WINDOWS else 2
     value_min = 1e3 * latency_s / 4 if key == batch_keys.delay else 0
     relaxed_value = max(value_min, factor * getattr(config, key))
+    if key == "window":
+        relaxed_value = min(relaxed_value, window_max(config))
     return replace(config, **{key: in_range(key, relaxed_value)})
 
 

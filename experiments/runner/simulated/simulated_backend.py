@@ -12,7 +12,6 @@ from actors.faults.schedule import FaultError
 from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
 from experiments.planning import simulation_cost
-from experiments.planning.windows import with_planned_windows
 from experiments.results.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
 from experiments.results.storage.tables import RunResult, to_tables
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
@@ -25,6 +24,7 @@ from experiments.runner.simulated.local_pool import (
     map_unordered,
     report,
 )
+from experiments.runner.simulated.pilots import with_piloted_windows
 from experiments.runner.sweep import carry_out, failure, limit_of
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
@@ -46,15 +46,14 @@ class SimulatedBackend:
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Carry out the runs and yield what happens to them."""
-        planned = (run._replace(config=with_planned_windows(run.config)) for run in runs)
-        for run, event in map_unordered(self._workers, _simulate, planned, self._at_once):
+        for run, event in map_unordered(self._workers, _simulate, runs, self._at_once):
             match event:
                 case Submitted():
                     yield Started(run)
                 case Report(done):
                     yield Advanced(run, done)
-                case RunResult():
-                    yield Ended(run, event)
+                case Ended():
+                    yield event
                 case Exception():  # The process has died.
                     yield Ended(run, carry_out(partial(failure, event)))
 
@@ -71,9 +70,18 @@ def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:
     return [result_by_config[config] for config in configs]
 
 
-def _simulate(run: RunSpec) -> RunResult:
-    """Simulate a run in a worker, and report its progress. An exception becomes a failed result."""
-    return carry_out(partial(simulate_with_cause, run.config, report))
+def _simulate(run: RunSpec) -> Ended:
+    """Choose a run's windows and simulate it, in a worker. An exception becomes a failed result."""
+    config = run.config
+
+    def measure() -> RunResult:
+        nonlocal config
+        if not run.has_final_windows:
+            config = with_piloted_windows(config)
+        return simulate_with_cause(config, report)
+
+    result = carry_out(measure)
+    return Ended(run._replace(config=config), result)
 
 
 def simulate_with_cause(

@@ -2,7 +2,7 @@
 
     python -m tests.benchmarks.first_sweeps.measure FOLDER [--against CHECKOUT] [--long] [SUITE ...]
 
-The CPU time is that of `paxoscope run`, from the command to the report, with all its workers.
+The CPU time is that of `paxoscope run`, from the command to the report, with its worker.
 `--against` runs each suite in turn with another checkout, such as that of a release. `--long` also
 simulates each point for `LONGER` times its warm-up and its measurement.
 """
@@ -47,6 +47,8 @@ def main() -> None:
             totals_s[label] += taken_s
             print(f"{name}, {label} checkout: {taken_s:.1f} s", flush=True)
     print("in all:", ", ".join(f"{label} {total_s:.0f} s" for label, total_s in totals_s.items()))
+    if given.against:
+        print(f"CPU ratio: {totals_s['this'] / totals_s['other']:.2f}")
     if given.long:
         runs = [run for name in names for run in runs_in(store.runs(given.folder / "this" / name))]
         _print_errors(runs)
@@ -56,6 +58,7 @@ def cpu_s(checkout: Path, name: str, out: Path) -> float:
     """Run a suite with the code of a checkout, and return the CPU time of all its processes."""
     suite = SUITES / f"{name}.toml"
     command = [sys.executable, "-m", "experiments", "run", str(suite), f"--out={out.absolute()}"]
+    command.append("--parallel=1")  # Each further worker adds the time of its imports.
     environment = os.environ | {
         "PYTHONPATH": str(checkout.absolute()),
         "PYTHONDONTWRITEBYTECODE": "",

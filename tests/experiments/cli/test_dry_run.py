@@ -28,7 +28,7 @@ def test_each_point_has_a_row_with_its_window(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lines = printed(capsys, tmp_path / "out", *SMALL, "clients=1..4:x4")
-    assert [line[:2] for line in lines[2:-1]] == [["1", "2"], ["4", "4"]]
+    assert [line[:2] for line in lines[2:-1]] == [["1", "2"], ["4", "2"]]
     assert lines[-1][1] == "2"
     assert not (tmp_path / "out").exists()
 

@@ -19,21 +19,14 @@ from experiments.terminal import Terminal
 from tests.support.simulated import point
 
 DISTANT = {"profile": "ethernet-100mbit", "network_delay_ms": 5, "request_bytes": 4000}
-CLOUD = {"profile": "tcp-1gbit", "request_bytes": 4000, "crash_model": "full"}
 BRIEF = {"backend": "simulation", "warmup_s": 0.1, "duration_s": 0.2, "cooldown_s": 0}
 
 
-@pytest.mark.parametrize(
-    ("settings", "least", "most"),
-    [
-        ({**DISTANT, "clients": 16}, 16, 64),
-        ({**CLOUD, "disk": "cloud-volume", "clients": 200}, 8, 64),
-        ({"profile": "srds12", "clients": 100}, 2, 8),
-    ],
-)
-def test_no_one_window_suits_all_hosts(settings: dict, least: int, most: int) -> None:
-    """Within these bounds, the simulated throughput is within 4% of that of the best window."""
-    assert least <= with_planned_windows(point(**settings)).window <= most
+def test_the_guess_holds_the_bandwidth_delay_product() -> None:
+    """The leader's uplink carries 50 Mbit/s of requests per follower, and a round trip is 10 ms."""
+    guess = with_planned_windows(point(**DISTANT, clients=1000, batch_bytes_max=4100))
+    in_flight = 50e6 / 8 * 0.01 / 4000
+    assert in_flight <= guess.window <= 4 * in_flight
 
 
 def test_a_window_that_is_set_stays_and_the_other_is_planned() -> None:
@@ -81,7 +74,7 @@ def test_nothing_is_planned_in_the_suites_of_the_paper(name: str) -> None:
 
 
 @pytest.mark.slow
-def test_runs_store_their_windows_and_the_table_shows_them_beside_one_curve(tmp_path: Path) -> None:
+def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     axes = {"protocol": ["jpaxos", "spaxos"], "clients": [1, 16]}
     suite = parse({"name": "planned", "base": DISTANT | BRIEF, "axes": axes})
     run_suite(suite, tmp_path, Terminal())

@@ -12,7 +12,7 @@ import ray
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed
 from experiments.results.storage import store
-from experiments.results.storage.tables import RunResult
+from experiments.runner.events import Ended
 from experiments.runner.on_ray import ray_pool
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
@@ -94,10 +94,10 @@ def test_a_lost_task_is_a_failed_run_and_the_sweep_continues(
     assert reason.startswith("its Ray task was lost: ")
 
 
-def die_in_second_repeat(run: RunSpec) -> RunResult:
+def die_in_second_repeat(run: RunSpec) -> Ended:
     if run.repeat == 1:
         os.kill(os.getpid(), signal.SIGKILL)
-    return simulate(run.config)
+    return Ended(run, simulate(run.config))
 
 
 @pytest.mark.long

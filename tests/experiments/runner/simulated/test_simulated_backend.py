@@ -13,7 +13,7 @@ from experiments.errors import RunFailed
 from experiments.results.metrics.run_metrics import run_metrics
 from experiments.results.storage import store
 from experiments.results.storage.store import TABLES, ResultsWriter
-from experiments.results.storage.tables import RunResult
+from experiments.runner.events import Ended
 from experiments.runner.simulated import simulated_backend
 from experiments.runner.simulated.local_pool import LocalWorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend, run_parallel, simulate
@@ -210,9 +210,9 @@ def test_a_death_or_an_internal_error_of_a_process_fails_only_its_run(
     assert outcomes[1, "spaxos"] == "internal error: ZeroDivisionError: division by zero"
 
 
-def fail_in_second_repeat(run: RunSpec) -> RunResult:
+def fail_in_second_repeat(run: RunSpec) -> Ended:
     if run.repeat == 0:
-        return simulate(run.config)
+        return Ended(run, simulate(run.config))
     if run.config.protocol == "jpaxos":
         os._exit(1)
     raise ZeroDivisionError("division by zero")

@@ -1,0 +1,46 @@
+"""Gives all repeats of a point the same windows, even if an earlier release ran the first."""
+
+from functools import cached_property
+
+from msgspec.structs import replace
+
+from experiments.results.rows import Run
+from experiments.results.storage.store import StoredRuns
+from experiments.results.storage.tables import OK
+from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig, config_of
+
+
+class PointWindows:
+    """Remembers the windows of the runs in a folder, so that further repeats need no pilots."""
+
+    def __init__(self, stored: StoredRuns) -> None:
+        self._stored = stored
+
+    def apply(self, run: RunSpec) -> RunSpec:
+        """Return a run with the windows of its point, if a repeat has succeeded."""
+        keys = run.config.planned.split()
+        if not keys or (earlier := self._by_point.get(_point(run.config))) is None:
+            return run
+        config = replace(run.config, **{key: getattr(earlier, key) for key in keys})
+        return run._replace(config=config, has_final_windows=True)
+
+    def add(self, row: Run) -> None:
+        """Remember the windows of a run that has just ended."""
+        if row["planned"]:
+            self._by_point.update(_configs_by_point(row))
+
+    @cached_property
+    def _by_point(self) -> dict[RunConfig, RunConfig]:
+        return _configs_by_point(*self._stored.well_placed_rows().values())
+
+
+def _configs_by_point(*rows: Run) -> dict[RunConfig, RunConfig]:
+    succeeded = (row for row in rows if row["outcome"] == OK)
+    configs = (replace(config_of(row), own_files=row["own_digests"]) for row in succeeded)
+    return {_point(config): config for config in configs}
+
+
+def _point(config: RunConfig) -> RunConfig:
+    windows = dict.fromkeys(config.planned.split(), 1)
+    return replace(config, seed=0, dilation=1.0, run_length="fixed", **windows)
