@@ -10,11 +10,10 @@ from experiments.advice.question_numbers import NUMBERS
 from experiments.advice.words import EXPLANATIONS
 
 _NEEDS = {
-    "load_rps": "The throughput that you must serve.",
-    "p99_ms": "The highest 99th percentile of the latency under that load, or else a low one.",
-    "crashes": "How many hosts may crash. The load and the latency must be met meanwhile.",
-    "one_order": "All requests need one total order, which excludes the designs with several "
-    "logs. With `--no-one-order`, those may be recommended.",
+    "load_rps": "The target throughput.",
+    "p99_ms": "The p99 latency limit at that load, or at low load without `--load`.",
+    "crashes": "The number of crashes under which the targets must still hold.",
+    "one_order": "Require a total order. `--no-one-order` also allows sharded designs.",
 }
 
 _CHEAP_ROWS = (
@@ -29,8 +28,10 @@ _CHEAP_ROWS = (
     ),
     (
         "3 replicas",
-        "Only as many replicas stay as your crashes need, but at least three. If you give a load "
-        "or a latency, the leader moves only if that latency needs it.",
+        (
+            "Keeps just enough replicas for your crashes, and at least three. With a target, the "
+            "leader moves only if latency requires it."
+        ),
         "with `--crashes`",
     ),
     (candidates.COMBINED, "Local reads, together with the other changes.", "if both apply"),
@@ -45,35 +46,41 @@ _SIMULATED_AS = {
 }
 
 _COLUMNS = {
-    "peak req/s": "The highest throughput. The runs are short, so it may be off by 5%, and with "
-    "disks too low by 15%. It stays computed (≈) if its simulation would take too long.",
-    "gain over one leader": "The peak, divided by that of the first row.",
-    "gain over best setting": "The peak, divided by that of the first setting whose peak is about "
-    "the highest.",
-    "limited by": "The resource that is saturated at the peak. If this is a setting such as "
-    "`clients`, the peak is a lower bound (≥).",
-    "crashes tolerated": "How many hosts may crash, whichever they are.",
+    "peak req/s": (
+        "Peak throughput. Runs are short, so it may be 5% off, or 15% low with disks. It is "
+        "computed (≈) if simulating would take too long."
+    ),
+    "gain over one leader": "Speedup over the first row.",
+    "gain over best setting": "Speedup over the first setting with a near-best peak.",
+    "bottleneck": (
+        "The saturated resource. If a setting is the limit, the peak is a lower bound (≥)."
+    ),
+    "crashes tolerated": "The number of arbitrary host crashes that it survives.",
     "total order": "Whether all requests are in one log, as transactions and scans need.",
-    "window, batch bytes, batch delay ms, relay groups": "The [tuning](../internals/advice.md"
-    "#tuning) of the row for your hosts. All its runs have it. If the peak stays computed, so "
-    "does the tuning.",
-    "latency ms at low load": "The mean latency at 200 requests/s, or at a tenth of what one "
-    "leader can serve if that is less.",
-    "wait s after leader crash": "The longest time that a request waits if the first host, which "
-    "leads, stops responding.",
-    "wait s after follower crash": "The same for the last host. `none` means that clients do not "
+    "window; batch bytes; batch delay ms; relay groups": (
+        "The [tuning](../internals/advice.md#tuning) used in all of the row's runs. It is "
+        "computed if the peak is."
+    ),
+    "latency ms at low load": (
+        "Mean latency at `min(200 requests/s, single-leader capacity / 10)`."
+    ),
+    "downtime s, leader crash": "The longest client wait when the leader stops responding.",
+    "downtime s, follower crash": "The same for the last host. `none` means that clients do not "
     "notice it.",
-    "p99 ms": "The 99th percentile of the latency under your load, with open-loop clients and all "
-    "hosts. A row that has not run shows a lower bound (≥) if that is too high already.",
-    "peak req/s with 1 host down, p99 ms with 1 host down": "The same after the crashes that hurt "
-    "most, once the failover is over. That peak is an estimate. A row that tolerates fewer "
-    "crashes than the heading says has its own number in parentheses.",
+    "p99 ms": (
+        "The p99 at your load, with open-loop clients and all hosts up. An unsimulated row "
+        "shows a lower bound (≥) if that already misses the target."
+    ),
+    "peak req/s with 1 host down; p99 ms with 1 host down": (
+        "The same after failover from the worst-case crashes. The peak is an estimate. Rows "
+        "that tolerate fewer crashes show that count in parentheses."
+    ),
 }
 
 
 def page() -> Iterator[str]:
     """Yield the blocks of the page."""
-    yield "# Options and tables of advise"
+    yield "# Design advice"
     yield (
         "This page lists what `paxoscope advise` accepts and what it prints. "
         "[Choose a design](../start/choose-a-design.md) is its tutorial."
@@ -83,9 +90,10 @@ def page() -> Iterator[str]:
     yield "## Columns"
     yield table(["column", "meaning"], _COLUMNS.items())
     yield (
-        "Both waits are measured with requests of 100 bytes. They depend on two timeouts: hosts "
-        "suspect a silent peer after about 1 s,\nand clients retry after 0.2 s, or after 1 s "
-        "between regions. [`Advice.table`](python.md#advice) has the same numbers."
+        "Downtime is measured with 100-byte requests. Hosts suspect a silent peer after about "
+        "1 s.\n"
+        "Clients retry after 0.2 s, or 1 s across regions. [`Advice.table`](python.md#advice) "
+        "has the same numbers."
     )
     yield "## Verdicts"
     yield table(
@@ -98,9 +106,9 @@ def page() -> Iterator[str]:
 def _options() -> Iterator[str]:
     yield "## Options"
     yield (
-        "A number may have a unit, as in `2s`, `64 kB`, `2.5 Gbit/s` or `20k`. Without one, it has "
-        "the unit of its range.\nThe page *Design* and "
-        "[`paxoscope.advise`](python.md#advise) read values alike."
+        "Numbers accept units, as in `2s`, `64 kB`, `2.5 Gbit/s` or `20k`, and default to the "
+        "unit shown under *values*.\n"
+        "The *Design* page and [`paxoscope.advise`](python.md#advise) use the same syntax."
     )
     yield "### What you need"
     yield table(
@@ -108,9 +116,9 @@ def _options() -> Iterator[str]:
         ([code(option_of(field)), meaning, _values(field)] for field, meaning in _NEEDS.items()),
     )
     yield (
-        "Unless you say otherwise, the recommended design keeps one total order, and meets your "
-        "need while any minority of the hosts is down.\nWithout `--load` and `--p99`, the answer "
-        "is the design with the highest peak."
+        "By default, a design must keep a total order, and meet your targets with any "
+        "minority of hosts down.\n"
+        "Without `--load` and `--p99`, the highest peak wins."
     )
     yield "### Your service"
     yield table(
@@ -118,9 +126,9 @@ def _options() -> Iterator[str]:
         ([code(option_of(field)), *cells, _values(field)] for field, *cells in _service_fields()),
     )
     yield (
-        "`--set` changes any other [setting](settings.md), which then stays as you give it in "
-        "every row. It is refused if it contradicts an option.\n`clients`, `kv_keys` and the "
-        "lengths of runs apply only to the runs that measure peaks."
+        "`--set` fixes any other [setting](settings.md) for all rows, and must not contradict "
+        "an option.\n"
+        "`clients`, `kv_keys` and run lengths apply only to peak measurements."
     )
 
 
@@ -138,7 +146,7 @@ def _service_fields() -> list[tuple[str, str, str]]:
             "The bandwidth of each host, in each direction.",
             format_link(config.egress_mbit_s),
         ),
-        ("request_bytes", "The size of a request.", f"{config.request_bytes:,} bytes"),
+        ("request_bytes", "The request size.", f"{config.request_bytes:,} bytes"),
         (
             "cpu_us",
             "The CPU time to receive a request and to reply, at the host that serves its client.",
@@ -151,10 +159,10 @@ def _service_fields() -> list[tuple[str, str, str]]:
         ),
         (
             "cores",
-            "The cores of a host. They share all work, also the execution.",
+            "Cores per host. They share all work, including execution.",
             str(config.modelled_cores),
         ),
-        ("delay_ms", "The one-way delay of the network.", f"{config.network_delay_ms:g} ms"),
+        ("delay_ms", "The one-way network delay.", f"{config.network_delay_ms:g} ms"),
         ("profile", "Hosts that were [fitted to your system](../guides/calibration.md).", ""),
         ("disk", "A [disk](../guides/hosts.md#add-a-disk) to which hosts sync.", "no disk"),
         ("workload", "A [key-value workload](../guides/workloads.md).", "opaque requests"),
@@ -187,15 +195,13 @@ def _rows() -> Iterator[str]:
 def _rules() -> Iterator[str]:
     yield "## The recommendation"
     yield (
-        "1. Rows that give up a guarantee which you need are left out.\n"
-        "2. A row whose gain is within the error of the model is passed over. A setting must "
-        "clearly beat your one leader,\n   and a design must clearly beat every setting.\n"
-        "3. The first row that is *enough* is recommended, or else the first with *no reserve*. "
-        "Without a load and a latency,\n   it is the first whose peak is within 10% of the "
-        "highest, after the model's error is taken off each.\n"
-        "4. If no row meets your need, none is recommended. The answer names the row with the "
-        "lowest 99th percentile,\n   or with the highest peak if none serves the load. It then "
-        "computes whether better hardware would be enough."
+        "1. Rows that drop a required guarantee are excluded.\n"
+        "2. Gains within the model's error are ignored. A setting must clearly beat the "
+        "baseline, and a design must clearly beat every setting.\n"
+        "3. The first row that is *enough* wins, or else the first with *no reserve*. Without "
+        "targets, the first within 10% of the highest error-adjusted peak wins.\n"
+        "4. If no row qualifies, the answer names the lowest p99, or the highest peak if none "
+        "serves the load. It then checks whether better hardware would suffice."
     )
     yield (
         "In regions, rotating owners come before the other designs unless you give `--p99`, "
@@ -204,9 +210,8 @@ def _rules() -> Iterator[str]:
     )
     yield "## The stated errors"
     yield (
-        "An answer states at most two ranges of [the model's errors](errors.md): one for the peak "
-        "of the design that it is about, and one for its latency.\nEach was measured in the "
-        "situation that the answer names. If no measured situation resembles yours, it says so. "
-        "The errors of a\ncalibrated CPU are stated only with a `--profile` from "
-        "[a calibration](../guides/calibration.md), whose CPU costs you have not replaced."
+        "An answer quotes up to two [model error ranges](errors.md), for peak throughput and "
+        "latency, or says that no comparable measurement exists.\n"
+        "Calibrated CPU errors apply only with a [calibrated](../guides/calibration.md) "
+        "`--profile` whose CPU costs are unchanged."
     )

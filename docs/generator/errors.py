@@ -24,14 +24,13 @@ from experiments.results.model.model_errors import (
 def page() -> Iterator[str]:
     """Yield the blocks of the page."""
     scorecard = shipped_validation()
-    yield "# Errors of the model"
+    yield "# Model errors"
     yield (
-        "These are the results of `paxoscope reproduce validation`, whose report has every single "
-        "point.\n[The scorecard](../internals/scorecard.md#the-scorecard-of-the-model) gives the "
-        "method. A positive error means that the model is too high.\nPoints that the model was "
-        "fitted to do not count, and neither do post hoc peaks.\n"
-        "[The disclosures](../internals/scorecard.md#disclosures) list every choice made after a "
-        "result was seen."
+        "This page summarizes `paxoscope reproduce validation`. A positive error means that "
+        "the model is too high.\n"
+        "Fitted points and post hoc peaks are excluded. See [the "
+        "method](../internals/scorecard.md#the-scorecard-of-the-model) and "
+        "[disclosures](../internals/scorecard.md#disclosures)."
     )
     yield "## Peak throughput"
     yield f"**{scorecard.sentence}**"
@@ -43,7 +42,7 @@ def page() -> Iterator[str]:
             for where, errors in scorecard.peak_errors(origin).items()
         ),
     )
-    yield "![The model's peaks against the measured ones](../images/errors-of-peaks.png)"
+    yield "![Modelled vs. measured peaks](../images/errors-of-peaks.png)"
     yield "## Latency"
     yield "All latencies were measured on external systems."
     p99_errors = scorecard.latency_errors(Statistic.P99)
@@ -60,7 +59,7 @@ def page() -> Iterator[str]:
             for where, errors in scorecard.latency_errors(Statistic.MEAN).items()
         ),
     )
-    yield "![The model's mean latencies against the measured ones](../images/errors-of-latency.png)"
+    yield "![Modelled vs. measured mean latency](../images/errors-of-latency.png)"
     yield from _faults(scorecard)
     yield "## By study"
     yield table(

@@ -7,8 +7,8 @@ from actors.protocols.registry import PROTOCOLS
 from docs.generator.markdown import code, facts, prose
 
 _INTRODUCTION = """\
-A message is a msgpack array of its tag and its fields, in the order given here. Unless noted, it
-goes from one replica to others. Your own protocols use tags from 90 on. Our `Propose` is Lamport's
+A message is a msgpack array of its tag and fields, in the order shown. Messages travel between
+replicas unless noted. Custom protocols use tags of 90 and above. Our `Propose` is Lamport's
 *accept*, and our `Accept` is his *accepted*."""
 
 

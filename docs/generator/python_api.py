@@ -15,11 +15,11 @@ from docs.generator.source import Definition
 _LINE_MAX = 80
 
 _INTRODUCTION = """\
-This page lists all [public](../explanations/public.md) names. The package is typed, so mypy and
-editors know its arguments and results. [The guide](../guides/python.md) shows how to begin.
+This page lists all [public](../explanations/public.md) names. The package ships type
+annotations. For an introduction, see [the guide](../guides/python.md).
 
-The examples assume `import paxoscope`. Those that read `results/demo` expect the results that the
-example of [`run`](#run) has stored there."""
+Examples assume `import paxoscope`. The [`run`](#run) example creates `results/demo`, which
+others read."""
 
 _OTHER_PAGES = {"WorkloadConfig": "Its attributes are the [settings](settings.md)."}
 """Classes whose members another page describes."""

@@ -8,7 +8,6 @@ import tomli_w
 from msgspec.inspect import LiteralType, StrType
 
 from actors.host_limits.profiles import NONE
-from actors.protocols import traits
 from actors.protocols.config import Config, HostLimits, WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from docs.generator.markdown import code, facts, sentence, table
@@ -91,8 +90,8 @@ def _implied(key: str) -> str:
 def _options() -> Iterator[list[str]]:
     owners: dict[tuple[str, Any, str], list[str]] = {}
     for name, protocol in PROTOCOLS.shipped().items():
-        for key, declared in traits.declared(protocol.options).items():
-            default = getattr(protocol.options(), key)
-            owners.setdefault((key, default, declared.description), []).append(name)
+        for field in msgspec.structs.fields(protocol.options):
+            description = msgspec.json.schema(field.type)["description"]
+            owners.setdefault((field.name, field.default, description), []).append(name)
     for (key, default, description), names in owners.items():
         yield [code(key), code(*names), code(default), sentence(description)]

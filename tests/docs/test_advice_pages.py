@@ -31,5 +31,5 @@ def test_the_reference_explains_every_column() -> None:
     advice.designs[0] = replace(advice.designs[0], **dict.fromkeys(COSTS, 1.0))
     printed = {heading for table in advice.tables() for heading in table.headings}
     documented = rows(section(read("reference/advice.md"), "Columns"))
-    explained = {heading for row in documented for heading in row[0].split(", ")}
+    explained = {heading for row in documented for heading in row[0].split("; ")}
     assert printed == {"design", "verdict", *explained}
