@@ -112,7 +112,7 @@ def _run_length_rule(run: Run) -> str:
         return (
             f"lasted, up to a time limit, {criterion} percentiles by at most "
             f"{change_share:.0%}, and the 95% batch-means interval of the 99th percentile "
-            f"was within {INTERVAL_SHARE_MAX:.0%}"
+            f"was within {INTERVAL_SHARE_MAX:.0%} or could not be halved in the time left"
         )
     if run["run_length"] == "until_steady":
         return f"lasted, up to a time limit, {criterion} percentiles by at most 2%"

@@ -110,20 +110,21 @@ class StoppingRule:
             first_bin = loaded_bin
 
         bins = _measured_bins(end_bin - first_bin)
+        bins_max = max(bins, _measured_bins(limit_bin - first_bin))
         rate_rps = (replies_before[-1] - replies_before[end_bin - bins]) / (bins * BIN_S)
         cycle_bins = compaction_cycle_s(self._config, rate_rps) / BIN_S
         # Cycles that the time limit rules out are not awaited. The results are marked instead.
-        awaits_cycles = bins < CYCLES_MIN * cycle_bins <= _measured_bins(limit_bin - first_bin)
+        awaits_cycles = bins < CYCLES_MIN * cycle_bins <= bins_max
         if cycle_bins <= bins:
             bins = math.ceil(bins - bins % cycle_bins)
         window = range(end_bin - bins, end_bin)
 
         latencies = np.hstack([(table.bins, table.buckets, table.counts) for table in tables])
-        if must_end or (not awaits_cycles and self._has_converged(latencies, window)):
+        if must_end or (not awaits_cycles and self._suffices(latencies, window, bins_max)):
             self.found = Window(round(window.start * BIN_S, 1), round(bins * BIN_S, 1))
         return self.found is not None
 
-    def _has_converged(self, latencies: Latencies, window: range) -> bool:
+    def _suffices(self, latencies: Latencies, window: range, bins_max: int) -> bool:
         (answered,) = blocks_of(latencies, window, 1)
         if answered.sum() < self._needs.requests:
             return False
@@ -137,12 +138,16 @@ class StoppingRule:
             round_trip_s = self._config.clients / rate_rps
             return length_s >= needs.window_s(rate_rps, round_trip_s, round_trip_s)
         _, p99_change = changes_without_a_third(latencies, judged(window), 99)
-        median_s, p99_s = percentile_s(answered, 50), percentile_s(answered, 99)
-        return (
-            length_s >= needs.window_s(rate_rps, median_s, p99_s)
-            and max(median_change, p99_change) <= needs.change_share
-            and p99_interval_share(latencies, judged(window)) <= needs.interval_share
+        shortest_s = needs.window_s(
+            rate_rps, percentile_s(answered, 50), percentile_s(answered, 99)
         )
+        if length_s < shortest_s or max(median_change, p99_change) > needs.change_share:
+            return False
+        # Running on is futile if the time left can neither halve the interval nor meet the need.
+        share = p99_interval_share(latencies, judged(window))
+        share_at_limit = share * math.sqrt(len(window) / bins_max)
+        is_futile = share_at_limit > max(share / 2, needs.interval_share)
+        return share <= needs.interval_share or is_futile
 
     def _is_overloaded(self, replies: int, load_s: float) -> bool:
         offered = self._config.arrival_rate_rps * load_s

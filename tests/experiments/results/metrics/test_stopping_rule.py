@@ -66,6 +66,15 @@ def test_a_start_in_the_first_quarter_is_left_out_and_a_later_drift_is_not() -> 
     assert window_of([*range(100, 2100, 100)]) is None
 
 
+def test_a_wide_interval_prolongs_a_run_while_the_time_left_could_halve_it() -> None:
+    """The p99 sits at a cliff: 0.995% of the requests are slow, all in every fourth bin."""
+    rows = [(number, 400, 10_000) for number in range(200)]
+    rows += [(number, 528, 402) for number in range(1, 200, 4)]
+    window = replay(StoppingRule(AS_NEEDED, 20), np.array(sorted(rows)).T)
+    assert window
+    assert 50 <= window.stop < 200
+
+
 def test_only_until_steady_keeps_its_window_when_time_runs_out() -> None:
     assert window_of([0] * 40) is None
     assert window_of([0] * 40, run_length="until_steady") == range(10, 40)

@@ -63,11 +63,11 @@ def test_a_run_with_coordinators_is_safe_and_measured(live: RayBackend) -> None:
 def test_a_run_ends_as_soon_as_it_has_a_steady_window(
     live: RayBackend, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def has_converged(_rule: StoppingRule, _latencies: object, window: range) -> bool:
+    def suffices(_rule: StoppingRule, _latencies: object, window: range, _bins_max: int) -> bool:
         """Converge after two seconds, however busy this machine is."""
         return window.stop >= 20
 
-    monkeypatch.setattr(StoppingRule, "_has_converged", has_converged)
+    monkeypatch.setattr(StoppingRule, "_suffices", suffices)
     config = RunConfig(**SHORT | {"duration_s": 60.0, "run_length": "as_needed"})
     measured = live.run(config)
     assert_safe(measured.safety)
