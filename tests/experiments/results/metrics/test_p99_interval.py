@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 from actors.protocols.clients.latency_histogram import percentile_s
+from experiments.planning import margins
 from experiments.results.metrics.p99_interval import Latencies, blocks_of, p99_interval_share
 from experiments.results.metrics.stopping_rule import StoppingRule
 from tests.support.queues import queued, replay
@@ -62,9 +63,12 @@ def test_a_fixed_run_has_an_interval_unless_it_has_faults() -> None:
 
 
 @pytest.mark.long
-def test_the_interval_of_a_busy_uplink_covers_its_long_run_p99() -> None:
-    """The uplink is an M/D/1 queue at 70% utilization."""
-    hosts = {"protocol": "jpaxos", "profile": "ethernet-10mbit", "request_bytes": 8000}
+def test_the_interval_of_a_busy_uplink_covers_its_long_run_p99(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The p99 is 203.5 ms over 1,000 s. The lower cost cap ends each run after about 50 s."""
+    monkeypatch.setattr(margins, "UNTIL_STEADY_CPU_S_MAX", 2.0)
+    hosts = {"protocol": "jpaxos", "profile": "ethernet-10mbit", "request_bytes": 8000, "window": 2}
     runs = [measure(**hosts, clients=200, arrival_rate_rps=55, seed=seed) for seed in range(10)]
-    errors = [abs(math.log(run["latency_ms_p99"] / 175)) for run in runs]
+    errors = [abs(math.log(run["latency_ms_p99"] / 203.5)) for run in runs]
     assert (errors <= np.log1p([run["p99_interval_share"] for run in runs])).sum() >= 9

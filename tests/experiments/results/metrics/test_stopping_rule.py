@@ -67,9 +67,9 @@ def test_a_start_in_the_first_quarter_is_left_out_and_a_later_drift_is_not() -> 
 
 
 def test_a_wide_interval_prolongs_a_run_while_the_time_left_could_halve_it() -> None:
-    """The p99 sits at a cliff: 0.995% of the requests are slow, all in every fourth bin."""
-    rows = [(number, 400, 10_000) for number in range(200)]
-    rows += [(number, 528, 402) for number in range(1, 200, 4)]
+    """The p99 sits at a cliff: 0.99% of the requests are slow, all in every fourth bin."""
+    rows = [(number, 400, 250) for number in range(200)]
+    rows += [(number, 528, 10) for number in range(1, 200, 4)]
     window = replay(StoppingRule(AS_NEEDED, 20), np.array(sorted(rows)).T)
     assert window
     assert 50 <= window.stop < 200
