@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from dashboards.findings.illustrations import Illustration
+from dashboards.figure_choice.illustrations import Illustration
 from experiments.overview.study import Study
 from experiments.results.storage.joined_runs import BASELINE_PATH
 

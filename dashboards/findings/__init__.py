@@ -1,4 +1,4 @@
-"""Chooses and draws the figures that show a sweep, and gives programs its findings."""
+"""Summarizes results as text: a sweep's or an advice's findings, and a run's bottleneck."""
 
 from dashboards.findings.summary import Fact, Findings, find
 from dashboards.plots.compared_pair import Comparison

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.findings.illustrations import first_figures
+from dashboards.figure_choice.illustrations import first_figures
 from dashboards.plots import headline as figures
 from dashboards.plots.compared_pair import Comparison, largest_gain
 from dashboards.plots.designs import designs

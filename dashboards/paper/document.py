@@ -11,8 +11,8 @@ from pathlib import Path
 
 import plotly.graph_objects as go
 
-from dashboards.findings.illustrations import Illustration, first_figures
-from dashboards.findings.questions import BY_CLIENTS, of_paper
+from dashboards.figure_choice.illustrations import Illustration, first_figures
+from dashboards.figure_choice.questions import BY_CLIENTS, of_paper
 from dashboards.paper import captions, images, references
 from dashboards.paper.methods import cited, methods
 from dashboards.paper.references import LATEX, MARKDOWN

@@ -12,7 +12,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from dashboards.paper import captions
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name

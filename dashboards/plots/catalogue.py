@@ -2,7 +2,7 @@
 
 Reports, papers, the dashboard and the reproduction all take their figures from here. The name of a
 figure is that of its function. To add a figure, write the function and add an `Entry` to
-`_ENTRIES`. Reports show it once `dashboards.findings.questions` also lists it.
+`_ENTRIES`. Reports show it once `dashboards.figure_choice.questions` also lists it.
 """
 
 import inspect

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.findings.illustrations import CARDS, Illustration
+from dashboards.figure_choice.illustrations import CARDS, Illustration
 from dashboards.plots.breakdown import REQUESTS, latency_breakdown
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.failures import Failure

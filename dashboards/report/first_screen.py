@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.findings.illustrations import Illustration, first_figures
+from dashboards.figure_choice.illustrations import Illustration, first_figures
 from dashboards.plots import headline
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import NOTES, facts_of

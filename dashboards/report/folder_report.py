@@ -1,14 +1,12 @@
 """Writes the HTML report of a folder, whichever command has produced that folder.
 
 `render` recognises the kind of folder by its files: a calibration, the validation, a reproduction,
-or otherwise the results of a suite.
+design advice, or otherwise the results of a suite.
 """
 
 from pathlib import Path
 
-from dashboards.report import model_reports, reproduction_report, suite_report
-from experiments.overview.study import Study
-from experiments.overview.summary import save_summary, stamp_of, summarize
+from dashboards.report import advice_report, model_reports, reproduction_report, suite_report
 from experiments.results.model.model_errors import VALIDATION_FILE
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.calibration_file import CALIBRATION_FILE
@@ -16,16 +14,11 @@ from experiments.results.storage.reproduction_files import SCORECARD
 from experiments.results.storage.store import REPORT_FILE, RUNS_FILE, result_folder
 
 
-def write(folder: Path, study: Study | None = None) -> Path:
-    """Write the report of a folder into it, and return its path. Raises ResultsError.
-
-    `study` is that of the runs of a suite, if the caller has it. Its summary is then stored, too.
-    """
+def write(folder: Path) -> Path:
+    """Write the report of a folder into it, and return its path. Raises ResultsError."""
     folder = result_folder(folder)
     path = folder / REPORT_FILE
-    replace_file(path, render(folder, study).encode())
-    if study is not None:
-        save_summary(folder, summarize(study, stamp_of(folder)))
+    replace_file(path, render(folder).encode())
     return path
 
 
@@ -37,7 +30,7 @@ def update(folder: Path) -> None:
         write(folder)
 
 
-def render(folder: Path, study: Study | None = None) -> str:
+def render(folder: Path) -> str:
     """Return the report of a folder. Raises ResultsError."""
     if (folder / CALIBRATION_FILE).is_file():
         return model_reports.render_calibration(folder)
@@ -45,4 +38,6 @@ def render(folder: Path, study: Study | None = None) -> str:
         return model_reports.render_validation(folder)
     if (folder / SCORECARD).exists():
         return reproduction_report.render(folder, reproduction_report.available_figures(folder))
-    return suite_report.render_folder(folder, study)
+    if advice_report.has_advice(folder):
+        return advice_report.render(folder)
+    return suite_report.render_folder(folder)

@@ -8,7 +8,8 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings import Findings, figures
+from dashboards.figure_choice import figures
+from dashboards.findings import Findings
 from dashboards.findings.summary import findings_of
 from dashboards.paper import images
 from dashboards.paper.methods import methods

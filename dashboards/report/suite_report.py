@@ -1,6 +1,6 @@
 """Renders the HTML report of the result folder of a suite.
 
-`render_folder` collects all that the template `suite.html` shows: the first screen, then further
+`sweep_page` collects all that the template `suite.html` shows: the first screen, then further
 figures, and folded below them the warnings, the runs and the methods.
 """
 
@@ -11,17 +11,15 @@ from typing import Any, NamedTuple
 import pandas as pd
 from markupsafe import Markup
 
-from dashboards.findings.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
-from dashboards.findings.illustrations import Illustration, further_figures
-from dashboards.findings.summary import findings_of
+from dashboards.figure_choice.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
+from dashboards.figure_choice.illustrations import further_figures
 from dashboards.paper.methods import methods
 from dashboards.paper.references import PLAIN
 from dashboards.paper.tables import latex_with_notes
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import facts_of
-from dashboards.plots.need_curves import has_need_curves, need_curves
 from dashboards.report import cards, first_screen, html
-from dashboards.report.cards import Card, Face
+from dashboards.report.cards import Card
 from dashboards.report.first_screen import Place
 from dashboards.report.run_table import (
     constant_settings,
@@ -30,18 +28,18 @@ from dashboards.report.run_table import (
     run_table,
 )
 from dashboards.style.markup import plain_text, shorten
-from experiments.advice.answer import Advice
 from experiments.analysis.placement import placement
 from experiments.analysis.result_checks import group_by_rule
 from experiments.form.rerun import rerun_command
 from experiments.overview.headline import Headline, headline
 from experiments.overview.places import place_name
 from experiments.overview.study import Study
+from experiments.overview.summary import save_summary, stamp_of, summarize
 from experiments.overview.sweep_pair import SweepPair
-from experiments.overview.tags import Tag
 from experiments.overview.text_table import text_table
 from experiments.results.estimates.points import is_valid
 from experiments.results.storage import store
+from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.notes import read_notes
 from experiments.results.storage.store import ResultsError
 from experiments.results.word_lists import listed
@@ -70,6 +68,15 @@ class _Section(NamedTuple):
     """The figure as JSON for each label of the card's switch, if it has one."""
 
 
+def write(folder: Path, study: Study | None = None) -> Path:
+    """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
+    study = study or Study(store.runs(folder), folder)
+    path = folder / store.REPORT_FILE
+    replace_file(path, render_folder(folder, study).encode())
+    save_summary(folder, summarize(study, stamp_of(folder)))
+    return path
+
+
 def render_folder(folder: Path, study: Study | None = None) -> str:
     """Return the report of a result folder as HTML. `study` is its own, if the caller has it.
 
@@ -77,52 +84,51 @@ def render_folder(folder: Path, study: Study | None = None) -> str:
     files, and names the figures that cannot be drawn.
     """
     study = study or Study(store.runs(folder), folder)
-    command = rerun_command(study.runs, ["run", store.SUITE_FILE, "--out", "again"])
-    return _render(folder, study, [command])
+    return html.render("suite.html", **sweep_page(study))
 
 
 def render_pair(pair: SweepPair) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
-    assert pair.study.folder is not None
     commands = [
         rerun_command(study.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
         for name, study in (pair.baseline, pair.current)
     ]
-    return _render(pair.study.folder, pair.study, commands, pair)
+    values = sweep_page(pair.study) | {"commands": commands, "compared": pair}
+    return html.render("suite.html", **values)
 
 
-def _render(
-    folder: Path, study: Study, commands: Sequence[str], compared: SweepPair | None = None
-) -> str:
-    runs, warnings = study.all_runs, study.all_warnings
-    advice = None  # A recommended design, if the runs were made to choose one.
+def sweep_page(study: Study) -> dict[str, Any]:
+    """Return the template's arguments for a sweep."""
+    values = page(study, _of_sweep(study))
+    values["notes"] += _notes_on_regions(study.all_runs)
+    return values | {"peaks": peak_table(study.all_runs, study.all_warnings)}
+
+
+def page(study: Study, screen: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the template's arguments: a first `screen`, and the run records below it."""
+    folder, runs, warnings = study.folder, study.all_runs, study.all_warnings
+    assert folder is not None
     read_error = ""
     try:
-        advice = None if compared else Advice.stored(folder)
         store.read_suite(folder)
     except ResultsError as error:
         read_error = str(error)
     _, introduction = study.description
-    # Each design of an advice orders the regions in its own way, and is described by itself.
-    notes_on_regions = _notes_on_regions(runs) if advice is None else []
-    screen = _of_sweep(study) if advice is None else _of_advice(study, advice)
     unstated = screen["table"].unstated(warnings) if screen["table"] else warnings
     summaries = group_by_rule(study.shown(unstated), runs)
-    return html.render(
-        "suite.html",
-        **screen,
+    return dict(
+        screen,
         title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
-        compared=compared,
-        commands=commands,
+        compared=None,
+        commands=[rerun_command(study.runs, ["run", store.SUITE_FILE, "--out", "again"])],
         user_note=read_notes(folder).note,
         period=_period(runs),
         percentile=study.percentile,
-        notes=[*filter(None, [introduction]), *_notes_on_predictions(runs), *notes_on_regions],
+        notes=[*filter(None, [introduction]), *_notes_on_predictions(runs)],
         unread=read_error,
         errors=[each for each in summaries if each.rule.severity == "error"],
         warnings=[each for each in summaries if each.rule.severity != "error"],
-        advice=advice,
-        peaks=peak_table(runs, warnings),
+        peaks=None,
         runs=run_table(runs, study.shown(warnings)),
         methods=methods(runs, PLAIN, folder) if is_valid(runs).any() else "",
         settings=constant_settings(runs),
@@ -133,11 +139,11 @@ def _render(
 def _of_sweep(study: Study) -> dict[str, Any]:
     """Return the first screen and the further figures, as arguments of the template."""
     if study.points.empty:
-        return _without_table(headline(study, None), [])
+        return without_table(headline(study, None), [])
     table = study.table()
     first = [_draw_first(place, study) for place in first_screen.places(study, table.question)]
     further = [cards.draw(each, study) for each in further_figures(study, table)]
-    parts = _without_table(headline(study, table), further)
+    parts = without_table(headline(study, table), further)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
         "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
@@ -146,18 +152,8 @@ def _of_sweep(study: Study) -> dict[str, Any]:
     }
 
 
-def _of_advice(study: Study, advice: Advice) -> dict[str, Any]:
-    """Return the answer with its figure. Others would mix runs of different loads and purposes."""
-    figures: list[Card | Failure] = []
-    if has_need_curves(advice):
-        face = Face(Illustration(need_curves), need_curves(advice))
-        figures.append(Card(need_curves, {"": face}))
-    elif plot := findings_of(study).plot:
-        figures.append(cards.draw(Illustration(plot), study))
-    return _without_table(Headline(advice.sentence, [Tag(advice.hosts)], (), ""), figures)
-
-
-def _without_table(head: Headline, figures: Sequence[Card | Failure]) -> dict[str, Any]:
+def without_table(head: Headline, figures: Sequence[Card | Failure]) -> dict[str, Any]:
+    """Return a first screen that has only a headline, and cards below it."""
     return {
         "headline": head,
         "figures": [_section(each) for each in figures if isinstance(each, Card)],

@@ -6,7 +6,7 @@ import pkgutil
 from collections.abc import Iterator
 
 from dashboards import plots
-from dashboards.findings.figures import BY_NAME_ONLY
+from dashboards.figure_choice.figures import BY_NAME_ONLY
 from dashboards.plots.catalogue import CATALOGUE, Entry
 from dashboards.style.theme import Plot
 from docs.generator.markdown import code, facts, prose, table

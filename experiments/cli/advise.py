@@ -20,7 +20,8 @@ from experiments.advice.answer import Advice
 from experiments.advice.design import COMPUTED
 from experiments.advice.design_table import TextTable
 from experiments.advice.question import Question, option_of
-from experiments.cli.run import conclude, write_report
+from experiments.cli.report import write_report
+from experiments.cli.run import conclude
 from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, titled_table

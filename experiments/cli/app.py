@@ -251,7 +251,7 @@ def submit(
     ] = None,
 ) -> int:
     """Run a suite, or the reproduction, as a job on a Ray cluster. Finished runs are skipped."""
-    from experiments.cli.run import write_report
+    from experiments.cli.report import write_report
     from experiments.jobs import submit as jobs
     from experiments.jobs.submit_reproduction import EVALUATIONS, submit_reproduction
     from experiments.suite import load_suite
@@ -560,9 +560,9 @@ def bench(
 @app.command("report", rich_help_panel=_READ)
 def write_report(folder: options.ResultFolder) -> None:
     """Write the HTML report of a result folder."""
-    from experiments.cli import run
+    from experiments.cli import report
 
-    run.write_report(folder)
+    report.write_report(folder)
 
 
 @app.command(rich_help_panel=_READ)
@@ -800,7 +800,7 @@ def site(
 @app.command(rich_help_panel=_CLUSTER)
 def attach(job: options.Job, address: options.Head, out: options.Out = None) -> int:
     """Follow a job until it ends, then fetch its results."""
-    from experiments.cli.run import write_report
+    from experiments.cli.report import write_report
     from experiments.jobs import fetch as jobs
 
     return jobs.attach(job, address, out, write_report)
@@ -809,7 +809,7 @@ def attach(job: options.Job, address: options.Head, out: options.Out = None) -> 
 @app.command(rich_help_panel=_CLUSTER)
 def fetch(job: options.Job, address: options.Head, out: options.Out = None) -> None:
     """Fetch the finished runs of a job, even while it is running."""
-    from experiments.cli.run import write_report
+    from experiments.cli.report import write_report
     from experiments.jobs import fetch as jobs
 
     jobs.fetch(job, address, out, write_report)

@@ -56,7 +56,7 @@ def run(
     finished = run_suite(suite, out, console, address=address, parallel=parallel)
     study = print_outcome(console, finished) if len(finished.stored) else None
     if report:
-        write_report(finished.folder, study)
+        _write_report(finished.folder, study)
     return 0 if finished.has_succeeded else EXIT_FAILED
 
 
@@ -134,9 +134,9 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
     return table
 
 
-def write_report(folder: Path, study: Study | None = None) -> None:
-    """Write the report of a folder, from its `study` if that is known; print its path."""
+def _write_report(folder: Path, study: Study | None) -> None:
+    """Write the report of a sweep, from its `study` if that is known; print its path."""
     # Plotly is slow to import, and not needed until here.
-    from dashboards.report import folder_report  # noqa: PLC0415
+    from dashboards.report import suite_report  # noqa: PLC0415
 
-    print(visible(f"report: {folder_report.write(folder, study)}"))
+    print(visible(f"report: {suite_report.write(folder, study)}"))

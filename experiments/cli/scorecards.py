@@ -12,7 +12,8 @@ from rich.text import Text
 
 from experiments.advice.answer import Advice
 from experiments.cli import advise
-from experiments.cli.run import conclude, write_report
+from experiments.cli.report import write_report
+from experiments.cli.run import conclude
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import Group, is_testable, remark_on
 from experiments.reproduction.place import place_of_reproduction

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from rich.table import Column, Table
 
 from experiments.cli import options
-from experiments.cli.run import write_report
+from experiments.cli.report import write_report
 from experiments.errors import EXIT_FAILED
 from experiments.results.estimates.estimate import Estimate
 from experiments.results.measures import MEASURES

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
-from dashboards.findings.illustrations import further_figures
+from dashboards.figure_choice.illustrations import further_figures
 from dashboards.report import suite_report
 from experiments.overview.headline import count_words
 from experiments.overview.study import Study

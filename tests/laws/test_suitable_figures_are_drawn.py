@@ -9,7 +9,7 @@ from dashboards.app.pages import results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter

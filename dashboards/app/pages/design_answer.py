@@ -7,9 +7,9 @@ from urllib.parse import urlencode
 import dash_mantine_components as dmc
 from dash import html
 
+from dashboards.advice_plots.need_curves import has_need_curves, need_curves
 from dashboards.app import prefix
 from dashboards.app.components import figure_help, graph, help_button, note, table
-from dashboards.plots.need_curves import has_need_curves, need_curves
 from dashboards.style import theme
 from experiments.advice import candidates
 from experiments.advice.answer import Advice

@@ -19,7 +19,7 @@ from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.illustrations import Illustration
+from dashboards.figure_choice.illustrations import Illustration
 from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.distribution import latency_cdf
 from dashboards.plots.host_usage import usage_of_hosts

@@ -10,7 +10,7 @@ from dashboards.app.components import bare_graph, error_alert, figure_help, swit
 from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.illustrations import Illustration, further_figures
+from dashboards.figure_choice.illustrations import Illustration, further_figures
 from dashboards.plots.failures import Failure
 from dashboards.plots.grid import facts_of
 from dashboards.report import cards

@@ -36,7 +36,7 @@ from dashboards.app.pages.result_choices import SHOWN_SWEEP, Choices
 from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.illustrations import Illustration
+from dashboards.figure_choice.illustrations import Illustration
 from dashboards.findings.summary import findings_of
 from dashboards.plots.failures import Failure
 from experiments.advice.answer import Advice, stored_advice

@@ -34,8 +34,8 @@ from dashboards.app.components import (
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
+from dashboards.figure_choice.figures import draw
 from dashboards.findings import bottleneck
-from dashboards.findings.figures import draw
 from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.distribution import latency_distribution
 from dashboards.plots.failures import attempt

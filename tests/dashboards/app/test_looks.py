@@ -10,7 +10,7 @@ from playwright.sync_api import Browser, Error, Page, expect
 
 from dashboards.app import server
 from dashboards.app.components import graph
-from dashboards.findings.figures import figure as figure_of
+from dashboards.figure_choice.figures import figure as figure_of
 from dashboards.plots.time_series.faults import runs_with_faults
 from dashboards.plots.time_series.run import run_over_time
 from dashboards.report import plotly_script

@@ -6,7 +6,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from dashboards.paper import captions
 from dashboards.paper.images import for_paper
 from dashboards.plots.catalogue import CATALOGUE

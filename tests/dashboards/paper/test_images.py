@@ -10,7 +10,7 @@ import plotly.graph_objects as go
 import pytest
 from playwright.sync_api import Browser, Page
 
-from dashboards.findings import figures as of_folder
+from dashboards.figure_choice import figures as of_folder
 from dashboards.paper import images
 from dashboards.plots.designs import designs
 from dashboards.plots.distribution import latency_cdf

@@ -80,7 +80,7 @@ def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
         for each in vars(import_module(module.name)).values()
         if isinstance(each, Plot)
     }
-    others = {"need_curves", "run_in_progress", "scatter_plot"}
+    others = {"run_in_progress", "scatter_plot"}
     assert found - others == CATALOGUE.keys()
 
 

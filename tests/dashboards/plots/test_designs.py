@@ -5,7 +5,7 @@ import math
 import pandas as pd
 import pytest
 
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from dashboards.plots.designs import designs, has_designs
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import at_peak, runs_of

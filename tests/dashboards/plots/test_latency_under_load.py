@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from dashboards.plots.latency_under_load import percentile_of_runs
 from experiments.errors import InputError
 from experiments.results.storage import store

@@ -9,7 +9,7 @@ import pytest
 
 from dashboards.app.pages.runs.plot_catalog import select_plot
 from dashboards.app.pages.runs.url_state import RunsState
-from dashboards.findings.questions import of_report
+from dashboards.figure_choice.questions import of_report
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
 from experiments.results.estimates.peaks import AT
 from experiments.results.estimates.points import aggregate_repeats

@@ -8,7 +8,7 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards.findings import figures
+from dashboards.figure_choice import figures
 from dashboards.plots import headline
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import suite_report

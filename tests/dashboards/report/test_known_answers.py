@@ -11,8 +11,8 @@ import numpy as np
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.figure_choice.figures import draw
 from dashboards.findings import compared_runs, find, host_load
-from dashboards.findings.figures import draw
 from dashboards.plots import headline
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import (

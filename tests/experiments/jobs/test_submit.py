@@ -296,7 +296,7 @@ def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
     client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Runs that are finished here are kept. The job may be writing a run at the moment."""
-    monkeypatch.setattr("experiments.cli.run.write_report", lambda _: None)
+    monkeypatch.setattr("experiments.cli.report.write_report", lambda _: None)
     client.folder, home, suite = tmp_path / "head", tmp_path / "home", Suite(name="s")
     client.metadata["paxoscope_suite"] = suite.to_toml()
     with ResultsWriter(home, suite) as here, ResultsWriter(client.folder, suite) as there:

@@ -20,7 +20,7 @@ from dashboards.app.pages.runs.filters import SweptValues, Where
 from dashboards.app.pages.runs.metrics import METRICS
 from dashboards.app.pages.runs.url_state import LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.findings.questions import QUESTIONS
+from dashboards.figure_choice.questions import QUESTIONS
 from dashboards.paper.recipe import Recipe, folder_names
 from dashboards.plots.catalogue import CATALOGUE, current_name
 from dashboards.plots.curves import varies

@@ -5,8 +5,8 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.findings.illustrations import card_figures, first_figures
-from dashboards.findings.questions import of_report
+from dashboards.figure_choice.illustrations import card_figures, first_figures
+from dashboards.figure_choice.questions import of_report
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of
 from dashboards.plots.compared_pair import largest_gain

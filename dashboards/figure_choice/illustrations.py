@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.findings.questions import BY_CLIENTS, of_report
+from dashboards.figure_choice.questions import BY_CLIENTS, of_report
 from dashboards.plots import headline
 from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.catalogue import entry_of

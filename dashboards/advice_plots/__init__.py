@@ -1,0 +1,1 @@
+"""The figures of `paxoscope advise` and of the page "Design"."""

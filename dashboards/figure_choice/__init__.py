@@ -1,0 +1,1 @@
+"""Chooses the figures that show a sweep, and draws them by name."""
