@@ -38,7 +38,7 @@ def labels_note(layout: Layout) -> str:
     swept = sorted(set(layout.points[layout.x]))
     if layout.tuning or len(swept) > 12:
         return f"Marker labels: {name}."
-    return f"Numbers at markers: {name} ({'; '.join(map(format_value, swept))})."
+    return f"Marker labels: {name} ({'; '.join(map(format_value, swept))})."
 
 
 def label_markers(

@@ -1,4 +1,4 @@
-"""Marks the throughputs that are bounds: unsustainable ones, and peaks that a search missed."""
+"""Marks the throughputs that are bounds: unsustainable ones, and peaks that were not reached."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -13,6 +13,7 @@ from dashboards.plots.guides import legend_entry
 from dashboards.plots.layout import Layout
 from dashboards.plots.traces import measured_line
 from dashboards.style import theme
+from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS
 from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.peaks import AT
@@ -20,6 +21,9 @@ from experiments.results.measures import THROUGHPUT
 from experiments.results.rows import Point, points_in
 
 _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
+
+_SUITES_OF_PEAKS = (REPLICAS, LINKS)
+"""The measured reproduction presents these as peaks, although it uses a fixed load."""
 
 
 def throughput_lines(
@@ -36,7 +40,8 @@ def throughput_lines(
 def _bound(point: Point) -> Bound:
     """Return a marker's bound. A throughput at a load that the user chose is no lower bound."""
     bound = Limit.of(point).bound
-    return "exact" if bound == "at least" and point["peak_role"] != AT else bound
+    stands_for_peak = point["peak_role"] == AT or point["suite"] in _SUITES_OF_PEAKS
+    return "exact" if bound == "at least" and not stands_for_peak else bound
 
 
 def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:

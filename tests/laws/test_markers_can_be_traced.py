@@ -114,7 +114,7 @@ def text_around(figure: go.Figure, trace: Any) -> str:
     for note in figure.layout.annotations:
         is_title = note.yref == "paper" and left < note.x < right and note.y == pytest.approx(top)
         if is_title or note.name == NOTES:
-            texts.append(re.sub(r"Numbers at markers.*|Not drawn.*", "", plain_text(note.text)))
+            texts.append(re.sub(r"Marker labels.*|Not drawn.*", "", plain_text(note.text)))
     return " ".join(texts)
 
 

@@ -8,6 +8,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.store import RUNS_FILE
+from experiments.suite import Suite
 from tests.dashboards.app.browsing import open_site
 from tests.dashboards.report.test_suite_report import write_results
 from tests.support.sweeps import sweep_of
@@ -17,22 +18,24 @@ pytestmark = pytest.mark.slow
 RUNS = sweep_of(
     lambda batch_bytes_max, **_: {"throughput_rps": float(batch_bytes_max)},
     batch_bytes_max=[1024, 8192, 65536],
+    window=[1, 2],
     protocol=["jpaxos", "spaxos", "raft"],
 )
+SUITE = Suite(name="synthetic", subject="batch_bytes_max")
 RANGES = "figure => [...figure.layout.xaxis.range, ...figure.layout.yaxis.range]"
 
 
 @pytest.fixture
-def page(browser: Browser, tmp_path: Path) -> Iterator[Page]:
-    write_results(tmp_path / "one", RUNS[RUNS["protocol"] != "raft"])
+def page(browser: Browser, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Page]:
+    write_results(tmp_path / "one", RUNS[RUNS["protocol"] != "raft"], SUITE)
     with open_site(browser, tmp_path) as site:
-        page = site.open("/", folder="one")
+        page = site.open(getattr(request, "param", "/"), folder="one")
         expect(page.locator(".pair .legend")).to_have_count(2)
         yield page
 
 
 def zoom_into_the_middle(figure: Locator) -> None:
-    box = figure.locator(".nsewdrag").bounding_box()
+    box = figure.locator(".nsewdrag").last.bounding_box()
     assert box
     mouse = figure.page.mouse
     mouse.move(box["x"] + 0.4 * box["width"], box["y"] + 0.4 * box["height"])
@@ -41,6 +44,9 @@ def zoom_into_the_middle(figure: Locator) -> None:
     mouse.up()
 
 
+@pytest.mark.parametrize(
+    "page", ["/live", pytest.param("/", marks=pytest.mark.long)], indirect=True
+)
 def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     page: Page, tmp_path: Path
 ) -> None:
@@ -48,7 +54,7 @@ def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     ticks_kib = figure.locator(".xtick text")
     expect(ticks_kib).to_have_text(["1", "8", "64"])
     figure.locator(".legendtoggle").first.click()
-    expect(figure.locator(".scatterlayer .js-line")).to_have_count(1)
+    expect(figure.locator(".scatterlayer .js-line")).to_have_count(2)
     zoom_into_the_middle(figure)
     expect(ticks_kib).to_have_text(["6", "8", "10", "12"])
     assert figure.locator(".ytick text").count() >= 3
@@ -58,7 +64,7 @@ def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     expect(figure.locator(".legend")).to_contain_text("Raft")
     expect(ticks_kib).to_have_text(["6", "8", "10", "12"])
     assert figure.evaluate(RANGES) == pytest.approx(zoomed)
-    expect(figure.locator(".scatterlayer .js-line")).to_have_count(2)
+    expect(figure.locator(".scatterlayer .js-line")).to_have_count(4)
 
     # This hidden button does what a double click does, which a busy machine may take for two.
     figure.locator("[data-title='Reset axes']").dispatch_event("click")

@@ -40,8 +40,9 @@ def test_the_legend_has_no_hollow_marker_for_a_protocol() -> None:
     assert [each.endswith("-open") for each in first_symbols] == [False, False]
 
 
-def test_a_throughput_at_a_chosen_load_is_not_hollow() -> None:
+def test_a_throughput_at_a_chosen_load_is_hollow_only_if_presented_as_a_peak() -> None:
     searched = with_one_below_its_peak(sweep_of(replicas=[3, 5]))
-    for points, count in ((searched, 1), (searched.assign(peak_role="", tuned=""), 0)):
+    chosen = searched.assign(peak_role="", tuned="")
+    for points, count in ((searched, 1), (chosen, 0), (chosen.assign(suite="real_links"), 1)):
         symbols = [trace.marker.symbol for trace in with_data(throughput_by_replicas(points))]
         assert str(symbols).count("-open") == count
