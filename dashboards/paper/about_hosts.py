@@ -234,7 +234,7 @@ def target_of_leader_faults(runs: pd.DataFrame) -> Iterator[str]:
     ambiguous = runs[~have_single_leader(runs) & runs["faults"].str.contains("leader")]
     with_one_group = ambiguous[ambiguous["groups"] == 1]
     if len(with_one_group) < len(ambiguous):
-        yield "With several groups, the leader is that of the first group."
+        yield "With several groups, faults target the first group's leader."
     if len(with_one_group):
         protocols = protocol_names(with_one_group)
         yield f"In runs of {protocols} without a single leader, host 0 took its place."

@@ -115,7 +115,7 @@ def service(runs: pd.DataFrame) -> Iterator[str]:
     # In older results, the requests that fill the store could reach into the measurement.
     loading_share = runs["loading_share"].fillna(0.0).max().round(2)
     if loading_share:
-        yield f"Up to {loading_share:.0%} of the measured requests of a run still loaded the store."
+        yield f"Up to {loading_share:.0%} of a run's measured requests still loaded the store."
 
 
 def _service_clause(runs: pd.DataFrame) -> str:
@@ -186,7 +186,7 @@ def workload_name(runs: pd.DataFrame) -> str:
         return ""
     if ":" in name:  # A user's own file of YCSB properties is stored as "<name>: <settings>".
         own_name, _, _settings = name.partition(":")
-        return f"{own_name}, a workload of YCSB"
+        return f"{own_name}, a YCSB workload"
     no_host_profile = "none"
     preset = defaults(no_host_profile, name)
     is_changed = any((runs[key] != preset[key]).any() for key in (*_MIX, *_POPULARITY))

@@ -27,7 +27,7 @@ def find_browser() -> str:
         if not (problem := _why_it_cannot_start(path)):
             return str(path)
         problems.append(f"{path} {problem}")
-    problems.append(f"{named} is no file" if named else "none was found")
+    problems.append(f"{named} is not a file" if named else "none was found")
     raise InputError(
         f"drawing an image needs Chrome or Chromium, and {problems[0]}; "
         "install chromium, run kaleido_get_chrome, or set BROWSER_PATH to one"

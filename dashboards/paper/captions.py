@@ -37,6 +37,7 @@ from experiments.analysis.fault_words import describe_faults
 from experiments.analysis.placement import placement
 from experiments.overview.setting_words import noun
 from experiments.overview.study import Study
+from experiments.results.comparison.question import P99
 from experiments.results.comparison.table import REGION
 from experiments.results.comparison.variation import KEYS
 from experiments.results.estimates.peaks import BELOW, has_peaks
@@ -44,6 +45,7 @@ from experiments.results.estimates.points import aggregate_repeats, is_valid
 from experiments.results.measures import MEAN_LATENCY, WAIT
 from experiments.results.rows import runs_in
 from experiments.results.storage.presentations import protocol_name
+from experiments.suite.definition import PERCENTILES
 
 
 def of_table(study: Study) -> str:
@@ -57,6 +59,9 @@ def of_table(study: Study) -> str:
     parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
+    is_p99_shown = P99 in (PERCENTILES[study.percentile], table.question.measure)
+    if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in table.unfolded):
+        parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
     if (table.points["overloaded"] > 0).any():
         parts.append("A dash replaces the latency of an overloaded point.")
     notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(study, table))

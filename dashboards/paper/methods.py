@@ -35,8 +35,8 @@ _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
 
 _GROUP_LEADERS = {
-    "balanced": "the leadership of a group returned to its first host once that host was up again",
-    "sticky": "the leadership of a group stayed with the host that was elected",
+    "balanced": "a group's leadership returned to its first host once that host was up again",
+    "sticky": "a group's leadership stayed with the elected host",
 }
 """A clause for each value of the setting `group_leaders`."""
 
@@ -118,7 +118,7 @@ def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
     old_runs = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & (runs["revision"] == 0)]
     if len(old_runs):
         names = protocol_names(old_runs)
-        yield f"In {names}, replicas became candidates in turn, and not after random timeouts."
+        yield f"In {names}, replicas became candidates in turn rather than after random timeouts."
 
 
 def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
@@ -132,7 +132,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     if not keys:
         return
     settings = listed(f"{key} = {values(runs[key])}" for key in keys)
-    yield f"We used {settings}, and the defaults of all other settings."
+    yield f"We used {settings}, and defaults for all other settings."
     if planned:
         yield f"Paxoscope planned {listed(planned)} for each point, from its hosts and its load."
 

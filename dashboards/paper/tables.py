@@ -56,7 +56,7 @@ class Marked(NamedTuple):
         """Return a row's measure with its interval, or its ratio without one."""
         number = column.number_of(row)
         if isinstance(number, Cell):
-            return cls(number.estimate, column.mark(number))
+            return cls(number.shown, column.mark(number))
         if number is None or not number.has_number:
             return None
         times = number.times.value

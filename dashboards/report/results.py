@@ -116,6 +116,7 @@ class Results:
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
         - `warnings`: the names of the warnings that concern a number of the row, and `repeats`.
         - `overloaded`: whether the offered load exceeded capacity. Such a point has no latency.
+        - `p99_interval_share`: the relative half-width of a single run's 95% interval for the p99.
 
         Raise `InputError` if no run is valid, or if the subject or the measure does not suit.
 

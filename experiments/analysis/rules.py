@@ -33,6 +33,7 @@ from experiments.results.bottlenecks.limit_detection import (
 from experiments.results.bottlenecks.limits import Cause
 from experiments.results.estimates.peaks import AT
 from experiments.results.metrics import offered_load
+from experiments.results.metrics.compaction import CYCLES_MIN
 from experiments.results.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.results.rows import runs_in
 from experiments.suite.run_config import WINDOW_ERROR_MAX
@@ -289,15 +290,30 @@ _ABOUT_THE_MEASUREMENT = {
     ),
     "unsteady": Rule(
         condition="A simulation without `duration_s` hit its cost cap before it converged: "
-        "dropping a third of the window changes its throughput or p99 by over 5%.",
+        "dropping a third of the window changes its throughput by over 5%, or its p99 if that has "
+        "no confidence interval.",
         finds=lambda runs: (
             (runs["run_length"] == "until_steady")
-            & (runs.filter(like="_error_share").max(axis=1) > WINDOW_ERROR_MAX)
+            & (
+                (runs["throughput_error_share"] > WINDOW_ERROR_MAX)
+                | ((runs["p99_error_share"] > WINDOW_ERROR_MAX) & runs["p99_interval_share"].isna())
+            )
         ),
         words="The results had not converged after {duration_s:g} s, so a longer run may differ",
         proposal=_run_longer(lambda runs: 4 * runs["duration_s"]),
         concerns=("throughput", "latency"),
         scope="latencies",
+    ),
+    "missed-compaction": Rule(
+        condition="The measurement window of a run without faults is shorter than "
+        "`compaction_cycle_s`.",
+        finds=lambda runs: (
+            (runs["compaction_cycle_s"] > runs["duration_s"]) & (runs["faults"] == "")
+        ),
+        words="Log compaction stalls the replicas about every {compaction_cycle_s:,.1f} s, but the "
+        "measurement lasted {duration_s:g} s, so long-run tail latency may be far higher",
+        proposal=_run_longer(lambda runs: CYCLES_MIN * runs["compaction_cycle_s"]),
+        concerns=("throughput", "latency"),
     ),
     "no-replies": Rule(
         condition="No reply arrived during the measurement window of a run without faults.",
@@ -605,7 +621,7 @@ _ABOUT_LIMITS = {
             & ~runs["measures_latency"]
         ),
         words="The peak search was limited by {limiting_setting}, so its result is a lower bound",
-        remedy="Raise that limit, or remove it and the duration from the suite.",
+        remedy="A fixed duration also caps the search.",
         proposal=PeakSearch(),
         concerns=("throughput",),
     ),

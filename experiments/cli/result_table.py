@@ -15,14 +15,14 @@ from experiments.analysis.fixes import Fix
 from experiments.overview.headline import Headline, headline
 from experiments.overview.study import Study
 from experiments.overview.tags import Tone
-from experiments.overview.text_table import TextRow, TextTable, text_table
+from experiments.overview.text_table import NOT_SATURATED, TextRow, TextTable, text_table
 from experiments.terminal import Terminal, titled_table
 
 ROWS_MAX = 100
 
 _BAR_CELLS = 10
 _GAP_CELLS = 2
-_NAME_CELLS_MAX = 18
+_NAME_CELLS_MAX = 20
 _OPTIONAL = ("load", "bar", "detail")
 """The roles of the columns that a narrow terminal loses first, from the least important."""
 
@@ -133,6 +133,8 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     for role in _OPTIONAL:
         columns = [column for column in columns if column.role != role]
         yield columns
+    columns = [_abbreviated(column) if column.role == "limit" else column for column in columns]
+    yield columns
     yield _wrapped(columns)
     columns = [column for column in columns if column.role != "limit"]
     yield columns
@@ -140,6 +142,11 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     while columns[-1].role in ("number", "part"):
         columns = columns[:-1]
         yield _wrapped(columns)
+
+
+def _abbreviated(bottlenecks: _Column) -> _Column:
+    cells = [Text("none") if each.plain == NOT_SATURATED else each for each in bottlenecks.cells]
+    return bottlenecks._replace(cells=cells)
 
 
 def _wrapped(columns: list[_Column]) -> list[_Column]:
@@ -150,10 +157,21 @@ def _measures(columns: list[_Column]) -> int:
     return sum(column.role in ("number", "part") for column in columns)
 
 
+def _widths(columns: list[_Column], width: int) -> list[int]:
+    """Return each column's width. Spare room unwraps the columns that need the least of it."""
+    widths = [column.width for column in columns]
+    spare = width - sum(widths) - _GAP_CELLS * len(columns)
+    needs = [max(column.unbroken_width - column.width, 0) for column in columns]
+    for index in sorted(range(len(columns)), key=needs.__getitem__):
+        extra = max(min(needs[index], spare), 0)
+        widths[index] += extra
+        spare -= extra
+    return widths
+
+
 def _table(columns: list[_Column], width: int) -> Table:
-    has_room = sum(column.unbroken_width + _GAP_CELLS for column in columns) <= width
     table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
-    for column in columns:
+    for column, cells_max in zip(columns, _widths(columns, width), strict=True):
         justify: JustifyMethod = "right" if column.is_number else "left"
         least = column.width if column.is_number else None
         table.add_column(
@@ -161,7 +179,7 @@ def _table(columns: list[_Column], width: int) -> Table:
             justify=justify,
             overflow="fold",
             min_width=least,
-            max_width=None if has_room else column.width,
+            max_width=cells_max,
         )
     for cells in zip(*(column.cells for column in columns), strict=True):
         table.add_row(*cells)

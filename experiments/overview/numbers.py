@@ -85,7 +85,7 @@ def cell_text(cell: Cell, mark: str | None = None) -> str:
 
 def interval_text(cell: Cell) -> str:
     """Return the interval of a number, or "" if it rounds to that number."""
-    value, low, high = map(rounded, cell.estimate[:3])
+    value, low, high = map(rounded, cell.shown[:3])
     return "" if low == value == high else f"{low}\N{EN DASH}{high}"
 
 

@@ -85,7 +85,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
     disturbances = *delays, "jitter_ms", "loss_fraction"
     texts += [phrase(key) for key in disturbances if first[key] and is_shared(key)]
     if first["crash_model"] == "full" and is_shared("crash_model", "disk"):
-        texts.append(phrase("disk" if first["disk"] != "none" else "crash_model"))
+        texts.append(phrase("disk") if first["disk"] != "none" else "durable log")
     return texts
 
 

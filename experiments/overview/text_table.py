@@ -29,6 +29,8 @@ from experiments.suite.run_config import KINDS
 
 Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
 
+NOT_SATURATED = "none (not saturated)"
+
 _AFTER_FAULTS = (*WAIT_PARTS, "recovery_s", "catch_up_s")
 
 
@@ -190,6 +192,8 @@ class _Columns:
 
     def _measure(self, measure: str, role: Role = "number") -> Column:
         name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
+        if any(row.cell(measure).has_wide_run_interval for row in self._rows):
+            unit += " (95% CI)"
         lowest_loads = {self._names.load(row.points[0]) for row in self._rows}
         is_at_lowest_load = self._has_loads and is_latency(measure)
         if is_at_lowest_load and len(lowest_loads) == 1:
@@ -204,7 +208,8 @@ class _Columns:
 
         def write(row: Row) -> Text:
             cell = row.cell(measure)
-            notes = [numbers.interval_text(cell) if role == "main" else ""]
+            has_interval = role == "main" or cell.has_wide_run_interval
+            notes = [numbers.interval_text(cell) if has_interval else ""]
             if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
                 notes.append(f"at {self._names.load(cell.point)}")
             return Text(numbers.cell_text(cell, marks.mark(cell)), ", ".join(filter(None, notes)))
@@ -229,7 +234,7 @@ def _limit(row: Row) -> Text:
     cause, share = row.limit.cause, row.highest["busiest_share"]
     busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
     if cause in (Cause.CLIENTS, Cause.OFFERED_RATE):
-        return Text("none", busiest or "not saturated")
+        return Text(NOT_SATURATED, busiest)
     is_setting = cause.kind is Kind.SETTING and cause in KINDS
     name = setting_words.noun(cause) if is_setting else short_name(row.limit)
     return Text(name, "" if cause.kind is Kind.RESOURCE else busiest)

@@ -27,7 +27,7 @@ from dashboards.report import cards
 from dashboards.style import theme
 from dashboards.style.setting_labels import non_default_settings, point_name, repeat_name
 from experiments.analysis.result_checks import at_percentile
-from experiments.overview.numbers import cell_text, measure_heading
+from experiments.overview.numbers import cell_text, interval_text, measure_heading
 from experiments.overview.setting_words import phrase
 from experiments.overview.study import Study
 from experiments.overview.window_words import window_sizes
@@ -134,6 +134,8 @@ def _tiles(point: Point, percentile: str) -> Iterator[Any]:
     for measure in dict.fromkeys(measures):
         number = Cell.of(point, measure)
         unit = "" if number.estimate.is_overloaded else MEASURES[measure].unit
+        if interval := interval_text(number):
+            unit += f" ({interval})"
         yield tile(measure_heading(measure), [cell_text(number), html.Small(f" {unit}")])
 
 

@@ -6,11 +6,13 @@ from enum import Enum, auto
 from typing import NamedTuple, Self
 
 from experiments.results.bottlenecks.limits import Limit, measures_latency
+from experiments.results.comparison.question import P99
 from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST, Estimate, contrast
 from experiments.results.estimates.intervals import Interval, ratio
 from experiments.results.estimates.peaks import BEST
 from experiments.results.measures import THROUGHPUT
+from experiments.results.metrics.p99_interval import P99_INTERVAL_SHARE_MAX
 from experiments.results.rows import Point
 
 TIE = "\N{ALMOST EQUAL TO}"
@@ -43,6 +45,22 @@ class Cell(NamedTuple):
         by_measure = columns.get(WARNINGS)
         warnings = by_measure.get(measure, ()) if isinstance(by_measure, Mapping) else ()
         return cls(point, measure, estimate, warnings)
+
+    @property
+    def has_wide_run_interval(self) -> bool:
+        """Whether it is a p99 that a single run of automatic length has left imprecise."""
+        point = self.point
+        if self.measure != P99 or point.get("run_length", "fixed") == "fixed":
+            return False
+        return point["repeats"] == 1 and point["p99_interval_share"] > P99_INTERVAL_SHARE_MAX
+
+    @property
+    def shown(self) -> Estimate:
+        """The estimate with the interval that tables show: over the repeats, or within one run."""
+        if not self.has_wide_run_interval:
+            return self.estimate
+        value, factor = self.estimate.value, 1 + self.point["p99_interval_share"]
+        return self.estimate._replace(low=value / factor, high=value * factor)
 
     @property
     def has_number(self) -> bool:

@@ -7,7 +7,7 @@ from typing import Any
 import pandas as pd
 
 from experiments.results.comparison.cells import Cell, Ratio
-from experiments.results.comparison.question import MEDIAN
+from experiments.results.comparison.question import MEDIAN, P99
 from experiments.results.comparison.table import ComparisonTable, Row
 from experiments.results.estimates.intervals import ENDS
 from experiments.results.measures import MEASURES, USUAL
@@ -47,6 +47,7 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
     columns["warnings"] = " ".join(dict.fromkeys(name for each in cells for name in each.warnings))
     columns["repeats"] = row.highest["repeats"]
     columns["overloaded"] = any(each.point["overloaded"] > 0 for each in cells)
+    columns["p99_interval_share"] = row.cell(P99).point["p99_interval_share"]
     return columns
 
 

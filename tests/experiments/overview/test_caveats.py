@@ -19,6 +19,7 @@ from experiments.results.estimates.estimate import AT_LEAST
 from tests.dashboards.report.test_suite_report import write_results
 from tests.experiments.cli.test_result_table import printed
 from tests.experiments.overview.test_text_table import texts_of
+from tests.support.facts import numbers
 from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 PAIR = without_noise(sweep_of(gain_by_hosts)).assign(in_flight=1.0)
@@ -81,3 +82,20 @@ def test_warnings_share_one_footnote_with_one_fix() -> None:
 
 def test_a_search_is_not_proposed_after_a_search() -> None:
     assert not any(each.fix for each in texts_of(missed_peaks(PAIR, "clients > 0")).caveats)
+
+
+def test_a_missed_compaction_proposes_whole_cycles() -> None:
+    (caveat,) = texts_of(PAIR.assign(compaction_cycle_s=16.0)).caveats
+    assert caveat.fix.change == {"duration_s": 3 * 16}
+    assert not texts_of(PAIR.assign(compaction_cycle_s=16.0, **caveat.fix.change)).caveats
+
+
+def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
+    runs = PAIR.assign(
+        run_length="until_steady", latency_ms_p99=200.0, p99_interval_share=[0.25, 0.05]
+    )
+    assert [numbers(row.cells[-1].note) for row in texts_of(runs).rows] == [["160", "250"], []]
+    study = Study(runs)
+    assert "(160--250)" in latex_with_notes(study, study.table())
+    frame = as_frame(study.table())
+    assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]

@@ -147,3 +147,13 @@ def test_a_damaged_table_removes_only_its_own_figures(root: Path, tmp_path: Path
 
 def test_the_warnings_that_an_advice_covers_exist() -> None:
     assert set(results._RULES_COVERED_BY_ADVICE) <= RULES.keys()
+
+
+@pytest.mark.long
+def test_both_ratios_are_visible_on_a_phone(browser: Browser, tmp_path: Path) -> None:
+    write_results(tmp_path / "one", sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100]))
+    with open_site(browser, tmp_path) as site:
+        site.page.set_viewport_size({"width": 390, "height": 2000})
+        ratios = site.open("/").locator(".comparison th.ratio")
+        expect(ratios).to_have_count(2)
+        expect(ratios.last).to_be_in_viewport(ratio=0.99)
