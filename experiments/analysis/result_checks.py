@@ -143,7 +143,8 @@ def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.D
     if not is_fixed.any():
         return False
     affected, fixed = as_asked(runs[is_affected]), as_asked(runs[is_fixed])
-    others = [key for key in POINT if key not in fix.change]
+    # A rerun may have a new name, and may also apply the fixes for its length.
+    others = [key for key in POINT if key not in (*fix.change, "suite", "warmup_s", "duration_s")]
     return len(matching(affected, fixed, others)) == len(affected)
 
 

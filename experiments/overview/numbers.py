@@ -72,7 +72,8 @@ def marked(number: str, mark: str) -> str:
 
 def marked_heading(heading: str, marks: str) -> str:
     """Return a heading with the marks that apply to its whole column."""
-    return heading + "".join(f" {mark}" if mark in _BEFORE else mark for mark in marks)
+    spaced = (f"\N{NO-BREAK SPACE}{mark}" if mark in _BEFORE else mark for mark in marks)
+    return heading + "".join(spaced)
 
 
 def cell_text(cell: Cell, mark: str | None = None) -> str:
