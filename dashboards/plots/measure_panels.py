@@ -3,7 +3,6 @@
 A number on the x axis gets lines, and names get bars.
 """
 
-import math
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any
@@ -254,6 +253,7 @@ class _Drawing:
 
 
 def _numbers(cells: Sequence[Cell]) -> Json:
-    texts = [cell_text(cell) if math.isfinite(cell.estimate.value) else "" for cell in cells]
+    # A figure has no footnotes, so it marks only bounds.
+    texts = [cell_text(cell, cell.estimate.mark) if cell.has_number else "" for cell in cells]
     look = {"textposition": "top center", "textfont": {"size": 11}}
     return {"mode": "text", "text": texts, **look, **_ONLY_A_MARK}

@@ -142,7 +142,9 @@ def _marked_cells(rows: Sequence[Row], columns: Sequence[ColumnMarks]) -> dict[R
     """Return the cells that each reason marks. A ratio counts as its numerator."""
     marked = defaultdict(list)
     for column in columns:
-        for number in filter(None, map(column.number_of, rows)):
+        for row in rows:
+            if (number := column.number_of(row)) is None:
+                continue
             for reason in column.stated(number):
                 marked[reason].append(number if isinstance(number, Cell) else number.cell)
     return marked

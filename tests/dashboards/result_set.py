@@ -320,6 +320,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "os": "Linux-6.1",
         "commit": "0123456789abcdef",
         "own_digests": "",
+        **dict.fromkeys(("throughput_error_share", "p99_error_share"), np.nan),
         **dict.fromkeys(("system_version", "outage", "frequent_error", "undecided"), ""),
         **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown", *WAITS), np.nan),
         **dict.fromkeys(("own_node", "ray_cores", "throttled_share", "throttled_s"), np.nan),

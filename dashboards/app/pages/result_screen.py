@@ -33,8 +33,10 @@ class Screen:
         self._choices = self._chosen if choices else None
         self.table = None if self._study.points.empty else self._chosen.table(self._study)
         self.percentile = self._chosen.percentile
-        self._texts = self.table and text_table(
-            self._study, self.table, ROWS_MAX, percentile=self.percentile
+        self._texts = (
+            text_table(self._study, self.table, ROWS_MAX, percentile=self.percentile)
+            if self.table
+            else None
         )
         self._address_of = partial(form_links.change_address, results, name)
         self.figures: Sequence[Drawn] = ()
