@@ -64,6 +64,8 @@ class Dissemination(DisseminationLayer):
             self._own_origin, self._is_status_due = origin, True
         if self._ack_since is None:  # Also repeat the ack of a repeated payload.
             self._ack_since = now
+        if sender.role == "coordinator" and sender != self._coordinator:
+            self.fetcher.on_disseminated(origin, sequence, now)
         if self.payloads.has(origin, sequence):
             return
         backlog = self.backlog

@@ -4,6 +4,10 @@ A replica first waits for `fetch_delay_ms`, and while the payloads may be in fli
 wait if it is not connected to their coordinator's host. For each origin, at most one `Burst` of
 queries is in flight.
 
+Probes cannot show that a payload is lost, because a coordinator has its own connections. If it
+delivers a payload that was fetched, its connection is only slow, and each further query would waste
+the link. So the replica stops fetching while that coordinator's payloads arrive without a gap.
+
 A `Retransmitter` times the waits and the queries by origin, and chooses whom to ask next.
 
 The fetching of an origin *pauses* while the replica has no room (`Backlog`), or if an undecided
@@ -69,6 +73,9 @@ class Fetcher:
         self._decided: defaultdict[int, int] = defaultdict(int)  # The same, of the decided ones.
         self._gaps: dict[int, Gap] = {}  # By origin.
         self._bursts: defaultdict[int, Burst] = defaultdict(partial(Burst, config))  # By origin.
+        self._requested: defaultdict[int, int] = defaultdict(int)  # The highest one, by origin.
+        self._in_order_until: dict[int, float] = {}
+        """The origins whose payloads were fetched needlessly, and when their next one is due."""
         self._queries = Retransmitter[int](FETCH, config.fetch_delay_ms, peers, out)
 
     def on_decided(self, batch: BatchId, now: float) -> None:
@@ -90,6 +97,19 @@ class Fetcher:
                 self.paused.remove(origin)
                 self._wait(origin, now)
 
+    def on_disseminated(self, origin: int, sequence: int, now: float) -> None:
+        """Record that another host's coordinator has sent a payload, before it is stored."""
+        if sequence > self._held[origin] + 1:
+            self._in_order_until.pop(origin, None)
+        elif sequence <= self._requested[origin] or self._is_delivering(origin, now):
+            self._in_order_until[origin] = now + self._peers.suspect_s
+
+    def _is_delivering(self, origin: int, now: float) -> bool:
+        """Return whether an origin's missing payloads are probably in its send queue."""
+        if now >= self._in_order_until.get(origin, now):
+            return False
+        return not self._peers[host_of_origin(origin, len(self._peers))].is_disconnected
+
     def on_stored(self, sender: NodeId, origin: int, sequence: int, now: float) -> None:
         """Record that a payload has arrived. Continue at once if it completes a response."""
         gap = self._gaps.get(origin)
@@ -98,7 +118,11 @@ class Fetcher:
             if is_response:
                 self._queries.complete(origin, now)
                 self._bursts[origin].end(now)
-            if is_response and self._held[origin] < gap.last:
+            if (
+                is_response
+                and self._held[origin] < gap.last
+                and not self._is_delivering(origin, now)
+            ):
                 self._fetch(origin, gap.last, now, first=sender.number)
             else:
                 self._wait(origin, now)
@@ -115,6 +139,8 @@ class Fetcher:
             self._bursts.pop(origin, None)
             if self._queries.is_queried(origin) and self._may_be_lost(origin, now):
                 self._pause(origin)
+            elif self._is_delivering(origin, now):
+                self._wait(origin, now)
             else:
                 self._fetch(origin, self._known[origin], now)
 
@@ -141,7 +167,7 @@ class Fetcher:
         self._forget(origin)
         if self._held[origin] < self._known[origin] and len(self._peers) > 1:
             host = host_of_origin(origin, len(self._peers))
-            if self._peers.is_connected(host, now):
+            if self._peers.is_connected(host, now) or self._is_delivering(origin, now):
                 self._gaps[origin] = Gap(self._held[origin] + 1, self._known[origin])
                 self._queries.expect(origin, now)
             else:
@@ -181,6 +207,7 @@ class Fetcher:
         ]
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
+        self._requested[origin] = max(self._requested[origin], sequences[-1])
         self.fetched += len(sequences)
         for offset in range(0, len(sequences), per_query):
             self._out.send(receiver, BatchQuery(origin, sequences[offset : offset + per_query]))
