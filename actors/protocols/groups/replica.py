@@ -31,7 +31,7 @@ from actors.protocols.registry import Records, ReplicaNode
 from actors.protocols.status import Status, log_of, status_of, suspect_leader
 from actors.protocols.types import NodeId, RemoteProtocolError
 
-_ADDED_GAUGES = ("leads", "pending_requests", "log_instances")
+_ADDED_GAUGES = ("leads", "pending_requests", "log_instances", "unacknowledged_instances")
 """The gauges that a host adds up over its groups.
 
 Of any other gauge it reports the largest value, because a window or a batch is full in one group.

@@ -9,7 +9,12 @@ others while decisions are in flight, so it does not query at once. It is in one
 - Querying: one query is in flight. Its answer is a burst of one or more responses. If the query
   times out, it goes to the next replica that is ahead. After the burst, this replica sends another
   query if it is still behind, and otherwise waits or is idle.
+
+While proposals arrive without a gap, the missing values are in the leader's send queue. Fetching
+them would bring each value twice, so a replica waits until a probe shows that they are lost.
 """
+
+from math import inf
 
 from actors.protocols.log.burst import Burst, responses_max
 from actors.protocols.log.context import Context, Part
@@ -51,6 +56,13 @@ class CatchUp(Part):
         """
         self._early: dict[Instance, CatchUpResponse] = {}
         """Responses of the current burst that have overtaken others, by their first instance."""
+        self._in_order_until = -inf
+        """Until when the next proposal is expected, if the last one left no gap."""
+
+    def record_proposal(self, instance: Instance, now: float) -> None:
+        """Record the arrival of a proposal, before this replica accepts it."""
+        is_in_order = instance <= self._log.first_undecided
+        self._in_order_until = now + self._peers.suspect_s if is_in_order else -inf
 
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:
         """Record that `replica` knows all decisions below `undecided`."""
@@ -80,7 +92,8 @@ class CatchUp(Part):
             ahead = self._ahead(leader)
             # If only busy replicas are ahead, keep waiting: the decisions may be in their send
             # queues, and a response would only queue up behind them.
-            if self._queries.is_queried(CATCH_UP) or any(peer in overdue for peer in ahead):
+            senders = [leader] if now < self._in_order_until else ahead
+            if self._queries.is_queried(CATCH_UP) or any(peer in overdue for peer in senders):
                 self._burst.reset()
                 self._request(ahead, now)
 
@@ -96,6 +109,7 @@ class CatchUp(Part):
     def _request(self, holders: list[ReplicaId], now: float) -> None:
         """Request a burst of the missing decisions from one of the `holders`."""
         self._progress_mark = self._log.first_undecided
+        self._in_order_until = -inf
         self._burst.begin(now, is_repeated=self._queries.is_queried(CATCH_UP))
         receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
         end = self._peers[receiver.number].undecided
@@ -181,7 +195,7 @@ class CatchUp(Part):
     def on_progress(self, sender: ReplicaId, leader: ReplicaId, now: float) -> None:
         """Continue at once if this replica is still behind. `sender` has sent the last response."""
         self._queries.cancel(CATCH_UP)
-        if self._log.first_undecided < self._target:
+        if self._log.first_undecided < self._target and now >= self._in_order_until:
             sender_first = sorted(self._ahead(leader), key=lambda replica: replica != sender)
             self._request(sender_first, now)
         else:

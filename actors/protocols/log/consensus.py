@@ -12,6 +12,7 @@
 """
 
 from collections.abc import Collection
+from math import inf
 
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.durable_state import PromiseRecord
@@ -38,10 +39,15 @@ class Consensus(Part):
         self.view: View = 0
         self.leader: ReplicaId = 0
         """The leader of the current view, or until one is elected the best guess."""
+        self.leader_epoch = 1
+        """The leader's known incarnation when this view began, or when it last asked to recover."""
         self.is_leader = self._me == 0 and self._journal.epoch == 1
         """Whether this replica has been elected, and may propose."""
         self.successor: ReplicaId | None = None
         """The replica for which this leader has stopped proposing, so that it can take over."""
+        self.proposed_bytes = 0
+        self.proposed_bytes_max = inf
+        """A `Slowdown` holds proposals back while their total size exceeds this."""
         self.first_of_view: Instance = 0
         """The first instance that this leader has not taken over from earlier views."""
         self.views_started = self.views_won = 0
@@ -104,7 +110,14 @@ class Consensus(Part):
     def can_propose(self) -> bool:
         """Whether this replica leads and its window has a free slot."""
         has_room = self._next - self._log.first_undecided < self._config.window
-        return self.is_leader and has_room and self.successor is None
+        is_held_back = self.successor is not None or self.proposed_bytes > self.proposed_bytes_max
+        return self.is_leader and has_room and not is_held_back
+
+    def bytes_from(self, first: Instance) -> float:
+        """Return the size of the values from `first` on, or infinity if some are truncated."""
+        if first < self._log.first_retained:
+            return inf
+        return sum(len(entry.value) for _, entry in self._log.entries_from(first))
 
     def proposed_values(self) -> list[bytes]:
         """Return the values of the instances that this leader has opened, in order."""
@@ -118,6 +131,7 @@ class Consensus(Part):
         """Propose `value` in the next instance. Requires `can_propose`."""
         assert self.can_propose, "the window is full, or this replica does not lead"
         assert value != NO_OP, "empty bytes are reserved for the no-op"
+        self.proposed_bytes += len(value)
         self._propose(self._next, value, now)
 
     def fill_up_to(self, instance: Instance, now: float) -> None:

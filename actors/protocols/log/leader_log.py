@@ -18,6 +18,8 @@ A replica that needs instances which others have dropped fetches a snapshot.
   restarts of each replica, so that messages from before a restart can be recognized.
 """
 
+from math import inf
+
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
 from actors.protocols.log.consensus import Consensus
@@ -32,6 +34,7 @@ from actors.protocols.log.peers import Peers
 from actors.protocols.log.preferred_leader import PreferredLeader
 from actors.protocols.log.reads import LocalReads
 from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
+from actors.protocols.log.snapshot_transfer import StateSnapshot
 from actors.protocols.messages import (
     Alive,
     CatchUpQuery,
@@ -187,9 +190,17 @@ class LeaderLog(Learner):
     @property
     def can_propose(self) -> bool:
         """Whether this replica leads, its window has a free slot, and it waits for no follower."""
-        if self._flow_control.is_on and self._flow_control.must_wait:
+        flow_control = self._flow_control
+        if flow_control.is_on and not flow_control.has_room(
+            self._consensus.next_instance - self.executed
+        ):
             return False
         return self._consensus.can_propose
+
+    @property
+    def batches_max(self) -> float:
+        """How many batches flow control lets the log hold since its start; infinity if off."""
+        return self._flow_control.batches_max if self._flow_control.is_on else inf
 
     @property
     def open_instances(self) -> int:
@@ -299,6 +310,7 @@ class LeaderLog(Learner):
             **self.status().gauges(),
             "open_instances": self.open_instances,
             "log_instances": len(self.log),
+            "unacknowledged_instances": self.unacknowledged,
             **({"pending_requests": self.reads.pending} if self._answers_reads else {}),
         }
 
@@ -342,6 +354,7 @@ class LeaderLog(Learner):
 
     def _on_heartbeat(self, now: float) -> None:
         self._truncate()
+        self._measure_lag(now)
         self._leadership.on_heartbeat(now)
         self._flow_control.read_reports(now)
         self.reads.on_heartbeat(now)
@@ -381,6 +394,10 @@ class LeaderLog(Learner):
         super()._on_snapshot_chunk(sender, message, now)
         self._on_fetched(now)
 
+    def _install_snapshot(self, snapshot: StateSnapshot) -> None:
+        super()._install_snapshot(snapshot)
+        self._flow_control.record_executed(self.executed, self._executor.batches)
+
     # --- Recovery ---
 
     def _on_recovery_timer(self, now: float) -> None:
@@ -388,12 +405,12 @@ class LeaderLog(Learner):
         self.reads.drop_retries()  # There are no heartbeats yet.
 
     def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
-        # A late copy may arrive when its sender has rejoined, and leads.
-        is_news = message.epoch > self._epochs[sender]
         if not self._epochs.learn(sender, message.epoch):
             return  # Sent by a former incarnation.
         self._log_retention.record_contact(sender, now)
-        if is_news:
+        # A late copy may arrive when its sender has rejoined, and leads a later view.
+        if sender == self.leader and message.epoch > self._consensus.leader_epoch:
+            self._consensus.leader_epoch = message.epoch
             self._leadership.on_restart(sender, now)
         if self.is_leader or self.leader not in (sender, self._me):
             # A candidate does not answer, because it does not know yet which instances are open.

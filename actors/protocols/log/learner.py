@@ -73,6 +73,8 @@ class Learner:
         self.log = log
         self.executed: Instance = 0
         """The first instance that this replica has not executed."""
+        self.unacknowledged = 0
+        """Decided instances that the slowest replica had not acknowledged at the last heartbeat."""
         self.catch_up = CatchUp(context, log)
         self._me = self.peers.me
         self._others = other_replicas(self._me, config.replicas)
@@ -161,6 +163,11 @@ class Learner:
         if self._log_retention.record_progress(sender, message.executed, self.executed):
             self._snapshots.keep_only(self._log_retention.receivers)
         self._truncate()
+
+    def _measure_lag(self, now: float) -> None:
+        """Update `unacknowledged`. Replicas that were down from the start do not count."""
+        positions = (peer.acknowledged(now) for peer in self.peers if peer.executed)
+        self.unacknowledged = self.log.first_undecided - min([self.executed, *positions])
 
     def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
         self._out.send(NodeId("replica", sender), ProbeReply(message.sent_s))

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from math import inf
 
 from actors.protocols.config import Config
+from actors.protocols.log.progress import Progress
 from actors.protocols.quorums import bits
 from actors.protocols.types import Instance, ReplicaId, View
 
@@ -24,7 +25,7 @@ MISSED_HEARTBEATS = 2
 
 
 @dataclass(slots=True)
-class Peer:
+class Peer(Progress):
     """The record of one replica."""
 
     heard_at: float = 0.0
@@ -37,10 +38,6 @@ class Peer:
     """Who suspects it, by their latest reports."""
     leaderless_in: View = -1
     """The view in which it has no leader, by its latest report; -1 if it has one."""
-    undecided: Instance = 0
-    """The replica knows all decisions below this instance."""
-    executed: Instance = 0
-    """The replica has executed all instances below this one."""
     round_trip_s: float = 0.0
     """How long its answers take."""
     measured_at: float = -inf
@@ -120,6 +117,15 @@ class Peers(list[Peer]):
         peer = self[replica]
         is_heard = peer.heard_at > now - self.suspect_s + EARLY_S
         return replica == self.me or (is_heard and not peer.suspects >> self.me & 1)
+
+    def is_responsive(self, replica: ReplicaId, now: float) -> bool:
+        """Return whether a peer is up, and receives this replica's messages.
+
+        A busy follower reads heartbeats late, and may suspect a leader for which it still votes.
+        """
+        peer = self[replica]
+        is_voting = now < min(peer.votes_until, peer.heard_at + self.suspect_s)
+        return not peer.is_disconnected and (is_voting or self.is_connected(replica, now))
 
     def connected_to(self, replica: ReplicaId) -> int:
         """Return the replicas that a peer is connected to by the latest reports, and itself."""

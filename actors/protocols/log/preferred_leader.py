@@ -4,14 +4,17 @@ A transfer that fails may depose a healthy leader. So the leader is careful:
 
 1. It waits until that replica has been fit to lead for `suspect_timeout_ms`, so that a flapping
    host does not get the leadership again and again.
-2. It probes that replica, and goes on only if the answer is quick.
+2. It probes that replica, and goes on only if the answer is quick. If the replica lags or answers
+   slowly, the leader tries a `Slowdown`.
 3. It lets its lease expire and transfers the leadership. After another timeout, it gives up.
-4. Each attempt doubles the wait of step 1, until the preferred replica has led for a while.
+4. Each attempt or futile slowdown doubles the wait of step 1, until the preferred replica has led
+   for a while.
 """
 
 from actors.protocols.log.consensus import Consensus
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.reads import LeaderLease
+from actors.protocols.log.slowdown import Slowdown
 from actors.protocols.types import Instance, ReplicaId
 
 ROUND_TRIP_SHARE_MAX = 0.4
@@ -38,6 +41,7 @@ class PreferredLeader(Part):
     ) -> None:
         super().__init__(context)
         self._consensus, self._lease, self._preferred = consensus, lease, preferred
+        self._slowdown = Slowdown(consensus, self._peers[preferred])
         self._waiting_since = 0.0
         self._executed_goal: Instance = 0
         """What this replica had executed one timeout before the wait ends."""
@@ -49,8 +53,10 @@ class PreferredLeader(Part):
     def on_heartbeat(self, executed: Instance, now: float) -> None:
         """Take the next step. This replica has executed the instances below `executed`."""
         self._end_backoff_after_success(now)
-        due_at = self._waiting_since + self._wait_timeouts * self._peers.suspect_s
+        timeouts = 1 if self._slowdown.is_on else self._wait_timeouts
+        due_at = self._waiting_since + timeouts * self._peers.suspect_s
         if not (self._consensus.is_leader and self._could_lead(now)):
+            self._slowdown.stop()
             self._wait_anew(executed, now)
         elif self._attempt_began_at is not None:
             self._continue_attempt(self._attempt_began_at, executed, now)
@@ -58,19 +64,31 @@ class PreferredLeader(Part):
             self._consider_attempt(due_at, executed, now)
         elif now <= due_at - self._peers.suspect_s:
             self._executed_goal = executed  # A longer wait must not tolerate a longer lag.
+        self._slowdown.allow_until(now + self._peers.heartbeat_s)
 
     def _consider_attempt(self, due_at: float, executed: Instance, now: float) -> None:
         """Begin a transfer if the preferred replica keeps up with the log and answers quickly."""
-        lags = self._peers[self._preferred].executed < self._executed_goal
+        lags = self._peers[self._preferred].acknowledged(now) < self._executed_goal
         if lags or now > due_at + self._peers.suspect_s:
+            self._review_slowdown(now)
             self._wait_anew(executed, now)
         elif self._answers_quickly(now):
             self._attempt_began_at = now
-            self._wait_timeouts = min(2 * self._wait_timeouts, WAIT_TIMEOUTS_MAX)
+            self._slowdown.stop()
+            self._back_off()
             self._lease.is_renewed = False
             self._continue_attempt(now, executed, now)
         else:
             self._consensus.retransmitter.probe(self._preferred, now)
+
+    def _review_slowdown(self, now: float) -> None:
+        was_on = self._slowdown.is_on
+        self._slowdown.review(now)
+        if was_on and not self._slowdown.is_on:
+            self._back_off()
+
+    def _back_off(self) -> None:
+        self._wait_timeouts = min(2 * self._wait_timeouts, WAIT_TIMEOUTS_MAX)
 
     def _continue_attempt(self, began_at: float, executed: Instance, now: float) -> None:
         if now > max(began_at, self._lease.requested_until) + self._peers.suspect_s:

@@ -140,6 +140,7 @@ class Mencius(Part):
         if self._log.find(message.instance) is None and self._is_too_far_behind(message.undecided):
             self._postponed.add((sender, message))
             return
+        self._peers[sender].record_vote(message.instance, now + self._peers.suspect_s)
         self._retransmitter.record_answer(message.instance, sender, now)
         self._learn_skips(sender, message.skipped_from, message.instance)
         self._record_votes(message.instance, (sender,), now)

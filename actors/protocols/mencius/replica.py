@@ -145,6 +145,7 @@ class MenciusReplica:
             **self.status().gauges(),
             "open_instances": self.shared.owner.open_instances,
             "log_instances": len(self.shared.log),
+            "unacknowledged_instances": self.shared.unacknowledged,
             **self._sessions.gauges(),
         }
 

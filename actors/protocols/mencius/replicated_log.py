@@ -159,6 +159,7 @@ class MenciusLog(Learner):
     def _on_heartbeat(self, now: float) -> None:
         self.owner.handle_postponed(now)
         self._truncate()
+        self._measure_lag(now)
         self.log.drop_decided_ranges()
         self.lost_owners.on_heartbeat(now)
         self._flow_control.read_reports(now)

@@ -228,7 +228,9 @@ class Paxos(Consensus):
         if message.view < self.view:
             return  # A newer leader has learned of the values that these votes could decide.
         self._advance_view(message.view)
-        self.retransmitter.record_answer(message.instance, sender, now)
+        if self.is_leader:
+            self._peers[sender].record_vote(message.instance, now + self._peers.suspect_s)
+            self.retransmitter.record_answer(message.instance, sender, now)
         self._record_votes(message.instance, message.view, (sender,), now)
 
     def on_decide(self, sender: ReplicaId, message: Decide) -> None:
@@ -268,6 +270,7 @@ class Paxos(Consensus):
         """Continue in a view as a follower, after a restart."""
         self.view = max(self.view, record.view)
         self.leader = leader_of(self.view, self._replicas)
+        self.leader_epoch = self._epochs[self.leader]
         self.is_leader = False
 
     def observe_view(self, view: View, _sender: ReplicaId | None = None) -> None:
@@ -288,6 +291,7 @@ class Paxos(Consensus):
             self._journal.promise(PromiseRecord(view))
             self.view = view
             self.leader = leader_of(view, self._replicas)
+            self.leader_epoch = self._epochs[self.leader]
             self.is_leader = False
             self._promises = None
             self._postponed.clear()

@@ -60,6 +60,8 @@ class ReplicatedLog(LeaderLog):
         self._leadership.catch_up_now(sender, now)
 
     def _on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
+        if message.view >= self.view:
+            self.catch_up.record_proposal(message.instance, now)
         self._consensus.on_propose(sender, message, now)
         self.catch_up.record_peer_progress(sender, message.undecided, now)
 

@@ -270,6 +270,7 @@ class Raft(Consensus):
         """If successful: update nextIndex and matchIndex for the follower."""
         if self._leads_in(message.term, sender):
             self._record_match(sender, message.match_index, now)
+            self._peers[sender].record_vote(message.match_index, now + self._peers.suspect_s)
 
     def _record_match(self, follower: ReplicaId, match_index: Instance, now: float) -> None:
         peer, end = self._peers[follower], self._log.end

@@ -626,3 +626,15 @@ def test_a_late_copy_of_its_query_does_not_depose_a_recovered_leader(
     nodes.arrive(late_copies)
     nodes.pass_time(1)
     assert [replica.ordering.view for replica in nodes.replicas.values()] == [1, 1, 1]
+
+
+def test_a_restarted_leader_is_replaced_at_once_if_an_ack_reveals_the_restart_first() -> None:
+    nodes = system("spaxos")
+    nodes.pass_time(0.5)
+    nodes.restart(R0)
+    late_query = nodes.lose(RecoveryQuery, to=R1)
+    nodes.settle_for_clients()
+    nodes.serve(2, (7, 1))  # Replica 2 acknowledges this batch, with the new incarnation number.
+    nodes.arrive(late_query)
+    nodes.pass_time(0.02)
+    assert nodes.replicas[1].ordering.is_leader
