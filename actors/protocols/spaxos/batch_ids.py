@@ -38,6 +38,11 @@ class SequenceSet:
         other._sparse = set(self._sparse)
         return other
 
+    @property
+    def size(self) -> int:
+        """The number of sequences."""
+        return self.contiguous_up_to + len(self._sparse)
+
     def __contains__(self, sequence: int) -> bool:
         return sequence <= self.contiguous_up_to or sequence in self._sparse
 

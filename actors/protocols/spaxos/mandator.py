@@ -7,7 +7,7 @@ The rules follow the Mandator paper (arXiv:2209.06152).
 - A replica acknowledges a batch only to the owner of its lane, with a `BatchAck`. The owner reports
   to the leader, with a `BatchStatus`, which replicas store the lane's batches. So a batch takes
   O(n) messages, not O(n^2).
-- The leader orders a cut. One decision orders all batches up to there, however many have piled up.
+- The leader orders a cut. One decision orders all batches up to there.
 - Heartbeats carry what each replica stores, in case a message is lost or the leader changes.
 
 The owner reports a batch as soon as it is stable, and does not wait for the lane's next batch. So
@@ -139,14 +139,17 @@ class MandatorReplica(SPaxosReplica):
     # for each id. The id in a cut also stands for all earlier batches, which `_add_cut` adds.
 
     def _iter_stable_unproposed(self, proposed: defaultdict[int, SequenceSet]) -> Iterator[BatchId]:
-        """Yield the last stable batch of each lane that has new ones.
+        """Yield the last stable batch of each lane that has new ones, as far as there is room.
 
         The lanes take turns at being first, so that none starves.
         """
         stable = self._stability.stable  # By origin: the sequence up to which batches are stable.
+        room = self._room(proposed)
         for origin in (*range(self._first_origin, len(stable)), *range(self._first_origin)):
-            if proposed[origin].contiguous_up_to < stable[origin]:
-                yield BatchId(origin, stable[origin])
+            last = proposed[origin].contiguous_up_to
+            if (batches := int(min(stable[origin] - last, room))) > 0:
+                room -= batches
+                yield BatchId(origin, last + batches)
 
     def _next_to_propose(self, proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
         """Return the next cut to propose, and add all batches that it covers to `proposed`."""

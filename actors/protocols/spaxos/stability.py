@@ -32,6 +32,12 @@ class Stability:
         # this count avoids comparing all replicas for each of them.
         self._ahead_of_stable = [0] * config.replicas
 
+    @property
+    def missing_here(self) -> int:
+        """The number of stable batches that this replica has yet to acknowledge."""
+        pairs = zip(self.stable, self.held[self._me], strict=True)
+        return sum(stable - held for stable, held in pairs if stable > held)
+
     def ensure_origin(self, origin: int) -> None:
         """Extend all lists to `origin`; raises RemoteProtocolError if it is too high."""
         if origin >= len(self.stable):

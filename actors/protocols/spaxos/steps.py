@@ -20,6 +20,8 @@ steps leave open: when to take them, and what to do about losses, restarts and s
 
 from collections import defaultdict
 from collections.abc import Iterator
+from itertools import islice
+from math import inf
 
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
@@ -146,6 +148,7 @@ class OrderingLayer(LogReplica):
         self._first_origin = 0  # The next proposal begins with the batches of this origin.
         self._ids_max = max(1, config.batch_bytes_max // ID_BYTES)
         self._backlog_max = config.execution_backlog_max
+        self._open_batches = config.dissemination_window * config.replicas
 
     def _order(self) -> None:
         """Take steps 5 and 6 until neither has anything left to do."""
@@ -181,16 +184,29 @@ class OrderingLayer(LogReplica):
 
     def _next_to_propose(self, proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
         """Return as many stable, unproposed ids as fit a value, and add them to `proposed`."""
-        batches: list[BatchId] = []
-        for batch in self._iter_stable_unproposed(proposed):
-            if len(batches) == self._ids_max:
-                break
-            batches.append(batch)
+        batches = list(islice(self._iter_stable_unproposed(proposed), self._ids_max))
+        if batches:
+            batches = batches[: int(min(len(batches), self._room(proposed)))]
         for batch in batches:
             proposed[batch.origin].add(batch.sequence)
         if batches:
             self._first_origin = (batches[-1].origin + 1) % len(self._stability.stable)
         return batches
+
+    def _room(self, proposed: defaultdict[int, SequenceSet]) -> float:
+        """Return how many batches the next value may order; infinity if nobody holds it back.
+
+        Ids pile up while the leader waits for a slow replica, which may be itself. If one value
+        took them all, the service would stop until that replica had worked them off.
+        """
+        batches_max = self.ordering.batches_max
+        if self._stability.missing_here > self._open_batches:
+            batches_max = min(batches_max, self.executor.batches + self._backlog_max)
+        if batches_max == inf:
+            return inf
+        free = batches_max - sum(sequences.size for sequences in proposed.values())
+        # A value that took all the room would later free it all at once. Half breaks such lumps up.
+        return max(0, (free + 1) // 2)
 
     def _iter_stable_unproposed(self, proposed: defaultdict[int, SequenceSet]) -> Iterator[BatchId]:
         """Yield the stable ids that are not in `proposed`, origin by origin.
