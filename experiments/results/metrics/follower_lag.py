@@ -2,6 +2,7 @@
 
 import math
 
+import numpy as np
 import pandas as pd
 
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
@@ -20,20 +21,46 @@ def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.Data
     has_own_nodes = "own_node" in counters and counters["own_node"].min() > 0
     may_be_unequal = config.slow_hosts or (has_own_nodes and not config.is_limited)
     is_comparable = "batches_executed" in counters and config.group_size == config.replicas
-    return _by_execution(config, counters) if may_be_unequal and is_comparable else math.nan
-
-
-def _by_execution(config: RunConfig, counters: pd.DataFrame) -> float:
-    """Return how many fewer batches the slowest replica executed, beyond those under way."""
+    if not (may_be_unequal and is_comparable):
+        return math.nan
     replicas = counters[counters["role"] == "replica"]
+    # A replica acknowledges only what it has executed, so both are lower bounds on the same lag.
+    # Execution is the sharper one in short runs, and the only one without the shared log.
+    return float(np.fmax(_by_acknowledgements(config, replicas), _by_execution(config, replicas)))
+
+
+def _by_acknowledgements(config: RunConfig, replicas: pd.DataFrame) -> float:
+    """Return the growth of the unacknowledged instances, as a share of the decided ones.
+
+    Acknowledgements arrive in bursts. So the growth counts from the highest lag in the window's
+    first quarter to the lowest lag in its last quarter, and only beyond the open batches.
+    """
+    if "unacknowledged_instances" not in replicas:
+        return math.nan
+    quarter_s = config.duration_s / 4
+    first, middle, last = (
+        in_window(replicas, config.warmup_s + start * quarter_s, length * quarter_s).groupby("host")
+        for start, length in ((0, 1), (1, 2), (3, 1))
+    )
+    growth = last["unacknowledged_instances"].min() - first["unacknowledged_instances"].max()
+    decided = middle["instances_decided"].sum()
+    shares = (growth - _batches_under_way(config)) / decided[decided > 0]
+    return float(shares.clip(0, 1).max())
+
+
+def _by_execution(config: RunConfig, replicas: pd.DataFrame) -> float:
+    """Return how many fewer batches the slowest replica executed, beyond those under way."""
     span = config.warmup_s, config.duration_s
     sums = sums_in_window(replicas, *span, by="host", columns=["batches_executed"])
     executed = sums["batches_executed"]
     if not executed.max() > 0:
         return math.nan
-    # Each open batch has the request of at least one client.
-    under_way = min(open_batches(config)[1], config.clients)
-    return max(0.0, float(1 - (executed.min() + under_way) / executed.max()))
+    return max(0.0, float(1 - (executed.min() + _batches_under_way(config)) / executed.max()))
+
+
+def _batches_under_way(config: RunConfig) -> float:
+    """Return how many batches can be open. Each has the request of at least one client."""
+    return min(open_batches(config)[1], config.clients)
 
 
 def _by_traffic(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:

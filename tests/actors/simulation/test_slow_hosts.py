@@ -109,3 +109,10 @@ def test_replies_of_other_hosts_count_for_the_leader_that_was_asked() -> None:
     config = point(protocol="compartmentalized", network_delay_ms=10, clients=5, duration_s=1)
     (served,) = service_by_host(simulate(config).tables["counters"], 0.5, 1).to_dict("records")
     assert served["latency_ms_mean"] == pytest.approx(row(config)["latency_ms_mean"], rel=0.1)
+
+
+def test_a_follower_lags_if_it_executes_everything_but_its_disk_falls_behind() -> None:
+    disks = {"crash_model": "full", "disk_mb_s": 1, "disk_sync_ms": 0.1}
+    run = row(point(**RUN | disks | {"warmup_s": 0.5}, slow_hosts="follower disk 25%"))
+    assert limit_name(run) == "lagging follower, host 1"
+    assert run["follower_lag_share"] == pytest.approx(0.75, abs=0.25)
