@@ -47,7 +47,6 @@ def notes(run: dict[str, Any]) -> list[str]:
 @pytest.mark.long
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
 def test_the_changes_of_all_groups_count_and_balanced_leaders_get_no_note(protocol: str) -> None:
-    """Below the peak: behind a saturated uplink, the first host would never catch up."""
     run = restarted(protocol=protocol, arrival_rate_rps=100)
     assert (run["leader_changes"], run["outage"], notes(run)) == (2, "", [])
 
