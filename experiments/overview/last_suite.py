@@ -24,7 +24,7 @@ from experiments.results.rows import runs_in
 from experiments.results.storage import store
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import defaults
-from experiments.suite.derived import DERIVED
+from experiments.suite.derived import DERIVED, SOURCES
 from experiments.suite.revisions import BALANCED_SINCE, MEASURED_SINCE, PLANNED_SINCE, options_today
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
@@ -60,7 +60,16 @@ def accepted_p99_ms(folder: Path | None) -> float:
 
 
 def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
-    return runs[key].isin(values) | (has_derived_default(runs, key) & (AUTO in values))
+    """Return which runs have one of the values. A derived default replaces the global one."""
+    default = defaults().get(key)
+    if key not in DERIVED or AUTO not in values or default not in values:
+        return runs[key].isin(values)
+    is_derived = pd.Series(has_derived_default(runs, key), runs.index)
+    # A protocol that does not support the derived default keeps the global one.
+    is_supported = is_derived.groupby([runs[each] for each in ("protocol", *SOURCES)]).transform(
+        "any"
+    )
+    return is_derived | (runs[key].isin(values) & ~(is_supported & (runs[key] == default)))
 
 
 def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:

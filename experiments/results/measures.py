@@ -39,7 +39,7 @@ class Measure(NamedTuple):
 
 def _latency_measure(percent: str, name: str) -> Measure:
     """Return the measure of a percentile, such as "99.9", of the latency of all requests."""
-    meaning = f"{percent}% of the requests took at most so long"
+    meaning = f"{percent}% of the requests completed within this time"
     titles = f"p{percent} (ms)", f"p{percent} ms"
     return Measure(f"latency_ms_p{percent.replace('.', '')}", name, "ms", meaning, *titles)
 
@@ -47,7 +47,9 @@ def _latency_measure(percent: str, name: str) -> Measure:
 def _operation_measure(kind: str, percent: str) -> Measure:
     """Return the measure of a percentile of the latency of reads or of writes."""
     heading = f"{kind.title()}s, p{percent} (ms)" if percent in ("50", "99") else ""
-    meaning = f"{percent}% took at most so long once sent; nan unless replies can be checked"
+    meaning = (
+        f"{percent}% completed within this time of being sent; nan unless replies can be checked"
+    )
     column = f"{kind}_ms_p{percent.replace('.', '')}"
     return Measure(column, f"latency of {kind}s, p{percent}", "ms", meaning, heading)
 
@@ -80,7 +82,7 @@ _ALL_MEASURES = (
     *_BY_OPERATION,
     Measure("missed_read_share", "missed reads", "share", "found no value; nan if unchecked"),
     Measure("loading_share", "loading requests", "share", "still loaded the store; older results"),
-    Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "without that of the clients",
+    Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "excluding the clients",
             "CPU per request (µs)", "CPU µs/req"),
     Measure("bytes_per_request", "network traffic", "bytes/request",
             "sent by all hosts, to other hosts and to clients; with packet headers if they are "
@@ -100,12 +102,12 @@ _ALL_MEASURES = (
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
     Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
     Measure("leaderless_s", "election time", "s",
-            "longest from a fault that stopped or isolated the leader until another replica led; "
-            "nan if that never happened", "Election (s)", "election s"),
+            "longest time from a fault that stopped or isolated the leader until another replica "
+            "led; nan if that never happened", "Election (s)", "election s"),
     Measure("retry_wait_s", "client retry time", "s",
             "the part of the downtime from the election of a new leader until the client last "
             "retransmitted its request; nan if no leader was replaced, if the wait is a lower "
-            "bound, with several groups, and for real systems", "Client retry (s)", "retry s"),
+            "bound, with several groups, and for external systems", "Client retry (s)", "retry s"),
     Measure("unavailability_s", "downtime", "s", "longest wait of a client for a reply",
             "Downtime (s)", "downtime s"),
     *(
@@ -114,14 +116,14 @@ _ALL_MEASURES = (
                 f"{kind.title()} downtime (s)")
         for kind in ("read", "write")
     ),
-    Measure("failed", "failed operations", "count", "of a real system, without effect", "Failed"),
-    Measure("unknown", "unknown operations", "count", "of a real system; may have had an effect",
+    Measure("failed", "failed operations", "count", "of an external system, without effect", "Failed"),
+    Measure("unknown", "unknown operations", "count", "of an external system; may have had an effect",
             "Unknown"),
-    Measure("recovery_s", "recovery", "s", "longest from a fault or a repair until the throughput "
-            "was back; nan without faults or without recovery", brief="recovery s"),
-    Measure("catch_up_s", "catch-up", "s", "longest from the end of a fault until a live replica "
-            "had caught up with the others; nan if one never did (`replicas_behind`) or stayed "
-            "down, without faults, for real systems, and with `group_replicas` below `replicas`",
+    Measure("recovery_s", "recovery", "s", "longest time from a fault or a repair until the throughput was back; nan without faults "
+    "or without recovery", brief="recovery s"),
+    Measure("catch_up_s", "catch-up", "s", "longest time from the end of a fault until a live replica had caught up with the "
+    "others; nan if one never did (`replicas_behind`) or stayed down, without faults, for "
+    "external systems, and with `group_replicas` below `replicas`",
             "Catch-up (s)", "catch-up s"),
     Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
             "measurement window, in any group, also by transfer; lost elections do not count; nan "

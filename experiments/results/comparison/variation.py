@@ -105,9 +105,7 @@ class Variation:
         if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
             del self._codes["suite"]
         self.keys = [
-            key
-            for key in wanted
-            if key in self._codes and not has_derived_default(table, key).all()
+            key for key in wanted if key in self._codes and not _goes_without_saying(table, key)
         ]
         """The columns that differ, except those that only follow their derived default."""
 
@@ -131,6 +129,11 @@ class Variation:
         if umbrella in _SET_BY_PRESET:
             return key in _SET_BY_PRESET[umbrella] and self.follows(key, umbrella, *within)
         return self.follows(key, umbrella, PROTOCOL, *within)
+
+
+def _goes_without_saying(table: pd.DataFrame, key: str) -> bool:
+    # Too few clients leave regions empty. That changes the latency, so it has to be shown.
+    return key in DERIVED and bool(has_derived_default(table.assign(clients=CHOSEN), key).all())
 
 
 def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:

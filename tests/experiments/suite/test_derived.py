@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 import paxoscope
+from experiments.overview.last_suite import is_of_last_suite
 from experiments.overview.setting_words import value_texts
 from experiments.results.comparison.variation import swept_settings
 from experiments.results.storage import store
@@ -65,3 +66,15 @@ def test_the_first_disk_in_an_older_folder_is_used(tmp_path: Path) -> None:
     run(tmp_path, revision=3)
     suite = with_defaults_of_folder(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out")
     assert next(suite.points()).crash_model == "full"
+
+
+def test_a_dropped_override_no_longer_belongs_to_the_last_suite(tmp_path: Path) -> None:
+    run(tmp_path, disk="ssd", crash_model="crash_stop")
+    runs = run(tmp_path, disk="ssd")
+    assert list(runs[is_of_last_suite(runs, tmp_path / "out")]["crash_model"]) == ["full"]
+
+
+def test_a_sweep_shows_if_too_few_clients_leave_regions_empty(tmp_path: Path) -> None:
+    runs = run(tmp_path, regions="a b 2, a c 2, b c 2", clients=[2, 3, 6])
+    assert "client_actors" in swept_settings(runs)
+    assert swept_settings(runs[runs["clients"] >= 3]) == ["clients"]
