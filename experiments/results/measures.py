@@ -116,14 +116,14 @@ _ALL_MEASURES = (
                 f"{kind.title()} downtime (s)")
         for kind in ("read", "write")
     ),
-    Measure("failed", "failed operations", "count", "of an external system, without effect", "Failed"),
-    Measure("unknown", "unknown operations", "count", "of an external system; may have had an effect",
+    Measure("failed", "failed operations", "count", "had no effect (external systems)", "Failed"),
+    Measure("unknown", "unknown operations", "count", "may have had an effect (external systems)",
             "Unknown"),
-    Measure("recovery_s", "recovery", "s", "longest time from a fault or a repair until the throughput was back; nan without faults "
-    "or without recovery", brief="recovery s"),
-    Measure("catch_up_s", "catch-up", "s", "longest time from the end of a fault until a live replica had caught up with the "
-    "others; nan if one never did (`replicas_behind`) or stayed down, without faults, for "
-    "external systems, and with `group_replicas` below `replicas`",
+    Measure("recovery_s", "recovery", "s", "longest time from a fault or a repair until throughput "
+            "recovered; nan without faults or without recovery", brief="recovery s"),
+    Measure("catch_up_s", "catch-up", "s", "longest time from the end of a fault until a live "
+            "replica had caught up; nan if one never did (`replicas_behind`) or stayed down, "
+            "without faults, for external systems, and with `group_replicas` below `replicas`",
             "Catch-up (s)", "catch-up s"),
     Measure("leader_changes", "leader changes", "count", "how often a replica became leader in the "
             "measurement window, in any group, also by transfer; lost elections do not count; nan "
