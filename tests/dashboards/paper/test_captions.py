@@ -51,8 +51,8 @@ def test_only_the_marks_that_a_figure_has_are_explained() -> None:
     assert "error bars show their range" in full
     assert "knee" in caption(latency_by_throughput, runs_of())
     assert "knee" not in caption(latency_by_throughput, runs_of(clients=(1, 10)))
-    assert "hollow" in caption(latency_at_equal_load, offered(1, 0.5))
-    assert "hollow" not in caption(latency_at_equal_load, offered(1, 1))
+    assert "Hollow" in caption(latency_at_equal_load, offered(1, 0.5))
+    assert "Hollow" not in caption(latency_at_equal_load, offered(1, 1))
 
 
 def test_on_paper_exactly_the_overloaded_points_are_hollow() -> None:
@@ -113,7 +113,7 @@ def test_the_setup_says_where_the_clients_were() -> None:
 def test_the_grey_of_a_fault_is_explained_once() -> None:
     tables = results_with_faults("2 cut host leader; +3 heal")
     assert (
-        captions.of_figure(runs_with_faults, runs_with_faults(*tables), tables.runs).count("grey")
+        captions.of_figure(runs_with_faults, runs_with_faults(*tables), tables.runs).count("Grey")
         == 1
     )
 

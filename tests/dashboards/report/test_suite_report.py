@@ -92,6 +92,7 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
 
 FURTHER_TITLES = ["Latency vs. throughput", "Load per host"]
 RECORDS = [
+    WARNINGS_HEADING,
     "All runs",
     "Methods",
     "The table for LaTeX",
