@@ -92,7 +92,6 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
 
 FURTHER_TITLES = ["Latency vs. throughput", "Load per host"]
 RECORDS = [
-    WARNINGS_HEADING,
     "All runs",
     "Methods",
     "The table for LaTeX",
@@ -118,7 +117,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
 
 
 def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
-    assert Page(page).headings == [*FURTHER_TITLES, *RECORDS]
+    assert Page(page).headings == [*FURTHER_TITLES, WARNINGS_HEADING, *RECORDS]
     assert "Paxoscope: synthetic" in page
 
 
