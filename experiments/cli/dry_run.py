@@ -12,15 +12,14 @@ from experiments.overview.window_words import windows
 from experiments.planning import simulation_cost
 from experiments.planning.windows import with_planned_windows
 from experiments.results.rows import as_run
-from experiments.results.storage import store
 from experiments.runner.backends import check_runs
+from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import (
     Corrections,
     Kind,
     format_duration,
     still_progress,
 )
-from experiments.runner.suite_plan import first_stage
 from experiments.runner.suite_run import simulations_at_once
 from experiments.suite import Suite, describe_point
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
@@ -38,7 +37,7 @@ def print_plan(
 
     Raise InputError if the real command would refuse the folder or a run.
     """
-    forecast = first_stage(suite, store.StoredRuns(folder, suite).load()).forecast()
+    forecast = forecast_of(suite, folder)
     runs = [entry.run for entry in forecast]
     check_runs(runs, address)
     if not suite.peak:

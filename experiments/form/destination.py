@@ -34,6 +34,8 @@ class Destination(NamedTuple):
     """The name that the suite has there. The ids of stored runs depend on it."""
     finished_ids: frozenset[str] = frozenset()
     """The runs that the folder has already."""
+    continued: Path | None = None
+    """The folder's path, if the sweep continues an existing one."""
 
 
 def is_plain_name(name: str) -> bool:
@@ -61,7 +63,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         with suppress(InputError):
             former = origins.stored(folder, name).suite
             if _extends(suite, former):
-                return Destination(name, former.name, _finished_ids(folder))
+                return Destination(name, former.name, _finished_ids(folder), folder)
     is_of_other_suite = name in shipped_suites() and not has_same_points(
         origins.shipped(name).suite, suite
     )

@@ -134,11 +134,11 @@ def time_in_words(suite: Suite, destination: Destination, time_s: float) -> str:
     duration = f"About {format_duration(time_s)} on this machine"
     if not destination.finished_ids:
         return duration
-    if size.is_open_ended(suite):
-        return f"{duration}, minus the finished runs"
-    missing = len(size.missing_runs(suite, destination.finished_ids))
+    missing = len(size.missing_runs(suite, destination))
     if not missing:
         return "All of these runs are finished"
+    if size.is_open_ended(suite):
+        return f"{duration}, for the remaining runs"
     return f"{duration}, for the {counted(missing, 'missing run')}"
 
 

@@ -99,7 +99,7 @@ def ready_to_start(result: Review) -> tuple[Suite, Destination]:
         raise InputError(f"{key}: {error}" if key else error)
     assert result.suite is not None
     assert result.destination is not None
-    size.checked_time_s(result.suite, result.destination.finished_ids)
+    size.checked_time_s(result.suite, result.destination)
     return result.suite, result.destination
 
 

@@ -1,13 +1,15 @@
 """How large a sweep is, and how large one may be that a browser starts."""
 
 import math
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from functools import lru_cache
 
 from experiments.errors import InputError
-from experiments.runner.progress.suite_estimate import expected_total_s
-from experiments.runner.progress.time_estimate import expected_s, format_duration
-from experiments.suite import RunSpec, Suite, expand
+from experiments.form.destination import Destination
+from experiments.runner.plan import Forecast
+from experiments.runner.progress.suite_estimate import forecast_of
+from experiments.runner.progress.time_estimate import format_duration, still_progress
+from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 
 RUNS_MAX = 2000
@@ -50,7 +52,7 @@ def check_runs(suite: Suite) -> None:
     """Raise InputError if a suite has too many runs."""
     if suite.peak and (points := count_points(suite)) > PEAKS_MAX:
         raise InputError(
-            f"The sweep has {points:,} points, and with a search for their peaks the limit is "
+            f"The sweep has {points:,} points, and the limit for a peak search is "
             f"{PEAKS_MAX}. {_USE_A_TERMINAL}"
         )
     if (runs := count_runs(suite)) > RUNS_MAX:
@@ -78,23 +80,19 @@ def is_open_ended(suite: Suite) -> bool:
     return suite.peak or suite.precision > 0
 
 
-def missing_runs(suite: Suite, finished_ids: Collection[str]) -> list[RunSpec]:
-    """Return the runs of a suite that are not finished. It must not be open-ended."""
-    return [
-        run
-        for run in expand(suite)
-        if not any(run_id in finished_ids for run_id in (run.run_id, *run.earlier_ids))
-    ]
+def missing_runs(suite: Suite, destination: Destination) -> list[RunSpec]:
+    """Return the unfinished runs of a suite, as far as they are known."""
+    return [entry.run for entry in _forecast(suite.to_toml(), destination)]
 
 
-def expected_time_s(suite: Suite, finished_ids: frozenset[str] = frozenset()) -> float:
-    """Return how long a suite takes. The time of an open-ended one includes its finished runs."""
-    return _expected_s(suite.to_toml(), finished_ids)
+def expected_time_s(suite: Suite, destination: Destination | None = None) -> float:
+    """Return how long the unfinished runs of a suite take, as `--dry-run` estimates it."""
+    return _expected_s(suite.to_toml(), destination)
 
 
-def checked_time_s(suite: Suite, finished_ids: frozenset[str]) -> float:
+def checked_time_s(suite: Suite, destination: Destination) -> float:
     """Return `expected_time_s`. Raise InputError if that is too long."""
-    time_s = expected_time_s(suite, finished_ids)
+    time_s = expected_time_s(suite, destination)
     if time_s > 3600 * HOURS_MAX:
         raise InputError(
             f"The sweep takes about {format_duration(time_s)}, and the limit is {HOURS_MAX} hours. "
@@ -103,10 +101,11 @@ def checked_time_s(suite: Suite, finished_ids: frozenset[str]) -> float:
     return time_s
 
 
-@lru_cache(maxsize=32)  # Planning searches takes seconds, and the start needs the time again.
-def _expected_s(toml: str, finished_ids: frozenset[str]) -> float:
-    suite = Suite.from_toml(toml)
-    if is_open_ended(suite):
-        return expected_total_s([suite])
-    runs = missing_runs(suite, finished_ids)
-    return expected_s(runs) if runs else 0.0
+@lru_cache(maxsize=32)  # The start needs the time again.
+def _expected_s(toml: str, destination: Destination | None) -> float:
+    return still_progress(_forecast(toml, destination)).remaining_s()
+
+
+@lru_cache(maxsize=4)  # Planning searches takes seconds. A finished run changes the destination.
+def _forecast(toml: str, destination: Destination | None) -> list[Forecast]:
+    return forecast_of(Suite.from_toml(toml), destination.continued if destination else None)

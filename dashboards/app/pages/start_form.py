@@ -253,7 +253,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
             result = _Form(results, *state).review
             if result.suite is None or result.destination is None:
                 return notices, True
-            time_s = size.checked_time_s(result.suite, result.destination.finished_ids)
+            time_s = size.checked_time_s(result.suite, result.destination)
         except InputError as error:
             return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True
         text = explanations.time_in_words(result.suite, result.destination, time_s)

@@ -6,9 +6,10 @@ import pytest
 
 from experiments.cli import run
 from experiments.errors import InputError
+from experiments.form import destination, size
 from experiments.results.storage.store import ResultsWriter
 from experiments.runner.progress import time_estimate
-from experiments.runner.progress.time_estimate import expected_s
+from experiments.runner.progress.time_estimate import expected_s, format_duration
 from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import drive
 from experiments.suite import expand, load_suite
@@ -62,6 +63,20 @@ def test_a_finished_open_ended_suite_has_nothing_to_do(
     before = {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
     assert printed(capsys, tmp_path, *SMALL, "clients=1", kind)[-1][-1] == "finished"
     assert {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")} == before
+
+
+@pytest.mark.parametrize("kind", ["repeats=2", "precision=5"])
+def test_the_form_estimates_the_same_time_for_a_partly_finished_folder(
+    kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    finish(tmp_path / "out", *SMALL, "clients=1", kind)
+    more = [*SMALL, "clients=1,2", kind]
+    suite = load_suite("intro", from_texts(more))
+    left_s = size.expected_time_s(suite, destination.choose("out", suite, tmp_path))
+    total = " ".join(printed(capsys, tmp_path / "out", *more)[-1])
+    assert total.endswith(f" {format_duration(left_s)}")
+    missing = size.missing_runs(suite, destination.choose("out", suite, tmp_path))
+    assert {run.config.clients for run in missing} == {2}
 
 
 def test_a_damaged_run_is_counted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

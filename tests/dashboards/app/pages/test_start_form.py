@@ -150,7 +150,7 @@ def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
     more_repeats = form_links.change_address(results, finished.name, {"repeats": 3})
     more, same_folder = ready_to_start(opened(results, more_repeats))
     assert same_folder.folder == finished.name
-    missing = size.missing_runs(more, same_folder.finished_ids)
+    missing = size.missing_runs(more, same_folder)
     assert {run.repeat for run in missing} == {1, 2}
     progress_file.mark_unfinished(finished)
     assert form_links.change_button(results, finished.name) == []
