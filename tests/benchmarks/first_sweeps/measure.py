@@ -4,11 +4,13 @@
 
 The CPU time is that of `paxoscope run`, from the command to the report, with its worker.
 `--against` runs each suite in turn with another checkout, such as that of a release. `--long` also
-simulates each point for `LONGER` times its warm-up and its measurement.
+simulates each point for `LONGER` times its warm-up and its measurement. `--half SEED` draws half of
+the suites.
 """
 
 import argparse
 import os
+import random
 import subprocess
 import sys
 from pathlib import Path
@@ -37,8 +39,11 @@ def main() -> None:
     parser.add_argument("suites", nargs="*")
     parser.add_argument("--against", type=Path)
     parser.add_argument("--long", action="store_true")
+    parser.add_argument("--half", type=int, metavar="SEED")
     given = parser.parse_intermixed_args()
     names = given.suites or sorted(path.stem for path in SUITES.glob("*.toml"))
+    if given.half is not None:
+        names = random.Random(given.half).sample(names, (len(names) + 1) // 2)
     checkouts = {"this": CHECKOUT, **({"other": given.against} if given.against else {})}
     totals_s = dict.fromkeys(checkouts, 0.0)
     for name in names:
