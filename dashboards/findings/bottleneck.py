@@ -15,7 +15,6 @@ from dashboards.style import theme
 from experiments.results.bottlenecks.host_resources import (
     RESOURCE_OF_USAGE,
     has_real_hosts,
-    is_real,
     limits_of,
 )
 from experiments.results.bottlenecks.limit_detection import doubt_about
@@ -24,7 +23,7 @@ from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, is_
 from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
 from experiments.results.metrics.host_usage import usage_by_host
 from experiments.results.metrics.measurement_window import in_window, measured_window
-from experiments.results.rows import Run
+from experiments.results.rows import Run, is_real
 from experiments.results.word_lists import listed
 
 _NOTABLE_SHARE = 0.1

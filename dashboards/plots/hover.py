@@ -8,7 +8,8 @@ import pandas as pd
 
 from dashboards.plots.curves import LATENCIES, Curve
 from dashboards.style import setting_labels, theme
-from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.estimates.estimate import in_words
 from experiments.results.measures import MEASURES, THROUGHPUT
@@ -45,7 +46,7 @@ def hover_text(
     if measure in MEASURES and measure not in (THROUGHPUT, *latencies):
         facts[MEASURES[measure].label] = in_words(row, measure)
     if row["limited_by"]:
-        facts["Bottleneck"] = limit_name(row)
+        facts["Bottleneck"] = short_name(Limit.of(row))
     parts = dict.fromkeys([*name.split(", "), *setting_labels.hosts_and_load(row)])
     return theme.hover(", ".join(parts), {**facts, **further})
 

@@ -16,7 +16,6 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.rule import Scope
 from experiments.results.bottlenecks import limits
-from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_detection import batch_share, doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
 from experiments.results.estimates.noise import were_random
@@ -26,7 +25,7 @@ from experiments.results.metrics import offered_load
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.window_latency import PERCENTILES
 from experiments.results.model.capacity import batch_settings
-from experiments.results.rows import Run, runs_in
+from experiments.results.rows import Run, is_real, runs_in
 from experiments.results.storage.tables import is_undecided
 from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
 

@@ -9,11 +9,11 @@ from experiments.suite.run_config import WINDOWS
 
 
 def windows(row: RunOrPoint, keys: Collection[str] = WINDOWS) -> str:
-    """Return those of the windows `keys` that a protocol has, such as "8" or "8, 2 a host".
+    """Return those of the windows `keys` that a protocol has, such as "8" or "8, 2 per host".
 
     The second is the `dissemination_window`.
     """
-    forms = {"window": "{:,}", "dissemination_window": "{:,} a host"}
+    forms = {"window": "{:,}", "dissemination_window": "{:,} per host"}
     return ", ".join(forms[key].format(cell(row, key)) for key in _used(row) if key in keys)
 
 

@@ -212,3 +212,8 @@ def as_point(row: "pd.Series[Any] | Mapping[Any, Any]") -> Point:
 def cell(row: Mapping[str, object], column: str) -> Any:
     """Return the value of a column that is chosen at run time, or that a caller has added."""
     return row[column]
+
+
+def is_real(row: RunOrPoint) -> bool:
+    """Return whether a run or a point is of an external system, such as etcd."""
+    return bool(row.get("system_version"))

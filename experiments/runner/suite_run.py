@@ -78,8 +78,8 @@ def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) ->
     notes = [f"left out: {reason}" for reason in reasons]
     if suite.peak and not all(point.faults or has_peak(point) for point in suite.points()):
         notes.append(
-            "Simulated hosts without a profile have no peak throughput. The search keeps their "
-            "number of clients, and chooses the other settings so that none of them is the limit."
+            "Simulated hosts without a profile have no peak throughput. The search keeps the "
+            "client count, and tunes the other settings until none is a bottleneck."
         )
     for note in notes:
         console.print(note, style="yellow", soft_wrap=True)

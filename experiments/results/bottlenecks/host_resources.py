@@ -12,7 +12,7 @@ import pandas as pd
 
 from actors.protocols.config import CPU_COSTS
 from experiments.results.bottlenecks.limits import Cause
-from experiments.results.rows import RunOrPoint, cell
+from experiments.results.rows import RunOrPoint, cell, is_real
 
 RAY_CORES = 0.05
 """What Ray is assumed to take of a real host whose run has not measured that as `ray_cores`."""
@@ -103,11 +103,6 @@ def _has_own_resources(row: RunOrPoint) -> bool:
     """Return whether each host had a node or cores of its own. Older results show it by a link."""
     has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
     return bool(has_node or row["cores_per_host"])
-
-
-def is_real(row: RunOrPoint) -> bool:
-    """Return whether a run or a point is of a real system, such as etcd."""
-    return bool(row.get("system_version", "") != "")
 
 
 def are_real(table: pd.DataFrame) -> "pd.Series[bool]":

@@ -28,7 +28,6 @@ from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
-from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.bottlenecks.limit_evidence import EVIDENCE, older_evidence
 from experiments.results.bottlenecks.limits import (
     FOLLOWER_LAG_SHARE_MAX,
@@ -45,7 +44,7 @@ from experiments.results.bottlenecks.limits import (
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.offered_load import answers_offered_rate
 from experiments.results.model.capacity import batch_settings, capacity, open_batches
-from experiments.results.rows import Run, RunOrPoint, as_run, cell, runs_in
+from experiments.results.rows import Run, RunOrPoint, as_run, cell, is_real, runs_in
 from experiments.suite.run_config import RunConfig, config_of
 
 REAL_SATURATED_SHARE = 0.85

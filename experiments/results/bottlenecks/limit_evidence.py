@@ -23,7 +23,7 @@ from numpy.typing import ArrayLike
 from actors.protocols.config import WRITES_PER_SYNC
 from actors.protocols.registry import PROTOCOLS
 from experiments.errors import InputError
-from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, capacities, is_real
+from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, capacities
 from experiments.results.bottlenecks.limits import (
     FOLLOWER_LAG_SHARE_MAX,
     LINKS,
@@ -45,7 +45,7 @@ from experiments.results.model.capacity import (
     capacity,
     open_batches,
 )
-from experiments.results.rows import Run, as_run, cell
+from experiments.results.rows import Run, as_run, cell, is_real
 from experiments.suite.run_config import RunConfig, config_of
 
 EVIDENCE = (

@@ -7,7 +7,6 @@ from typing import assert_never
 
 from experiments.results.bottlenecks.limits import (
     SATURATED_SHARE,
-    UNTUNED,
     Cause,
     Doubt,
     Limit,
@@ -18,7 +17,7 @@ from experiments.results.rows import RunOrPoint, cell
 
 
 def limit_name(row: RunOrPoint) -> str:
-    """Return the limit of a run or a point for a table, such as "uplink of the leader"."""
+    """Return the stored name of a run's or a point's limit, such as "uplink of the leader"."""
     return Limit.of(row).name
 
 
@@ -38,19 +37,19 @@ def limit_in_words(row: RunOrPoint) -> str:
             setting = limit.cause.value
             words = f"{setting} = {cell(row, setting):,.10g}"
         case Cause.BATCH_SIZE:
-            words = "the size of its batches"
+            words = "the batch size"
         case Cause.CLIENTS:
-            words = f"the number of clients ({row['clients']:,})"
+            words = f"the client count ({row['clients']:,})"
         case Cause.OFFERED_RATE:
             words = _offered_rate_in_words(row)
         case Cause.CLIENT_ACTOR:
-            words = "the CPU of a client actor"
+            words = "a client actor's CPU"
         case Cause.MACHINE:
             words = f"the cores of {'a' if row.get('nodes', 1) > 1 else 'this'} machine"
         case Cause.CLIENT_LINK:
-            words = "the link of the clients"
+            words = "the clients' link"
         case Cause.UNDETERMINED:
-            words = "something that could not be determined"
+            words = "an undetermined bottleneck"
         case Cause.LAGGING_FOLLOWER:
             words = f"a quorum that left {limit.where or Place.FOLLOWER} behind"
         case Cause.UNKNOWN:
@@ -62,7 +61,13 @@ def limit_in_words(row: RunOrPoint) -> str:
 
 def _resource_in_words(limit: Limit) -> str:
     resource = f"the {limit.once_tuned.name}"
-    return f"{resource} with untuned settings" if limit.is_untuned else resource
+    return f"{resource} ({_waste(limit)})" if limit.is_untuned else resource
+
+
+def _waste(limit: Limit) -> str:
+    """Return the likely reason why a saturated resource serves less than the computed capacity."""
+    is_one_of_peers = limit.place in (Place.BUSIEST_HOST, Place.SLOW_HOST)
+    return "uneven load" if is_one_of_peers else "small batches"
 
 
 def _offered_rate_in_words(row: RunOrPoint) -> str:
@@ -77,13 +82,13 @@ def doubt_in_words(doubt: Doubt) -> str:
     """Return a clause that says why the limit of a run is undetermined."""
     match doubt:
         case Doubt.LINK:
-            return "the send queues of the hosts do not rule out that a link was saturated"
+            return "the hosts' send queues do not rule out a saturated link"
         case Doubt.CONGESTION:
             return "data often waited for the network, so a link may have been saturated"
         case Doubt.DISK:
-            return "a disk was busy all the time, which it also is while it could take more"
+            return "a disk was always busy, which with group commit does not prove saturation"
         case Doubt.REAL_SYSTEM:
-            return "the threads, the queues and the disk of a real system cannot be seen"
+            return "an external system's threads, queues and disk are not observable"
         case Doubt.FEW_BATCHES:
             return "the run is so short that one more batch would have saturated a resource"
         case _:
@@ -93,7 +98,9 @@ def doubt_in_words(doubt: Doubt) -> str:
 def short_name(limit: Limit) -> str:
     """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if limit.is_untuned:
-        return short_name(limit.once_tuned) + UNTUNED
+        return f"{short_name(limit.once_tuned)} ({_waste(limit)})"
+    if limit.cause is Cause.CLIENTS:
+        return "none (not saturated)"
     match limit.place:
         case Place.LEADER:
             name = f"leader's {limit.cause}"

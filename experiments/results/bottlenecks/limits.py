@@ -16,7 +16,7 @@ import re
 from enum import Enum, StrEnum, auto
 from typing import TYPE_CHECKING, NamedTuple, assert_never
 
-from experiments.results.rows import RunOrPoint
+from experiments.results.rows import RunOrPoint, is_real
 
 if TYPE_CHECKING:  # The estimates import this module.
     from experiments.results.estimates.bounds import Bound
@@ -142,7 +142,7 @@ _PLACES = {place.value: place for place in Place}
 _PLACES["the follower"] = Place.FOLLOWER  # The advice of release 0.3.0 stores this.
 
 UNTUNED = ", untuned"
-"""Ends the name of a limit that `is_untuned`."""
+"""Ends the stored name of a limit that `is_untuned`."""
 
 
 class Limit(NamedTuple):
@@ -229,7 +229,7 @@ def lags_behind_link(row: RunOrPoint) -> bool:
 
     The lag of an external system is only estimated from its traffic. `limited_by` alone reports it.
     """
-    if cause_of(row) not in LINKS or row.get("system_version"):
+    if cause_of(row) not in LINKS or is_real(row):
         return False
     return bool((row.get("follower_lag_share") or 0.0) > LINK_LAG_SHARE_MAX)
 

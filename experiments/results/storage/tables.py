@@ -21,13 +21,12 @@ from actors.protocols.verdict.history_verdict import NO_KEYS
 from actors.runtime.metrics import BIN_S, RunMetrics
 from actors.runtime.tracing.join import clock_error_s
 from actors.runtime.tracing.trace import Trace
-from experiments.results.bottlenecks.host_resources import is_real
 from experiments.results.metrics.breakdown import phase_rows
 from experiments.results.metrics.health import trouble
 from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.metrics.stopping_rule import StoppingRule
 from experiments.results.phases import ALL, mean_phases
-from experiments.results.rows import Run, as_run
+from experiments.results.rows import Run, as_run, is_real
 from experiments.results.storage import store
 from experiments.results.storage.history_file import to_edn
 from experiments.results.storage.store import (

@@ -8,7 +8,8 @@ import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.text import Text
 
-from experiments.results.bottlenecks.limit_words import limit_name
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Limit
 from experiments.results.estimates.estimate import MISSING_VALUE, Estimate
 from experiments.results.estimates.peaks import AT
 from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
@@ -143,7 +144,7 @@ def _describe_result(row: Run) -> str:
         phrases.append(f"{row['failed']:,.0f} failed and {row['unknown']:,.0f} unknown operations")
     phrases.append(_describe_cpu(row))
     if row["limited_by"]:
-        phrases.append(f"limited by {limit_name(row)}")
+        phrases.append(f"bottleneck: {short_name(Limit.of(row))}")
     phrases.append("safety undecided" if is_undecided(row) else "safe")
     line = ", ".join(phrases)
     return f"down: {row['outage']}. {line}" if row["outage"] else line
@@ -157,7 +158,7 @@ def _describe_latency(row: Run) -> str:
 
 def _describe_wait(row: Run) -> str:
     """Return the longest time for which a client waited for a reply, in a run with faults."""
-    longest = f"longest wait {brief(row, WAIT)} s"
+    longest = f"downtime {brief(row, WAIT)} s"
     if has_own_waits(row):
         reads, writes = (brief(row, measure) for measure in WAITS)
         return f"{longest} (reads {reads} s, writes {writes} s)"

@@ -64,7 +64,7 @@ def test_a_simulation_without_limits_depends_only_on_the_network() -> None:
     explanation = explained(
         RUN | {"backend": "simulation", "network_delay_ms": 0.1}, counters(RUN, cores=0.0)
     )
-    assert limit_of(explanation) == (False, "number of clients (1,000)")
+    assert limit_of(explanation) == (False, "client count (1,000)")
     (sentence,) = explanation.sentences
     assert "network" in sentence
 
@@ -100,9 +100,9 @@ def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
 @pytest.mark.parametrize(
     ("rate_rps", "answered_rps", "words"),
     [
-        (0.0, 100.0, "number of clients (1,000)"),
+        (0.0, 100.0, "client count (1,000)"),
         (100.0, 100.0, "offered rate of 100 requests/s"),
-        (9_000.0, 100.0, "number of clients (1,000)"),
+        (9_000.0, 100.0, "client count (1,000)"),
     ],
 )
 def test_a_run_below_its_limit_names_another_reason(

@@ -99,7 +99,7 @@ def test_without_a_terminal_every_run_prints_one_plain_line(
     assert [line.split("]")[0] for line in lines[1:5]] == ["[1/4", "[2/4", "[3/4", "[4/4"]
     assert (
         "protocol=jpaxos clients=1,000: 70,000 req/s, p50 8.13 ms, p99 8.13 ms, "
-        "CPU 21.4 µs/req, limited by clients, safe"
+        "CPU 21.4 µs/req, bottleneck: none (not saturated), safe"
     ) in {line.split("] ")[1] for line in lines[1:5]}
 
 

@@ -25,8 +25,8 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.paper.tables import intervals, to_latex
 from dashboards.style import theme
-from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.bottlenecks.limits import is_unsustainable
+from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limits import Limit, is_unsustainable
 from experiments.results.comparison.variation import KEYS, changed_between_folders, swept_settings
 from experiments.results.estimates.estimate import ratio_in_words
 from experiments.results.estimates.intervals import ENDS
@@ -102,7 +102,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
             **_measure_fields(point),
             "id": point_id,
             "repeats": int(point["repeats"]),
-            "limited_by": limit_name(point),
+            "limited_by": short_name(Limit.of(point)),
             "is_unsustainable": is_unsustainable(point),
             "note": notes.get(point_id, ""),
         }

@@ -8,9 +8,9 @@ import pandas as pd
 import pytest
 
 from experiments.calibration.measured import hosts_of
-from experiments.results.bottlenecks.host_resources import has_real_hosts, is_real, own_capacities
+from experiments.results.bottlenecks.host_resources import has_real_hosts, own_capacities
 from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.rows import Run
+from experiments.results.rows import Run, is_real
 from experiments.results.storage import environment, store
 from experiments.results.storage.tables import RunResult
 from experiments.runner.sweep import row_of

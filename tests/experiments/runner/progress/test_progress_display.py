@@ -60,7 +60,7 @@ def test_hosts_without_a_modelled_cpu_show_no_number_for_it() -> None:
         display.started(RUNS[0])
         display.finished(RUNS[0], row)
     assert isinstance(console.file, io.StringIO)
-    ending = "p99 1.50 ms, CPU not modelled, limited by uplink of the leader, safe"
+    ending = "p99 1.50 ms, CPU not modelled, bottleneck: leader's uplink, safe"
     assert ending in console.file.getvalue()
 
 
