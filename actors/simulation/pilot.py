@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from actors.protocols.clients.latency_histogram import LatencyTimeline, merge, percentile_s
+from actors.protocols.clients.loading import loading_failure
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.run import SimulationError, describe_failure
@@ -33,14 +34,16 @@ def simulate_pilot(
     """Load the store, warm up, and measure at least `requests` requests.
 
     The measurement begins and ends just after a reply, so it counts whole bursts. Raise
-    SimulationError if a node fails or nothing is answered.
+    SimulationError if a node fails, loading is too slow, or nothing is answered.
     """
     step_s = requests / expected_rps / STEPS
     with gc_disabled():
-        world = HostSimulator(config)
         try:
+            world = HostSimulator(config)
             system = System(config, world=world)
-            while min(pool.loaded_share for pool in system.clients) < 1:
+            while (share := min(pool.loaded_share for pool in system.clients)) < 1:
+                if reason := loading_failure(share, world.now - world.load_begins_at):
+                    raise SimulationError(reason)
                 _answer(system, warmup_requests, step_s)
             _answer(system, warmup_requests, step_s)
             began_at, latencies = world.now, LatencyTimeline()

@@ -67,10 +67,10 @@ def modelled(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
 
 def _batches_per_s(config: RunConfig) -> float:
     """Return the batch rate: one batch per arrival, as far as the spare capacity pays for it."""
-    sizes = batch_settings(config)
+    size_key = batch_settings(config).size
     wide = replace(config, window=WINDOW_MAX, dissemination_window=margins.OPEN_BATCHES_MAX)
     load = expected_load(wide)
-    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **{sizes.size: 1})
+    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **{size_key: 1})
     arriving_together = 1 if config.arrival_rate_rps else config.requests_per_piece
     affordable_per_s = (1 - load.utilization) * unbatched.throughput_rps
     full_per_s = load.rate_rps / max(1, open_batches(config)[0])

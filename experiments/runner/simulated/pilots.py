@@ -58,23 +58,21 @@ def with_piloted_windows(config: RunConfig, round_trip_s: float = 0.0) -> RunCon
     `round_trip_s` is the measured round trip between the real hosts of a run on Ray.
     """
     config = with_planned_windows(config, round_trip_s)
-    if not free_windows(config) or is_system(config.protocol) or config.clients == 1:
+    if not _deserves_pilots(config, round_trip_s):
         return config
-    search = _WindowSearch(config, round_trip_s)
-    if search.pilot_cpu_s() > COST_SHARE_MAX * simulation_cost.run_s(config):
-        return config
-    best = search.best()
+    best = _WindowSearch(config, round_trip_s).best()
     return replace(config, **{key: getattr(best, key) for key in free_windows(config)})
 
 
 def with_piloted_windows_isolated(config: RunConfig, round_trip_s: float) -> RunConfig:
     """Call `with_piloted_windows` from the driver, which a crash of a user's code must not end."""
     choose = partial(with_piloted_windows, round_trip_s=round_trip_s)
-    if not config.own_files or is_system(config.protocol):
+    guess = with_planned_windows(config, round_trip_s)
+    if not (config.own_files and _deserves_pilots(guess, round_trip_s)):
         return choose(config)
     with LocalWorkerPool(1) as worker:
         *_, (_, chosen) = map_unordered(worker, choose, [config])
-    return chosen if isinstance(chosen, RunConfig) else with_planned_windows(config, round_trip_s)
+    return chosen if isinstance(chosen, RunConfig) else guess
 
 
 def run_pilot(config: RunConfig, in_flight: float, requests: int, rate_rps: float) -> Pilot | None:
@@ -84,6 +82,13 @@ def run_pilot(config: RunConfig, in_flight: float, requests: int, rate_rps: floa
         return simulate_pilot(workload, math.ceil(WARMUP_ROUNDS * in_flight), requests, rate_rps)
     except SimulationError:
         return None
+
+
+def _deserves_pilots(guess: RunConfig, round_trip_s: float) -> bool:
+    if not free_windows(guess) or is_system(guess.protocol) or guess.clients == 1:
+        return False
+    pilot_s = _WindowSearch(guess, round_trip_s).pilot_cpu_s()
+    return pilot_s <= COST_SHARE_MAX * simulation_cost.run_s(guess)
 
 
 class _WindowSearch:
