@@ -70,7 +70,7 @@ def test_the_form_estimates_the_same_time_for_a_partly_finished_folder(
     kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     finish(tmp_path / "out", *SMALL, "clients=1", kind)
-    more = [*SMALL, "clients=1,2", kind]
+    more = [*SMALL, "clients=1..2", kind]
     suite = load_suite("intro", from_texts(more))
     left_s = size.expected_time_s(suite, destination.choose("out", suite, tmp_path))
     total = " ".join(printed(capsys, tmp_path / "out", *more)[-1])
