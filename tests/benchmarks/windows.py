@@ -44,7 +44,7 @@ def main() -> None:
 
 def generated(draw: Draw) -> RunConfig:
     """Return a protocol on slow hosts. About a quarter each have a WAN, a disk or an open loop."""
-    settings = system(draw) | PATIENT | {"clients": int(draw.between(3, 300)), "seed": 1}
+    settings = system(draw) | PATIENT | {"clients": int(draw.between(3, 300)), "seed": 2}
     if draw.chance(0.2):
         settings |= {"regions": REGIONS, "client_actors": 3}
     if draw.chance(0.25):

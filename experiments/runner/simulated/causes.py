@@ -37,6 +37,17 @@ def cause(config: RunConfig, run: Run) -> Cause:
     in_flight = min(config.clients, run["in_flight"] or config.clients)
     latency_s = in_flight / run["throughput_rps"]  # The mean, by Little's law.
 
+    def throughput_rps(changed: RunConfig) -> float:
+        bursts_requests = BURSTS * max(_burst_requests(config), _burst_requests(changed) // 4)
+        requests = max(bursts_requests, changed.clients)
+        pilot = run_pilot(changed, changed.clients, requests, run["throughput_rps"])
+        return pilot.throughput_rps if pilot else 0.0
+
+    # A pilot has a smaller store and ends before any compaction, which must not count as a gain.
+    baseline_rps = run["throughput_rps"]
+    if config.service != "null":
+        baseline_rps = throughput_rps(config) or baseline_rps
+
     def gain(*relaxed: Cause) -> float:
         """Return the factor by which the throughput grows if all these limits are relaxed."""
         changed = config
@@ -44,10 +55,7 @@ def cause(config: RunConfig, run: Run) -> Cause:
             changed = relax(changed, limit, latency_s)
         if changed == config or any(conflicts(changed)):
             return 0.0
-        bursts_requests = BURSTS * max(_burst_requests(config), _burst_requests(changed) // 4)
-        requests = max(bursts_requests, changed.clients)
-        pilot = run_pilot(changed, changed.clients, requests, run["throughput_rps"])
-        return pilot.throughput_rps / run["throughput_rps"] if pilot else 0.0
+        return throughput_rps(changed) / baseline_rps
 
     *suspected_settings, busiest_resource = suspects
     gains = {}

@@ -28,6 +28,9 @@ STEP = 4
 GAIN_MIN = 1.04
 """A smaller gain may be rounding: percentiles come from buckets that are 1.8% wide."""
 
+SEED = 1
+"""The seed of all window pilots. The first arrivals of seed 0 are 14% below the offered rate."""
+
 WARMUP_ROUNDS = 2
 """The warm-up of a pilot. In one round, all requests that are in flight are answered."""
 
@@ -84,11 +87,18 @@ def run_pilot(config: RunConfig, in_flight: float, requests: int, rate_rps: floa
         return None
 
 
+def is_better(new: Pilot, old: Pilot) -> bool:
+    """Return whether a result gains more than it loses. Only a better mean excuses a clear loss."""
+    gain, loss = _gain(old, new), _gain(new, old)
+    return gain > max(GAIN_MIN, loss) and (loss < GAIN_MIN or new.mean_s < old.mean_s)
+
+
 def _deserves_pilots(guess: RunConfig, round_trip_s: float) -> bool:
     if not free_windows(guess) or is_system(guess.protocol) or guess.clients == 1:
         return False
     pilot_s = _WindowSearch(guess, round_trip_s).pilot_cpu_s()
-    return pilot_s <= COST_SHARE_MAX * simulation_cost.run_s(guess)
+    setup_s = simulation_cost.FIXED_S  # Both estimates include it, but a pilot makes no tables.
+    return pilot_s - setup_s <= COST_SHARE_MAX * (simulation_cost.run_s(guess) - setup_s)
 
 
 class _WindowSearch:
@@ -97,7 +107,7 @@ class _WindowSearch:
     def __init__(self, config: RunConfig, round_trip_s: float) -> None:
         has_real_hosts = config.backend != "simulation" and not config.has_costs
         self._narrowest = margins.REAL_WINDOW_MIN if has_real_hosts else 1
-        self._guess = replace(modelled(config, round_trip_s), seed=0, dilation=1.0)
+        self._guess = replace(modelled(config, round_trip_s), seed=SEED, dilation=1.0)
         self._rate_rps, latency_s, _ = expected_load(self._guess)
         self._in_flight = self._rate_rps * latency_s
         requests = OPEN_LOOP_REQUESTS
@@ -122,7 +132,7 @@ class _WindowSearch:
                 break
             tried.add(candidate)
             other = self._measure(candidate)
-            if other and _gain(result, other) > max(GAIN_MIN, _gain(other, result)):
+            if other and is_better(other, result):
                 best, result = candidate, other
         return best
 
@@ -150,6 +160,9 @@ class _WindowSearch:
             if saves_work and window <= guess and min(window, occupied) > self._narrowest:
                 narrower = min(window // STEP, occupied // 2)
                 yield replace(config, **{key: max(self._narrowest, narrower)})
+                # An open loop has a sharp optimum, just before small batches saturate a host.
+                if config.arrival_rate_rps:
+                    yield replace(config, **{key: max(self._narrowest, min(window, occupied) // 2)})
 
 
 def _gain(old: Pilot, new: Pilot) -> float:

@@ -47,7 +47,7 @@ def test_pilots_widen_a_window_and_change_nothing_else(piloted: list[WorkloadCon
     chosen = with_piloted_windows(config)
     assert chosen.window > with_planned_windows(config).window
     assert replace(chosen, window=config.window) == config
-    assert {pilot.seed for pilot in piloted} == {0}
+    assert {pilot.seed for pilot in piloted} == {pilots.SEED}
 
 
 def test_a_window_that_the_user_has_set_stays(piloted: list[WorkloadConfig]) -> None:
@@ -76,6 +76,20 @@ def test_real_hosts_get_pilots_with_their_round_trip(piloted: list[WorkloadConfi
     config = point(backend="ray", transport="ray", clients=16)
     assert with_piloted_windows(config, round_trip_s=0.02) == replace(config, window=16)
     assert {(pilot.network_delay_ms, pilot.models_cpu) for pilot in piloted} == {(10, True)}
+
+
+@pytest.mark.parametrize(
+    ("mean_median_p99", "is_better"),
+    [
+        ((1, 1, 0.7), True),
+        ((0.8, 0.8, 1.3), True),
+        ((0.98, 0.98, 0.98), False),
+        ((1.3, 0.6, 1), False),
+        ((1, 0.7, 2), False),
+    ],
+)
+def test_the_tail_counts_and_a_median_buys_no_loss(mean_median_p99: tuple, is_better: bool) -> None:
+    assert pilots.is_better(Pilot(1, *mean_median_p99, {}), Pilot(1, 1, 1, 1, {})) == is_better
 
 
 def test_a_failed_pilot_leaves_the_guess(monkeypatch: pytest.MonkeyPatch) -> None:
