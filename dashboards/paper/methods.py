@@ -134,7 +134,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     settings = listed(f"{key} = {values(runs[key])}" for key in keys)
     yield f"We used {settings}, and defaults for all other settings."
     if planned:
-        yield f"Paxoscope planned {listed(planned)} for each point, from its hosts and its load."
+        yield f"Paxoscope chose {listed(planned)} automatically for each point."
 
 
 SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (

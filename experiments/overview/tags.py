@@ -33,6 +33,7 @@ _RULE_NAMES = {
     "no-warmup": "short warm-up",
     "too-short": "few tail samples",
     "late-retry": "late client retry",
+    "costly-catch-up": "costly catch-up",
     "unsteady": "not converged",
     "offered-rate-missed": "overloaded",
     "outage": "service down",

@@ -9,6 +9,7 @@ import pytest
 
 from dashboards.app.pages.runs import table as runs_page
 from dashboards.app.result_index import ResultIndex
+from dashboards.paper.tables import latex_with_notes
 from dashboards.report.results import Results
 from dashboards.report.run_table import run_table
 from experiments.analysis.comparison import compare
@@ -27,7 +28,8 @@ def shown(results: Results) -> dict[str, str]:
     """Return the 99th percentile of a single point in each output, as plain text."""
     runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
     study = Study(runs, results.folder)
-    first_screen = text_table(study, study.table(measure="throughput_rps"), 1)
+    table = study.table(measure="throughput_rps")  # A latency table has one row per region.
+    first_screen = text_table(study, table, 1)
     at = [column.measure for column in first_screen.columns].index(P99)
     report = run_table(runs, results.warnings)
     rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)
@@ -39,7 +41,7 @@ def shown(results: Results) -> dict[str, str]:
         "its LaTeX": _cell(runs_page.as_text(rows, columns, "tex"), "p99"),
         "its CSV": AT_LEAST * bool(csv.get("p99 (ms), is lower bound"))
         + format_significant(csv["p99 (ms)"]),
-        "paper": _cell(results.latex_table(), "Latency p99|99th percentile latency"),
+        "paper": _cell(latex_with_notes(study, table), "Latency p99|99th percentile latency"),
         "compare": compare(runs, runs)[f"{P99}_b_text"][0],
     }
     return {name: _plain(text) for name, text in texts.items()}
