@@ -23,6 +23,7 @@ BASE = {
     "window": 2,
     "dissemination_window": 2,
     "execution_backlog_max": 16,
+    "journal_bytes_max": 500_000,  # A slow CPU would replay a whole run for half a minute.
     "heartbeat_interval_ms": 300,
     "suspect_timeout_ms": 4000,
     "client_timeout_ms": 8000,

@@ -56,12 +56,16 @@ class CatchUp(Part):
         """
         self._early: dict[Instance, CatchUpResponse] = {}
         """Responses of the current burst that have overtaken others, by their first instance."""
+        self._last_proposal: Instance = -1
         self._in_order_until = -inf
         """Until when the next proposal is expected, if the last one left no gap."""
 
     def record_proposal(self, instance: Instance, now: float) -> None:
         """Record the arrival of a proposal, before this replica accepts it."""
-        is_in_order = instance <= self._log.first_undecided
+        # With pipelining, the previous proposal may still be undecided.
+        is_next = instance == self._last_proposal + 1 and now < self._in_order_until
+        is_in_order = is_next or instance <= self._log.first_undecided
+        self._last_proposal = instance
         self._in_order_until = now + self._peers.suspect_s if is_in_order else -inf
 
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:

@@ -36,20 +36,24 @@ class Slowdown:
     def review(self, now: float) -> None:
         """Start if the lag has been steady since the last review. Stop unless it then shrinks."""
         consensus, last = self._consensus, self._last
-        lag_bytes = consensus.bytes_from(self._follower.acknowledged(now))
+        acknowledged = self._follower.acknowledged(now)
+        lag_bytes = consensus.bytes_from(acknowledged)
         self._last = _Sample(now, consensus.proposed_bytes, lag_bytes)
         if last is None:
             return
         proposed_bytes = consensus.proposed_bytes - last.proposed_bytes
         # If the lag changes by more than this, the follower is too slow, or needs no help.
         spared_bytes = (1 - CATCH_UP_SHARE) * proposed_bytes
+        is_steady = last.lag_bytes - spared_bytes < lag_bytes < last.lag_bytes + spared_bytes
+        # An idle leader has bandwidth to spare, and a lag of two round trips is normal.
+        is_crowded_out = 0 < 2 * consensus.open_instances < consensus.next_instance - acknowledged
         if self.is_on:
             # Acknowledgements arrive in bursts, so compare across two periods.
             if lag_bytes < self._earlier_lag_bytes:
                 self._earlier_lag_bytes = last.lag_bytes
             else:
                 self.stop()
-        elif last.lag_bytes - spared_bytes < lag_bytes < last.lag_bytes + spared_bytes:
+        elif is_steady and is_crowded_out:
             self._bytes_per_s = CATCH_UP_SHARE * proposed_bytes / (now - last.at)
 
     def allow_until(self, until: float) -> None:

@@ -34,8 +34,12 @@ def test_a_slow_leader_of_s_paxos_receives_each_payload_once() -> None:
     assert system.watch(10).throughput_rps == pytest.approx(SLOW_RPS, rel=0.15)
 
 
-def test_a_slow_follower_receives_each_value_once_after_a_restart() -> None:
-    system = WatchedSystem(**WAIT, slow_hosts="1 link 25%", crash_model="epoch")
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("accept_to", ["all", "leader"])
+def test_a_slow_follower_receives_each_value_once_after_a_restart(accept_to: str) -> None:
+    system = WatchedSystem(
+        **WAIT, slow_hosts="1 link 25%", crash_model="epoch", accept_to=accept_to
+    )
     system.world.run(2)
     system.crash(1)
     system.world.run(0.5)
