@@ -1,5 +1,6 @@
 """Runs suites, and loads and compares their results."""
 
+import json
 from numbers import Integral
 from os import PathLike, fspath
 
@@ -7,6 +8,7 @@ from actors.operating_system import expand_home
 from dashboards.report.results import Results
 from experiments.analysis.comparison import THRESHOLD_PERCENT, Comparison
 from experiments.errors import ArgumentError
+from experiments.form.rerun import warn_of_other_hardware
 from experiments.overview.study import Study
 from experiments.overview.sweep_pair import SweepPair
 from experiments.results.storage import store
@@ -68,9 +70,18 @@ def run(
     keywords = [f"{key}={value!r}" for key, value in given.items() if value is not None]
     arguments = ", ".join([repr(fspath(suite)), *keywords])
     with signals_as_exceptions():
+        loaded = load_runnable(fspath(suite), overrides, console)
+        folder = None if out is None else expand_home(out)
+        words = ["run", fspath(suite), "--out", str(folder or loaded.default_folder)]
+        words += [
+            f"--set={key}={json.dumps(value, default=str)}" for key, value in overrides.items()
+        ]
+        warn_of_other_hardware(
+            console, loaded, words, source=fspath(suite), out=folder, address=address
+        )
         ended = run_suite(
-            load_runnable(fspath(suite), overrides, console),
-            None if out is None else expand_home(out),
+            loaded,
+            folder,
             console,
             address=address,
             parallel=parallel,

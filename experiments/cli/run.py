@@ -3,6 +3,7 @@
 The output has the warnings about doubtful results, and ends with the comparison table.
 """
 
+import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -14,9 +15,9 @@ from experiments.analysis.result_checks import Severity, group_by_rule
 from experiments.analysis.wording import sentences
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
-from experiments.cli.rerun import warn_of_other_hardware
 from experiments.cli.result_table import print_result, unstated_warnings
 from experiments.errors import EXIT_FAILED
+from experiments.form.rerun import warn_of_other_hardware
 from experiments.overview.study import Study
 from experiments.results.storage import store
 from experiments.runner.former_defaults import with_defaults_of_folder
@@ -49,7 +50,9 @@ def run(
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
-    warn_of_other_hardware(console, path_or_name, suite, out, address)
+    warn_of_other_hardware(
+        console, suite, sys.argv[1:], source=path_or_name, out=out, address=address
+    )
     _, introduction = split_description(suite.description)
     if introduction:
         console.print(Text(f"{introduction}\n"))
@@ -72,7 +75,9 @@ def dry_run(
     console = Terminal()
     suite = load_runnable(path_or_name, overrides, console)
     options.note_unused(suite, overrides, parallel)
-    warn_of_other_hardware(console, path_or_name, suite, out, address)
+    warn_of_other_hardware(
+        console, suite, sys.argv[1:], source=path_or_name, out=out, address=address
+    )
     folder = out or suite.default_folder
     print_plan(console, with_defaults_of_folder(suite, folder), folder, address, parallel)
     return 0

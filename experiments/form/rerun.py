@@ -7,16 +7,19 @@ import os
 import shlex
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
 import pandas as pd
+from rich.text import Text
 
 from actors import operating_system
 from experiments.results.real_hardware import RealHardware
 from experiments.results.storage import store
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
 from experiments.suite import Suite
+from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
 from experiments.testbed.network import SUDO_PAXOSCOPE
 
@@ -55,6 +58,11 @@ class HardwareChange(NamedTuple):
 
     def command(self, arguments: Sequence[str]) -> str:
         """Return `paxoscope` with these arguments, on the hardware of the stored sweep."""
+        arguments = [
+            word
+            for previous, word in pairwise(["", *arguments])
+            if "--address" not in (previous, word.partition("=")[0])
+        ]
         if self.before.kind == "machine" and self.now.kind != "machine":
             arguments = [*arguments, "--address", LOCAL]
         return _command_on(self.before, self.hosts, arguments)
@@ -73,6 +81,27 @@ def hardware_change(
             if now != before and not now.kind == before.kind == "cluster":
                 return HardwareChange(folder.absolute().name, before, now, max(hosts))
     return None
+
+
+def warn_of_other_hardware(
+    console: Terminal,
+    suite: Suite,
+    arguments: Sequence[str],
+    *,
+    source: str,
+    out: Path | None,
+    address: str | None,
+) -> None:
+    """Check the result folder that a suite's `source` lies in, and the folder that it writes.
+
+    `arguments` make `paxoscope` run the suite.
+    """
+    folders = [Path(source).parent] if Path(source).name == store.SUITE_FILE else []
+    for folder in dict.fromkeys([*folders, out or suite.default_folder]):
+        if change := hardware_change(folder, suite, address):
+            console.print(Text(change.warning, "yellow"))
+            console.print(Text(f"  {change.command(arguments)}"), soft_wrap=True)
+            return
 
 
 def rerun_command(runs: pd.DataFrame, arguments: Sequence[str]) -> str:

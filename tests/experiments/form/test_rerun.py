@@ -7,10 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from actors import operating_system
-from experiments.cli.rerun import warn_of_other_hardware
 from experiments.form import origins
 from experiments.form.fields import NAME
-from experiments.form.rerun import hardware_change
+from experiments.form.rerun import hardware_change, warn_of_other_hardware
 from experiments.form.review import review
 from experiments.overview.differences import differences
 from experiments.suite import Suite
@@ -36,11 +35,11 @@ def on_test_bed(tmp_path: Path) -> Path:
 
 
 def test_the_terminal_wraps_the_typed_command_in_the_stored_test_bed(
-    on_test_bed: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    on_test_bed: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     typed = ["paxoscope", "run", str(on_test_bed / "suite.toml"), "--out", "once more"]
-    monkeypatch.setattr("sys.argv", [*typed, "--address", "local"])
-    warn_of_other_hardware(Terminal(), typed[2], SUITE, Path(typed[-1]), "local")
+    words = [*typed[1:], "--address", "local"]
+    warn_of_other_hardware(Terminal(), SUITE, words, source=typed[2], out=None, address="local")
     wanted = f"testbed run --hosts 5 --rate-mbit-s 10 --cores 0.25 -- {shlex.join(typed)}\n"
     assert capsys.readouterr().out.endswith(wanted)
 
