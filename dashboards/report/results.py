@@ -137,7 +137,7 @@ class Results:
         """Return these results and a baseline as one sweep, which also varies the `folder`.
 
         Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.
-        Raise `InputError` if the two have no point in common.
+        `report` still covers only this folder. Raise `InputError` if no points match.
 
         Args:
             baseline: The results of another folder.

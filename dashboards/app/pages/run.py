@@ -112,7 +112,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     try:
         tables_over_time = {name: getattr(store, name)(path, [run_id]) for name in _TABLES}
     except ResultsError as error:
-        yield error_alert("The measurements over time cannot be read", str(error))
+        yield error_alert("The time series cannot be read", str(error))
     yield from _bottleneck_or_failure(one_run, tables_over_time)
     warnings = results.cached(
         "run-warnings", [folder], lambda: check_results(results.runs([folder]))
@@ -137,7 +137,7 @@ def _links(runs: pd.DataFrame, one_run: pd.DataFrame, folder: str) -> Any:
     """Return links to the neighbouring repeats of a run, to other protocols, and to all runs."""
     targets = [*_neighbouring_repeats(runs, one_run), *_other_protocols(runs, one_run)]
     links = [link(text, run_link(folder, run_id), loads=True) for text, run_id in targets]
-    links.append(link("All points of these results", f"/runs?{urlencode({'folders': folder})}"))
+    links.append(link("All points of this sweep", f"/runs?{urlencode({'folders': folder})}"))
     return dmc.Group(links, className="links")
 
 
@@ -181,7 +181,7 @@ def _bottleneck_or_failure(
         yield error_alert("This run does not count", *lines)
     elif tables_over_time:
         summary = bottleneck.explain(as_run(run), tables_over_time["counters"])
-        reasons = help_button("what limited this run", *summary.sentences)
+        reasons = help_button("the bottleneck", *summary.sentences)
         line = dmc.Group([dmc.Text(summary.headline, fw=650), reasons], gap="xs", wrap="nowrap")
         yield dmc.Alert(line, color="blue", variant="light", py="xs")
 
@@ -287,9 +287,7 @@ def _configuration(run: "pd.Series[Any]") -> Any:
     open_title = "Configuration: changed settings"
     tables = {
         open_title: table(["setting", "value", "default", "description"], changed),
-        "Configuration: settings with their default values": table(
-            ["setting", "value", "description"], unchanged
-        ),
+        "Configuration: default settings": table(["setting", "value", "description"], unchanged),
         "Verdict": _columns_table(run, [key for key in _VERDICT_COLUMNS if key in run]),
         "Provenance": _columns_table(
             run, [*_PROVENANCE_COLUMNS, *store.MACHINE_COLUMNS, *versions]

@@ -154,7 +154,7 @@ def _task_card(
         return _card(title, text, note(f"{conflict}."))
     duration = f"It takes about {format_duration(tasks.expected_s(task))}"
     if (results.root / task.folder).is_dir():
-        duration += ", less its finished runs"
+        duration += ", or less if some runs are stored"
     if name in activity.unfinished_folders(results, running):
         action = f"Resume {task.title}"
     button = start_button(results, running, name, action, variant=variant)

@@ -41,7 +41,7 @@ _ENTRIES = {"entry": ALL}
 _FORM = (State("form-origin", "data"), State(_ENTRIES, "id"), State(_ENTRIES, "value"))
 """All that the server needs to know of a form."""
 
-_OTHER_LABELS = {NAME: "Name of the folder", CASES: "Cases"}
+_OTHER_LABELS = {NAME: "Folder name", CASES: "Cases"}
 
 
 class _Form:
@@ -133,8 +133,7 @@ def _earlier_runs_note(results: ResultIndex, folder: str) -> Iterator[Any]:
         return
     if not is_of_last_suite(results.runs([folder]), results.path(folder)).all():
         yield note(
-            f"The form has the suite that ran last in {folder}. That folder also has runs with "
-            "earlier settings, which are left out here."
+            f"The form shows the last suite that ran in {folder}, without its earlier settings."
         )
 
 
@@ -361,4 +360,4 @@ def _error_in_words(result: Review, key: str, form: _Form) -> str:
     label = _OTHER_LABELS.get(key) or FIELDS[key].label
     if key in form.entries:
         return f"{label}: {error}"
-    return f"{label}: {error}. Add it under Further settings."
+    return f"{label}: {error}. Add it under More settings."

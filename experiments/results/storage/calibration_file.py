@@ -169,15 +169,18 @@ class Calibration(msgspec.Struct, frozen=True):
         count = counted(len(peaks), "measured peak")
         yield f"{self.error_percent}% is the model's largest error at {count}."
         if not is_tested:
-            yield "It was fitted to all of them, so predictions may err more: measure more points."
+            yield (
+                "It was fitted to all of them, so prediction errors may be larger: measure more "
+                "points."
+            )
         _, *variants = self._main_points
         if variants:
             yield "No variant with offloading was measured."
         if variants and self._is_limited_by_cpu:
             span = shipped_validation().peak_errors()[Situation.RELAYS].span
             yield (
-                "Where a CPU limits, take their peaks as upper bounds: on published peaks with "
-                f"relays, the model erred by {span} (paxoscope reproduce validation)."
+                "If the CPU is the bottleneck, treat their peaks as upper bounds: on published "
+                f"peaks with relays, the model was off by {span} (paxoscope reproduce validation)."
             )
 
     @property

@@ -38,7 +38,7 @@ def test_a_run_links_to_all_points_of_its_results(
     page.wait_for_url("**/run?**")
     expect(page.get_by_text(f"of {NAME}")).to_be_visible()
     assert query_value(site, "folder") == NAME
-    page.get_by_role("link", name="All points of these results").click()
+    page.get_by_role("link", name="All points of this sweep").click()
     expect(page.locator(".ag-row")).to_have_count(4)
     assert query_value(site, "folders") == NAME
 

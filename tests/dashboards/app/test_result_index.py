@@ -271,7 +271,7 @@ def test_a_missing_column_is_reported(tmp_path: Path) -> None:
 
 @pytest.mark.long
 def test_pages_need_only_the_required_columns(tmp_path: Path) -> None:
-    write_results(tmp_path / "one", runs_of(clients=(1, 10))[list(store.RUNS_COLUMNS)])
+    write_results(tmp_path / "one", runs_of(clients=(1, 10)).filter(store.RUNS_COLUMNS))
     render_pages(ResultIndex(tmp_path), "one")
 
 

@@ -189,7 +189,7 @@ def _state_of_run(progress: Progress) -> Iterator[Any]:
         yield dmc.Group([badge, dmc.Text(run.repeat_reason, size="sm")], gap="xs")
     sentences = []
     if run and not run.is_live:
-        sentences.append("A simulated run shows its results when it has ended.")
+        sentences.append("A simulated run shows its results when it finishes.")
     elif run and run.has_lines:
         sentences.append("The plots below grow while it runs.")
     elif run:

@@ -121,10 +121,10 @@ def content(chosen: Selection, width: str) -> list[Any]:
     command = recipe.command("--width", width.strip(), "--out", f"{recipe.name}.pdf")
     problem = images.height_problem(printed)
     return [
-        *([error_alert("The figure is too high", problem)] if problem else []),
+        *([error_alert("The figure is too tall", problem)] if problem else []),
         html.Div(preview, className="paper-preview"),
         *_to_copy("Caption", "paper-caption", recipe.caption(figure), "text"),
-        *_to_copy("Command that draws it again", "paper-command", command, "bash"),
+        *_to_copy("Command", "paper-command", command, "bash"),
         *_to_copy("Python", "paper-code", plot_catalog.code(chosen, recipe.name), "python"),
     ]
 

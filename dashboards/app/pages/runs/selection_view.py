@@ -66,7 +66,7 @@ def drawing(chosen: Selection) -> Drawing | str:
         except ResultsError:
             raise
         except InputError as error:
-            notices.append(f"The axis and the panels are automatic, because of {error}.")
+            notices.append(f"Using the default layout: {error}.")
             chosen = replace(chosen, state=replace(chosen.state, x_axis="", columns="", rows=""))
             return plot_catalog.draw(chosen, name)
 

@@ -183,7 +183,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
         *measures,
         {"field": "limited_by", "headerName": "Bottleneck", "minWidth": 195},
         {"field": "repeats", "filter": "agNumberColumnFilter"},
-        {"field": "note", "tooltipField": "note", "minWidth": 200, "width": 330},
+        {"field": "note", "tooltipField": "note", "minWidth": 140, "width": 330},
     ]
 
 
@@ -225,7 +225,7 @@ def _setting_column(key: str) -> dict[str, Any]:
         return {"field": key, "tooltipField": key, "minWidth": 150}
     return {
         "field": key,
-        "headerName": SETTINGS[key].name,
+        "headerName": SETTINGS[key].title,
         "filter": "agNumberColumnFilter",
         "valueFormatter": {"function": "measured(params.value)"},
     }

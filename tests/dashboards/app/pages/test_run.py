@@ -72,7 +72,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
 def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(16,)).assign(window=7)))
     assert re.search(r"window \| 7 \| 2 \| [^|]*instances", text)
-    assert text.index("window | 7") < text.index("default values") < text.index("accept_to")
+    assert text.index("window | 7") < text.index("default settings") < text.index("accept_to")
 
 
 def test_every_setting_has_a_description() -> None:
@@ -115,7 +115,7 @@ def test_a_broken_table_is_reported_and_the_rest_is_shown(tmp_path: Path) -> Non
     run_id = runs["run_id"].iloc[0]
     (tmp_path / "one" / "latency" / f"{run_id}.parquet").write_bytes(b"half a fi")
     text = texts(page(tmp_path, "one", run_id))
-    assert "The measurements over time cannot be read" in text
+    assert "The time series cannot be read" in text
     assert "Median latency" in text
 
 

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 import pytest
 from flask.testing import FlaskClient
+from msgspec.structs import replace
 
 from dashboards.app import activity, form_links, server, server_pipe, tasks
 from dashboards.app.components import warnings_alert
@@ -20,7 +21,7 @@ from experiments.form.origins import EXAMPLE
 from experiments.form.review import ready_to_start, review
 from experiments.results.storage import progress_file
 from experiments.results.storage.store import SUITE_FILE, ResultsWriter
-from experiments.suite import load_suite, shipped_suites
+from experiments.suite import expand, load_suite, shipped_suites
 from tests.dashboards.app.test_access import PUBLIC
 from tests.support.page_content import links, texts
 
@@ -92,6 +93,19 @@ def test_a_sweep_of_the_form_is_stored_in_its_folder_and_can_be_resumed(
     results.background.stop(task.folder)
     assert "Resume" in texts(server.PAGES["/live"].layout(results, "folder=my+thesis"))
     assert client.post("/activity/start", json={"name": task.folder}).status_code == 200
+
+
+def test_adding_points_keeps_the_description_and_the_finished_runs(
+    results: ResultIndex, finished: Path
+) -> None:
+    with ResultsWriter(
+        finished, replace(load_suite(str(finished / SUITE_FILE)), description="Why")
+    ):
+        pass
+    address = form_links.add_points_path("mine")
+    suite, destination = ready_to_start(opened(results, f"{address}&clients=10,+30,+100"))
+    assert (suite.description, destination.folder) == ("Why", "mine")
+    assert len({run.run_id for run in expand(suite)} - destination.finished_ids) == 2
 
 
 def test_the_server_starts_nothing_that_the_form_would_refuse(results: ResultIndex) -> None:

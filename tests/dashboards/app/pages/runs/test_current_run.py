@@ -269,7 +269,7 @@ def test_a_simulated_run_shows_no_numbers_before_its_end() -> None:
     config = msgspec.structs.replace(RUN_WITH_SAMPLES.config, backend="simulation")
     simulated = msgspec.structs.replace(RUN_WITH_SAMPLES, config=config, moments=())
     text = texts(current_run._head(WatchedSweep(progress(run=simulated), 0.0)))
-    assert "shows its results when it has ended" in text
+    assert "shows its results when it finishes" in text
 
 
 def test_a_repeated_run_says_why() -> None:
