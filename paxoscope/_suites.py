@@ -74,7 +74,9 @@ def run(
         folder = None if out is None else expand_home(out)
         words = ["run", fspath(suite), "--out", str(folder or loaded.default_folder)]
         words += [
-            f"--set={key}={json.dumps(value, default=str)}" for key, value in overrides.items()
+            "--peak" if key == "peak" else f"--set={key}={json.dumps(value, default=str)}"
+            for key, value in overrides.items()
+            if value or key != "peak"
         ]
         warn_of_other_hardware(
             console, loaded, words, source=fspath(suite), out=folder, address=address

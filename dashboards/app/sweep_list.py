@@ -36,6 +36,7 @@ class ListedSweep(Struct):
     title: str
     default_title: str
     note: str
+    parent: str
     date: str
     """In ISO 8601."""
     protocols: str
@@ -124,6 +125,7 @@ class SweepList:
             title=notes.title or default_title,
             default_title=default_title,
             note=notes.note,
+            parent=notes.parent,
             date=summary.started_at or _written_at(folder),
             protocols=summary.protocols,
             varied=summary.varied,

@@ -4,11 +4,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from experiments.overview import setting_words
+from experiments.results import suite_order
 from experiments.results.comparison.cells import Ratio
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.table import ComparisonTable, Row, Values
 from experiments.results.comparison.variation import is_quantity
-from experiments.results.estimates.points import CHOSEN
+from experiments.results.estimates.points import CHOSEN, FOLDER
 from experiments.results.rows import Point, cell
 from experiments.results.storage.presentations import protocol_name
 from experiments.suite import AUTO
@@ -92,6 +93,8 @@ class Names:
             base = self.phrase(subject, origin.settings[subject])
             if setting_words.unit(subject):
                 base = self.briefly(origin, subject)
+            if subject == FOLDER and suite_order.baseline(table.points):
+                base = "baseline"
             yield base, table.against_first
 
     def _listed(self, point: Point, keys: Sequence[str]) -> str:

@@ -123,8 +123,9 @@
             const date = new Date(sweep.date);
             const link = element("a", { href: this.#addressOf(sweep), title: sweep.title }, sweep.title);
             const status = sweep.status && element("span", { className: `state ${sweep.tone}` }, sweep.status);
+            const origin = [sweep.name !== sweep.title && sweep.name, sweep.parent && `rerun of ${sweep.parent}`];
             const cells = {
-                title: [link, sweep.name !== sweep.title && small(sweep.name), small(sweep.note, "note")],
+                title: [link, small(origin.filter(Boolean).join(", ")), small(sweep.note, "note")],
                 answer: [sweep.answer],
                 varied: [sweep.varied, small(sweep.protocols)],
                 where: [sweep.where],

@@ -3,7 +3,7 @@
 The buttons need no callbacks: `sweep_dialogs.js` handles their data attributes.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 from urllib.parse import urlencode
 
@@ -14,6 +14,8 @@ from dashboards.app.result_index import ResultIndex
 from experiments.overview.differences import Difference
 from experiments.overview.sweep_pair import SweepPair
 from experiments.results.storage.notes import read_notes
+
+_DIFFERENCES_MAX = 4
 
 
 def picker(results: ResultIndex, name: str) -> Any:
@@ -53,11 +55,19 @@ def baseline_bar(pair: SweepPair) -> Any:
     parts = [
         html.Span("Baseline", className="role"),
         prefix.link(baseline, _address(baseline, ""), title=title, className="name"),
-        *map(_difference, pair.differences),
+        *map(_difference, pair.differences[:_DIFFERENCES_MAX]),
+        *_folded(pair.differences[_DIFFERENCES_MAX:]),
         html.Span(pair.remark, className="remark" if pair.is_comparable else "tag warning"),
         html.Span(links, className="ends"),
     ]
     return html.Section(parts, className="baseline", **label)
+
+
+def _folded(differences: Sequence[Difference]) -> Iterator[Any]:
+    if differences:
+        yield html.Details(
+            [html.Summary(f"{len(differences)} more"), *map(_difference, differences)]
+        )
 
 
 def _difference(difference: Difference) -> Any:

@@ -40,4 +40,4 @@ def _alert(results: ResultIndex, name: str, role: str) -> Any:
         restores: Any = {"data-restore": deleted.id}
         parts.append(html.Button("Restore", className="button", **restores))
     content = dmc.Group([*parts, link("See all sweeps", PATH)])
-    return dmc.Alert(content, title=f"The {role} {name} is gone", color="orange", className="gone")
+    return dmc.Alert(content, title=f"The {role} {name} is gone", color="orange")
