@@ -122,8 +122,8 @@ def compare(
     """Compare two sets of results point by point, to find out whether the second is worse.
 
     A setting that has a single value on each side, but not the same one, is taken as the change
-    under test. Two points match if they agree in all other settings. A path stands for the suite
-    that ran last in its folder, as in the dashboard. `Results` count with all their runs.
+    under test. Two points match if they agree in all other settings. Earlier runs in a reused
+    folder are left out only if they would hide that change.
 
     Args:
         a: The baseline, as `Results` or as the path of a result folder.
@@ -147,7 +147,5 @@ def compare(
     """
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
-    # Without a folder, a study keeps all its runs.
-    baseline = Study(before.runs, None if before is a else before.folder)
-    current = Study(after.runs, None if after is b else after.folder)
+    baseline, current = (Study(each.runs, each.folder) for each in (before, after))
     return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold)

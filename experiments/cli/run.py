@@ -17,7 +17,7 @@ from experiments.cli import options
 from experiments.cli.dry_run import print_plan
 from experiments.cli.result_table import print_result, unstated_warnings
 from experiments.errors import EXIT_FAILED
-from experiments.form.rerun import warn_of_other_hardware
+from experiments.form.rerun import record_parent, warn_of_other_hardware
 from experiments.overview.study import Study
 from experiments.results.storage import store
 from experiments.runner.former_defaults import with_defaults_of_folder
@@ -57,6 +57,7 @@ def run(
     if introduction:
         console.print(Text(f"{introduction}\n"))
     finished = run_suite(suite, out, console, address=address, parallel=parallel)
+    record_parent(path_or_name, finished.folder)
     study = print_outcome(console, finished) if len(finished.stored) else None
     if report:
         _write_report(finished.folder, study)

@@ -62,7 +62,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
     if name not in reserved and not folder.is_symlink():
         with suppress(InputError):
             former = origins.stored(folder, name).suite
-            if _extends(suite, former):
+            if extends(suite, former):
                 return Destination(name, former.name, _finished_ids(folder), folder)
     is_of_other_suite = name in shipped_suites() and not has_same_points(
         origins.shipped(name).suite, suite
@@ -98,10 +98,10 @@ def free_name(origin: Origin, suite: Suite, root: Path) -> str:
 
 def has_same_points(suite: Suite, other: Suite) -> bool:
     """Return whether two suites differ at most in their names, descriptions and repeats."""
-    return _extends(suite, other) and _extends(other, suite)
+    return extends(suite, other) and extends(other, suite)
 
 
-def _extends(suite: Suite, former: Suite) -> bool:
+def extends(suite: Suite, former: Suite) -> bool:
     """Return whether a suite has all the points of a former one, whose values are not checked."""
     if (suite.peak, suite.revision) != (former.peak, former.revision):
         return False

@@ -15,8 +15,10 @@ import pandas as pd
 from rich.text import Text
 
 from actors import operating_system
+from experiments.errors import InputError
 from experiments.results.real_hardware import RealHardware
 from experiments.results.storage import store
+from experiments.results.storage.notes import update_notes
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
 from experiments.suite import Suite
 from experiments.terminal import Terminal
@@ -102,6 +104,16 @@ def warn_of_other_hardware(
             console.print(Text(change.warning, "yellow"))
             console.print(Text(f"  {change.command(arguments)}"), soft_wrap=True)
             return
+
+
+def record_parent(source: str, folder: Path) -> None:
+    """Make a sibling result folder the default baseline, if the suite's `source` lies in it."""
+    suite_file, folder = Path(source).resolve(), folder.resolve()
+    parent = suite_file.parent
+    is_sibling = parent != folder and parent.parent == folder.parent
+    if suite_file.name == store.SUITE_FILE and is_sibling and (parent / store.RUNS_FILE).is_file():
+        with suppress(InputError, OSError):  # The results matter more.
+            update_notes(folder, parent=parent.name)
 
 
 def rerun_command(runs: pd.DataFrame, arguments: Sequence[str]) -> str:

@@ -57,17 +57,24 @@ class SweepPair:
 
     @property
     def is_comparable(self) -> bool:
-        """Whether some point has valid runs in both sweeps."""
+        """Whether some point has valid runs in both sweeps, under the same latency bound."""
         matched, _ = self._point_counts
-        return matched > 0
+        return matched > 0 and self._has_one_bound
 
     @property
     def runs_to_judge(self) -> tuple[pd.DataFrame, pd.DataFrame]:
-        """The runs for `paxoscope compare`: the ones shown, or all if none of these match."""
+        """The runs for `paxoscope compare`: all, unless earlier runs hide the change under test.
+
+        They hide it if a setting has changed between the last suites, but varies only because a
+        folder was reused. Stale runs would then match the baseline, and the new ones nothing.
+        """
         before, after = self.baseline.study, self.current.study
-        return (
-            (before.runs, after.runs) if self.is_comparable else (before.all_runs, after.all_runs)
+        shown, stored = (before.runs, after.runs), (before.all_runs, after.all_runs)
+        by_reuse = {*comparison.varying_settings(*stored)} - {*comparison.varying_settings(*shown)}
+        is_hidden = any(
+            all(set(a[key]) != set(b[key]) for a, b in (shown, stored)) for key in by_reuse
         )
+        return shown if is_hidden and self.is_comparable else stored
 
     @property
     def remark(self) -> str:
@@ -75,6 +82,8 @@ class SweepPair:
         matched, total = self._point_counts
         if not matched:
             return "No points match, so the baseline is not shown."
+        if not self._has_one_bound:
+            return "The sweeps have different p99 bounds, so the baseline is not shown."
         if matched < total:
             return f"The sweeps share {matched:,} of {counted(total, 'point')}."
         if not self.differences:
@@ -86,7 +95,9 @@ class SweepPair:
         """Both sweeps as one. Raises InputError unless the pair `is_comparable`."""
         baseline, current = self.baseline, self.current
         if not self.is_comparable:
-            raise InputError(f"{baseline.name} and {current.name} have no point in common")
+            raise InputError(
+                f"{baseline.name} and {current.name} cannot be compared. {self.remark}"
+            )
         # The suite's name is part of a point's identity, so equal settings are never pooled.
         before, after = (
             side.study.runs.assign(folder=side.name, suite=side.name)
@@ -102,6 +113,11 @@ class SweepPair:
             named = named._replace(axes=tuple(axes), subject=FOLDER)
         suite_order.remember_baseline(runs, baseline.name, named)
         return Study(runs, current.study.folder, _points(runs), self._warnings(runs))
+
+    @property
+    def _has_one_bound(self) -> bool:
+        """Whether one bound of `paxoscope tune`, or none, selects the points of both sweeps."""
+        return self.baseline.study.p99_ms_max == self.current.study.p99_ms_max
 
     @cached_property
     def _point_counts(self) -> tuple[int, int]:

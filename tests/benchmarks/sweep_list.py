@@ -15,6 +15,8 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
+from playwright.sync_api import CDPSession
+
 from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_routes import PATH
@@ -58,11 +60,23 @@ def measure_browser(root: Path, visits: int) -> None:
     with chromium() as browser, open_site(browser, root) as site:
         page = site.open("/", folder="sweep-0")
         page.locator("#further-figures .main-svg").first.wait_for()
-        page.wait_for_load_state("networkidle")
-        took_ms = [page.evaluate(_OPEN_AND_SEARCH) for _ in range(visits)]
+        page.evaluate("() => new Promise(done => requestIdleCallback(() => done()))")
+        tools = page.context.new_cdp_session(page)
+        tools.send("Performance.enable")
+        took_ms, cpu_ms = [], []
+        for _ in range(visits):
+            began_ms = _page_cpu_ms(tools)
+            took_ms.append(page.evaluate(_OPEN_AND_SEARCH))
+            cpu_ms.append(_page_cpu_ms(tools) - began_ms)
     open_ms, search_ms = zip(*took_ms, strict=True)
     _print("browser: open the list", open_ms)
     _print("browser: search", search_ms)
+    _print("browser: CPU time of both", cpu_ms)
+
+
+def _page_cpu_ms(tools: CDPSession) -> float:
+    metrics = tools.send("Performance.getMetrics")["metrics"]
+    return next(1e3 * float(each["value"]) for each in metrics if each["name"] == "ProcessTime")
 
 
 def measure_server(root: Path, visits: int) -> None:

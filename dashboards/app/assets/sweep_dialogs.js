@@ -36,7 +36,7 @@
             element(
                 "footer",
                 {},
-                element("small", {}, "The folder name and links stay the same."),
+                element("small", {}, "Reports and bundles include both."),
                 element("button", { type: "button", className: "button", onclick: () => dialog.close() }, "Cancel"),
                 element("button", { className: "button primary" }, "Save"),
             ),

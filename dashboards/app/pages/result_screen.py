@@ -1,7 +1,7 @@
 """The first screen of a result folder, for the pages "Results" and "Live"."""
 
 from collections.abc import Callable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 import pandas as pd
@@ -38,7 +38,6 @@ class Screen:
             if self.table
             else None
         )
-        self._address_of = partial(form_links.change_address, results, name)
         self.figures: Sequence[Drawn] = ()
         if self.table is not None:
             self.figures = result_figures.draw_first(results, self.table, self._chosen)
@@ -53,6 +52,24 @@ class Screen:
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Return the warnings that the screen does not state."""
         return self._texts.unstated(warnings) if self._texts else warnings
+
+    def _address_of(self, change: Change) -> str:
+        """Return the form's address for a fix. It reruns the baseline if only that needs it."""
+        baseline = self._chosen.baseline
+        name = baseline if baseline and self._settings_to_fix.isdisjoint(change) else self._name
+        return form_links.change_address(self._results, name, change)
+
+    @cached_property
+    def _settings_to_fix(self) -> set[str]:
+        """The settings that the sweep's own caveats would change. Repeats help on either side."""
+        own = self._results.study(self._name)
+        if own.points.empty:
+            return set()
+        texts = text_table(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
+        keys = {key for each in texts.caveats if each.fix for key in each.fix.change}
+        # Only a folded row is a lower bound, and a comparison folds all rows.
+        is_below_peak = any(row.is_below_peak for row in own.table().folded)
+        return keys | {"repeats", *(["peak", "arrival_rate_rps"] if is_below_peak else [])}
 
     def _table_card(self) -> Any:
         assert self.table is not None

@@ -19,6 +19,7 @@ from dashboards.app.pages import start_fields
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 from experiments.form import explanations, size
+from experiments.form.destination import extends, free_name
 from experiments.form.fields import (
     CASES,
     DESCRIPTION,
@@ -347,7 +348,13 @@ def _hardware_alert(results: ResultIndex, form: _Form) -> Iterator[Any]:
     if not (origin and result.suite and result.points):
         return
     if change := hardware_change(results.root / origin, result.suite):
-        out = results.root / (result.destination.folder if result.destination else origin)
+        stored = form.query.unchanged_origin(results).suite
+        if result.destination:
+            out = results.root / result.destination.folder
+        elif form.entries.get(NAME) == origin and extends(result.suite, stored):
+            out = results.root / origin
+        else:
+            out = results.root / free_name(form.origin, result.suite, results.root)
         command = change.command(["run", f"{result.suite.name}.toml", "--out", str(out)])
         parts = [change.warning, copyable_command(command), "Download the suite first."]
         yield dmc.Alert(dmc.Stack(parts, gap=6), title="Different hardware", color="yellow", mt=8)

@@ -210,9 +210,13 @@ class ComparisonTable:
         return [by_place[place] for place in places]
 
     def _differ_in_subject(self, row: Row, other: Row) -> bool:
-        """Return whether two rows show the subject's effect, and not that of being simulated."""
+        """Return whether two rows show the subject's effect, rather than a backend's or load's."""
+        if self.question.subject == FOLDER:
+            load = self.question.load
+            own, base = ({cell(point, load) for point in each.points} for each in (row, other))
+            return own == base or not self.question.has_common_loads
         is_same_backend = row.highest["backend"] == other.highest["backend"]
-        return is_same_backend or self.question.subject in ("backend", FOLDER)
+        return is_same_backend or self.question.subject == "backend"
 
     def _sorted(self, places: Iterable[Values], keys: Sequence[str]) -> list[Values]:
         """Return tuples of the values of some settings in order."""

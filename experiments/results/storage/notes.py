@@ -12,7 +12,7 @@ NOTES_FILE = "notes.json"
 LENGTHS_MAX = {"title": 200, "note": 10_000}
 
 
-class Notes(msgspec.Struct, frozen=True, omit_defaults=True):
+class Notes(msgspec.Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """Plain text about a sweep."""
 
     title: str = ""
@@ -32,5 +32,7 @@ def update_notes(folder: Path, **changes: str) -> None:
     for key, length_max in LENGTHS_MAX.items():
         if len(changes.get(key, "")) > length_max:
             raise InputError(f"The {key} must have at most {length_max:,} characters.")
+    if (folder / NOTES_FILE).exists() and read_side_file(folder, NOTES_FILE, Notes) is None:
+        raise InputError(f"{folder / NOTES_FILE} is damaged or not Paxoscope's. Fix or move it.")
     notes = msgspec.structs.replace(read_notes(folder), **changes)
     replace_file(folder / NOTES_FILE, msgspec.json.format(msgspec.json.encode(notes)) + b"\n")

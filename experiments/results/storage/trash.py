@@ -55,7 +55,7 @@ def restore(root: Path, deleted_id: str) -> None:
         raise InputError("This sweep is no longer in the trash.")
     folder = _sweep_path(root, deleted.name)
     if os.path.lexists(folder):
-        raise InputError(f"Another folder is now named {deleted.name}. Rename or delete it first.")
+        raise InputError(f"Another folder is now named {deleted.name}. Delete or move it first.")
     make_folder(folder.parent)
     deleted.folder.rename(folder)
     with suppress(OSError):  # `contents` ignores an entry without a sweep.

@@ -9,9 +9,10 @@ from msgspec.structs import replace
 from actors import operating_system
 from experiments.form import origins
 from experiments.form.fields import NAME
-from experiments.form.rerun import hardware_change, warn_of_other_hardware
+from experiments.form.rerun import hardware_change, record_parent, warn_of_other_hardware
 from experiments.form.review import review
 from experiments.overview.differences import differences
+from experiments.results.storage.notes import read_notes
 from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
@@ -85,3 +86,11 @@ def test_the_form_adds_no_local_runs_to_a_test_bed_result(on_test_bed: Path) -> 
 def test_a_comparison_names_a_dropped_test_bed() -> None:
     (difference,) = differences(sweep_of().assign(**TEST_BED), sweep_of().assign(**HERE))
     assert "10 Mbit/s" in difference.before
+
+
+def test_a_rerun_gets_a_parent_but_a_continued_sweep_does_not(on_test_bed: Path) -> None:
+    again = on_test_bed.with_name("again")
+    again.mkdir()
+    for folder in (again, on_test_bed):
+        record_parent(str(on_test_bed / "suite.toml"), folder)
+    assert (read_notes(again).parent, read_notes(on_test_bed).parent) == ("bed", "")

@@ -82,3 +82,15 @@ def test_sweeps_without_a_common_point_are_not_joined() -> None:
     assert [(each.before, each.after) for each in pair.differences] == [("1, 2", "3, 4")]
     with pytest.raises(InputError):
         pair.study.table()
+
+
+def test_rows_with_different_loads_are_compared_only_at_their_common_loads() -> None:
+    table = pair_of(sweep(clients=[3, 6]), sweep(clients=[3, 6, 96])).study.table()
+    assert as_frame(table)["vs_first"].isna().all()
+    assert set(as_frame(table, by_load=True).dropna(subset="vs_first")["clients"]) == {3, 6}
+
+
+def test_one_sweeps_latency_bound_is_not_applied_to_the_other() -> None:
+    pair = pair_of(sweep(), sweep())
+    pair.current.study.p99_ms_max = 5.0
+    assert not pair.is_comparable

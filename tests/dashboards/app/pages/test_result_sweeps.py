@@ -1,6 +1,7 @@
 """The pages, exports and commands of a sweep with a baseline."""
 
 import shutil
+from itertools import permutations
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from dashboards.app import server
 from dashboards.app.pages import point_panel, results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs import selection_view, table
 from dashboards.app.pages.runs.plot_catalog import Selection
@@ -23,7 +25,7 @@ from tests.dashboards.app.browsing import open_site
 from tests.dashboards.app.pages.test_results import traces
 from tests.dashboards.report.test_suite_report import write_results
 from tests.support.page_content import drawn_by_code, graphs, links, texts
-from tests.support.sweeps import sweep_of, without_noise
+from tests.support.sweeps import below_peak, sweep_of, without_noise
 
 pytestmark = pytest.mark.slow
 
@@ -60,6 +62,15 @@ def test_a_baseline_without_matching_points_is_named_but_not_exported(index: Res
     assert links(page)["Report (HTML)"] == ["/report/new"]
 
 
+def test_a_fix_reruns_the_sweep_that_needs_it(index: ResultIndex) -> None:
+    runs = below_peak(without_noise(sweep_of(clients=[10, 100])), "clients > 0")
+    write_results(index.root / "light", runs)
+    index.background.accepts_suites = True
+    for name, baseline in permutations(["light", "new"]):
+        screen = Screen(index, name, Choices(name, baseline=baseline))
+        assert "folder=light" in screen._address_of({"peak": True})
+
+
 def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultIndex) -> None:
     state = RunsState(folders=("old", "new"))
     page = runs_page.layout(index, state.to_query())
@@ -69,6 +80,12 @@ def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultInd
     chosen = Selection.of(index, state, index.points(state.folders).index)
     suites = [Path(line.split()[2]) for line in selection_view._command(chosen).splitlines()]
     assert [suite.parent.name for suite in suites] == ["old", "new"]
+
+
+def test_compare_judges_all_runs_of_folders_that_were_filled_in_steps(tmp_path: Path) -> None:
+    write_sweep(tmp_path / "a", 1.0, 4.0)
+    write_sweep(tmp_path / "b", 4.0, 1.0)
+    assert [len(runs) for runs in ResultIndex(tmp_path).pair("b", "a").runs_to_judge] == [8, 8]
 
 
 def test_compare_agrees_with_the_page_about_a_reused_folder(

@@ -15,6 +15,7 @@ from dashboards.app import activity, form_links, server, server_pipe, tasks
 from dashboards.app.components import warnings_alert
 from dashboards.app.form_links import FormQuery
 from dashboards.app.result_index import ResultIndex
+from experiments.analysis.result_checks import group_by_rule
 from experiments.form import size
 from experiments.form.fields import Entry
 from experiments.form.origins import EXAMPLE
@@ -179,7 +180,8 @@ def test_the_advice_of_a_warning_opens_the_form_with_it(
         ((address,),) = links(warnings_alert(too_short)).values()
         others = [each for found in links(warnings_alert(warnings)).values() for each in found]
     suite, _ = ready_to_start(opened(results, address))
-    assert suite.base["duration_s"] == max(words.facts["needed_s"] for words in too_short["words"])
+    (summary,) = group_by_rule(too_short)
+    assert suite.base["duration_s"] == summary.fix.change["duration_s"]
     for other in others:
         assert opened(results, other).errors == {}
         assert "Changes to mine" in texts(

@@ -203,7 +203,7 @@ def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> No
 def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     """A shell must not execute the text of a setting."""
     name = "x; touch here"
-    write_results(tmp_path / "one", sweep_of(clients=[10, 100, 1000], case=[name, "other"]))
+    write_results(tmp_path / "one", sweep_of(clients=[10, 100, 1000], case=[name, "b"], nodes=[1]))
     write_results(tmp_path / "two", runs_of(clients=(10, 100, 1000)))
     results = ResultIndex(tmp_path)
     points = results.points(["one", "two"])
