@@ -86,9 +86,7 @@ def status(results: ResultIndex, running: Sequence[RunningCommand], folder: str)
 
 
 def _stopped_alert(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
-    text = dmc.Text(
-        "Finished runs are saved. Resume, or repeat the command, to run the rest.", size="sm"
-    )
+    text = dmc.Text("Finished runs are saved. Repeating the command runs the rest.", size="sm")
     content = dmc.Group([text, *start_button(results, running, folder, "Resume")])
     return dmc.Alert(content, title=f"{folder} was stopped", color="yellow")
 

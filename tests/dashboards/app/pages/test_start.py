@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, expect
 
 from dashboards.app import activity_bar
 from dashboards.paper import images
+from experiments.overview.summary import SUMMARY_FILE
 from experiments.results.storage import store
 from experiments.results.storage.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
@@ -137,7 +138,7 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         expect(page.locator(".preliminary")).to_have_count(0)
     after = store.runs(tmp_path / SUITE).set_index("run_id")["started_at"]
     assert len(after) == count
-    assert not list(tmp_path.rglob(".*")), "no marker is left"
+    assert [path.name for path in tmp_path.rglob(".*")] == [SUMMARY_FILE], "no marker is left"
     assert after[before.index].equals(before), "no finished run was repeated"
 
 
