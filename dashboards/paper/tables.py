@@ -13,7 +13,7 @@ import pandas as pd
 
 from dashboards.style.markup import latex_text, markdown_text
 from experiments.overview import setting_words
-from experiments.overview.caveats import Caveat, marked_caveats, sweep_caveats
+from experiments.overview.caveats import Caveat, footnotes, marked_caveats, sweep_caveats
 from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names
 from experiments.overview.numbers import marked_heading, measure_heading
@@ -64,10 +64,11 @@ class Marked(NamedTuple):
 
 
 def latex_with_notes(study: Study, table: ComparisonTable, percentile: str = "") -> str:
-    """Return the `result_table` as LaTeX. It has no caption, so its caveats follow as comments."""
-    notes = (f"% {each.mark} {each.text}" for each in table_caveats(study, table, percentile))
-    comments = "".join(" ".join(note.split()) + "\n" for note in notes)
-    return to_latex(result_table(table, percentile)) + comments
+    """Return the `result_table` as LaTeX with short footnotes. Their details follow as comments."""
+    caveats = table_caveats(study, table, percentile)
+    notes = [f"{note.mark} {note.labels}".strip() for note in footnotes(caveats)]
+    comments = "".join(f"% {' '.join(each.detail.split())}\n" for each in caveats)
+    return to_latex(result_table(table, percentile), notes) + comments
 
 
 def table_caveats(study: Study, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
@@ -153,15 +154,16 @@ def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
     return pd.Series(estimates, points.index, dtype=object)
 
 
-def to_latex(table: pd.DataFrame) -> str:
+def to_latex(table: pd.DataFrame, notes: Sequence[str] = ()) -> str:
     """Return a table for LaTeX, without its index. It needs the packages booktabs and siunitx.
 
-    Cells are texts, numbers or `Estimate`s. Missing values are empty.
+    Cells are texts, numbers or `Estimate`s. Missing values are empty. `notes` go below the table.
     """
     columns = [_format_column(title, values) for title, values in table.items()]
     layout = "".join(map(_latex_layout, columns))
     names, units = zip(*map(_split_title, columns), strict=True)
     rows = zip(*(_latex_cells(column) for column in columns), strict=True)
+    span = len(columns) + sum(any(column.remarks) for column in columns)
     header = [_latex_row(map(_latex_head, columns, names))]
     if any(units):
         header.append(_latex_row(map(_latex_head, columns, units)))
@@ -173,6 +175,7 @@ def to_latex(table: pd.DataFrame) -> str:
             r"\midrule",
             *map(_latex_row, rows),
             r"\bottomrule",
+            *(rf"\multicolumn{{{span}}}{{l}}{{\footnotesize {latex_text(n)}}} \\" for n in notes),
             r"\end{tabular}",
             "",
         ]

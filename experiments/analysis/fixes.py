@@ -1,12 +1,14 @@
 """Computes the fix for a warning: new settings whose values follow from the affected runs."""
 
 import math
+import shlex
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import pandas as pd
 
 from experiments.analysis.wording import Facts
+from experiments.results import suite_order
 from experiments.results.bottlenecks.limits import OF_SETTINGS, Cause
 from experiments.suite import AUTO
 from experiments.suite.run_config import KINDS, Value
@@ -28,8 +30,19 @@ class Fix(NamedTuple):
     @property
     def options(self) -> str:
         """The options of `paxoscope run` that make the change."""
-        changes = self.change.items()
-        return " ".join("--peak" if key == _PEAK else f"--set {key}={new}" for key, new in changes)
+        return " ".join(
+            "--peak" if key == _PEAK else "--set " + shlex.quote(f"{key}={value}")
+            for key, value in self.change.items()
+        )
+
+    def keeping_axes(self, runs: pd.DataFrame) -> "Fix":
+        """Return a fix that adds its numbers to the suite's axes, which `--set` would replace."""
+        change = dict(self.change)
+        for key in change.keys() & suite_order.named(runs).axes:
+            if not isinstance(change[key], str):
+                values = sorted({*runs[key], change[key]})
+                change[key] = f"[{', '.join(f'{value:.12g}' for value in values)}]"
+        return Fix(self.action, change)
 
     @property
     def text(self) -> str:

@@ -128,7 +128,10 @@ def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> l
         summaries.append(summary)
     severities = get_args(Severity)
     summaries.sort(key=lambda summary: severities.index(summary.rule.severity))
-    return [each._replace(fix=_strictest_fix(each, summaries)) for each in summaries]
+    fixes = [_strictest_fix(each, summaries) for each in summaries]
+    if runs is not None:
+        fixes = [fix.keeping_axes(runs) if fix else None for fix in fixes]
+    return [each._replace(fix=fix) for each, fix in zip(summaries, fixes, strict=True)]
 
 
 def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.DataFrame) -> bool:

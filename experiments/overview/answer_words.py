@@ -59,7 +59,7 @@ class _Writer:
             place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
             text += f", and {self._ratio(last)} {place}"
         if self._measure == WAIT and not others:
-            text += _downtime_parts(row)
+            text += _downtime_parts(row, self._marking)
         return text
 
     def lead(self, form: Lead) -> str:
@@ -149,7 +149,7 @@ def _preposition(key: str) -> str:
     return _PREPOSITIONS.get(key, "with")
 
 
-def _downtime_parts(row: Row) -> str:
+def _downtime_parts(row: Row, marking: Marking) -> str:
     """Return the election and client retry times of a row and its baseline, if all are known."""
     assert row.baseline is not None
     parts = []
@@ -157,5 +157,6 @@ def _downtime_parts(row: Row) -> str:
         own, base = row.cell(measure), row.baseline.cell(measure)
         if not (own.has_number and base.has_number):
             return ""
-        parts.append(f"{measure_name(measure)} {cell_text(own, '')} vs. {cell_text(base, '')} s")
+        times = (cell_text(each, marking.in_sentence(each)) for each in (own, base))
+        parts.append(f"{measure_name(measure)} {' vs. '.join(times)} s")
     return f" ({', '.join(parts)})"

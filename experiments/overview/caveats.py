@@ -24,10 +24,12 @@ from experiments.overview.marks import (
 )
 from experiments.overview.study import Study
 from experiments.overview.tags import rule_name
+from experiments.results import suite_order
 from experiments.results.bottlenecks.limits import Cause, Kind, cause_of
 from experiments.results.comparison.cells import Cell
 from experiments.results.comparison.table import ComparisonTable, Row
 from experiments.results.estimates.estimate import AT_LEAST, SAME_SHARE
+from experiments.results.estimates.points import FOLDER
 from experiments.results.rows import Point
 from experiments.results.word_lists import listed
 
@@ -124,6 +126,7 @@ def marked_caveats(
     names = [reason.cause for reason in marked if isinstance(reason.cause, str)]
     measures = {cell.measure for cells in marked.values() for cell in cells}
     summaries = {each.name: each for each in _summaries(study, names, measures)}
+    baseline = suite_order.baseline(table.points)
     on_headings = {reason for column in columns for reason in column.shared}
     caveats = []
     for reason in sorted(marked, key=lambda each: BY_SERIOUSNESS.index(each.mark)):
@@ -134,6 +137,8 @@ def marked_caveats(
         else:
             points = [cell.point for cell in marked[reason]]
             caveat = _of_basis(reason.cause, reason.mark, points, study, table)
+        if baseline and all(cell.point.get(FOLDER) == baseline for cell in marked[reason]):
+            caveat = caveat._replace(fix=None)  # A fix reruns the current sweep, which is fine.
         caveats.append(caveat._replace(scope=scope, reason=reason))
     return caveats
 
@@ -205,7 +210,7 @@ def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, F
     if any(cause_of(point) is Cause.OFFERED_RATE for point in points):
         rate_rps = two_digits(2 * table.points["arrival_rate_rps"].max())
         fix = Fix("Offer more load", {"arrival_rate_rps": rate_rps})
-        return "The system kept up with the offered load.", fix
+        return "The system kept up with the offered load.", fix.keeping_axes(table.points)
     return "The peak was not reached.", PeakSearch(kept=table.question.varied).fix(points)
 
 

@@ -212,10 +212,17 @@ class _Columns:
             notes = [numbers.interval_text(cell) if has_interval else ""]
             if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
                 notes.append(f"at {self._names.load(cell.point)}")
-            return Text(numbers.cell_text(cell, marks.mark(cell)), ", ".join(filter(None, notes)))
+            return Text(
+                numbers.cell_text(cell, self._marks_at(row, marks).mark(cell)),
+                ", ".join(filter(None, notes)),
+            )
 
         heading = Text(numbers.marked_heading(name, marks.heading), unit)
         return Column(heading, role, write, measure, marks)
+
+    def _marks_at(self, row: Row, marks: ColumnMarks) -> ColumnMarks:
+        """Return a column's marks for a row. A heading does not speak for unfolded loads."""
+        return marks if row in self._rows else marks._replace(shared=())
 
     def _ratio(self, base: str, ratio_of: RatioOf) -> Column:
         marks = self._marking.of_ratios(ratio_of)
@@ -223,7 +230,9 @@ class _Columns:
         def write(row: Row) -> Text:
             ratio = ratio_of(row)
             is_clear = ratio is not None and ratio.direction.is_clear
-            return Text(numbers.ratio_text(ratio, marks.mark(ratio)), is_clear=is_clear)
+            return Text(
+                numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)), is_clear=is_clear
+            )
 
         heading = Text(numbers.marked_heading(f"vs. {base}", marks.heading))
         return Column(heading, "ratio", write, marks=marks)

@@ -49,9 +49,9 @@ def shown(results: Results) -> dict[str, str]:
 
 def _cell(latex: str, title: str) -> str:
     """Return the cell of a table with one row whose title has a pattern; "" if there is none."""
-    lines = [line for line in latex.splitlines() if not line.startswith("%")]
+    lines = latex.partition(r"\bottomrule")[0].splitlines()
     heads = re.sub(r"\\multicolumn\{2\}\{c\}(\{.*?\})", r"\1 & ", lines[2]).split("&")
-    cells = zip(heads, lines[-3].removesuffix(r"\\").split("&"), strict=False)
+    cells = zip(heads, lines[-1].removesuffix(r"\\").split("&"), strict=False)
     return next((cell for head, cell in cells if re.fullmatch(title, head.strip(" {}\\"))), "")
 
 

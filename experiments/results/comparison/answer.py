@@ -142,6 +142,12 @@ def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
     return [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
 
 
+def _skips_clear_ratio(section: _Section) -> bool:
+    """Return whether an unsustainable point has a clear ratio, which could contradict a range."""
+    ratios = (row.ratio(row.baseline, section.measure) for curve in section.curves for row in curve)
+    return any(each and each.direction.is_clear and not _is_sustainable(each) for each in ratios)
+
+
 def _gain(section: _Section) -> Gain | None:
     """Of the protocols that clearly differ from the first, compare the one that ends best."""
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
@@ -151,6 +157,8 @@ def _gain(section: _Section) -> Gain | None:
 
 def _tie(section: _Section) -> Gain | None:
     """State a tie only if no protocol differs clearly anywhere."""
+    if _skips_clear_ratio(section):
+        return None
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
     if any(compared.ratio.direction.is_clear for each in others for compared in each):
         return None
@@ -174,7 +182,7 @@ def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Gain | None:
 
 def _lead(section: _Section) -> Lead | None:
     """Find where the direction changes. With only two values, the ratios at both say more."""
-    if len(section.curves) != 2:
+    if len(section.curves) != 2 or _skips_clear_ratio(section):
         return None
     compared = _against_baseline(section.curves[1], section.measure)
     directions = [each.ratio.direction for each in compared]

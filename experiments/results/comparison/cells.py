@@ -11,7 +11,7 @@ from experiments.results.estimates.bounds import Bound
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST, Estimate, contrast
 from experiments.results.estimates.intervals import Interval, ratio
 from experiments.results.estimates.peaks import BEST
-from experiments.results.measures import THROUGHPUT
+from experiments.results.measures import THROUGHPUT, WAIT
 from experiments.results.metrics.p99_interval import P99_INTERVAL_SHARE_MAX
 from experiments.results.rows import Point
 
@@ -116,7 +116,8 @@ class Ratio(NamedTuple):
     @classmethod
     def of(cls, cell: Cell, base: Cell) -> Self | None:
         """Return the ratio of two numbers, or None if one is missing or its point had no reply."""
-        if 0 in (cell.point.get(THROUGHPUT), base.point.get(THROUGHPUT)):
+        has_no_reply = 0 in (cell.point.get(THROUGHPUT), base.point.get(THROUGHPUT))
+        if has_no_reply and cell.measure != WAIT:  # Downtime measures just that.
             return None
         estimates = cell.estimate, base.estimate
         if any(math.isnan(each.value) and not each.is_overloaded for each in estimates):

@@ -1,6 +1,7 @@
 """A caveat appears once: as a tag, on a heading, or in its cells."""
 
 import re
+import shlex
 from pathlib import Path
 
 import pandas as pd
@@ -13,9 +14,11 @@ from experiments.cli.result_table import unstated_warnings
 from experiments.overview.caveats import Scope
 from experiments.overview.marks import BY_SERIOUSNESS
 from experiments.overview.study import Study
+from experiments.results import suite_order
 from experiments.results.comparison.cells import WARNED
 from experiments.results.comparison.frame import as_frame
 from experiments.results.estimates.estimate import AT_LEAST
+from experiments.suite.overrides import from_texts
 from tests.dashboards.report.test_suite_report import write_results
 from tests.experiments.cli.test_result_table import printed
 from tests.experiments.overview.test_text_table import texts_of
@@ -99,3 +102,19 @@ def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
     assert "(160--250)" in latex_with_notes(study, study.table())
     frame = as_frame(study.table())
     assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]
+
+
+def test_a_fix_extends_an_axis_instead_of_replacing_it() -> None:
+    axes = {"replicas": [3, 5], "arrival_rate_rps": [100.0, 200.0]}
+    runs = without_noise(sweep_of(**axes)).assign(limited_by="offered rate")
+    suite_order.remember(runs, {"axes": axes, "measure": "throughput_rps"})
+    (fix,) = (each.fix for each in texts_of(runs).footnotes if each.mark == AT_LEAST)
+    _, setting = shlex.split(fix.options)
+    assert from_texts([setting]) == {"arrival_rate_rps": [100, 200, 400]}
+
+
+def test_an_unfolded_load_keeps_the_mark_of_its_heading() -> None:
+    runs = without_noise(sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100]))
+    runs = runs.assign(in_flight=1.0, completed=50.0 * runs["clients"])
+    row = texts_of(runs).rows[0]
+    assert [WARNED in each.cells[-1].text for each in (row, *row.loads)] == [False, True, False]
