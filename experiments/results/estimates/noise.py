@@ -79,7 +79,9 @@ class Noise(NamedTuple):
         columns: Any = point
         prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
         prior_variance = columns.get(prior_column, columns.get("noise_share", PRIOR_SHARE)) ** 2
-        if not columns.get("repeats", 1) > 1:
+        # Repeats of a deterministic run are copies, which cannot narrow its p99 interval.
+        are_copies = columns.get("noise_share") == 0 and prior_variance > 0
+        if are_copies or not columns.get("repeats", 1) > 1:
             return cls(prior_variance)
         repeats = int(columns["repeats"])
         median = cell(point, measure)

@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH, BUCKETS, Counts, percentile_s
 from experiments.results.estimates.precision import student_t_975
+from experiments.suite.run_config import BIN_S
 
 P99_INTERVAL_SHARE_MAX = 0.1
 """A p99 with a wider interval is shown with it, and a random simulation runs on."""
@@ -36,14 +37,17 @@ def blocks_of(latencies: Latencies, window: range, count: int) -> Counts:
     return blocks
 
 
-def p99_interval_share(latencies: Latencies, window: range) -> float:
+def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = math.nan) -> float:
     """Return the relative 95% half-width of the p99; nan unless two blocks have replies.
 
     It is the wider of two intervals. *Sectioning* uses the spread of the blocks' own p99s, and
     misses a cliff just above the p99. *Woodruff's method* turns the spread of the blocks' tail
     shares into an interval of ranks, and cannot reach beyond the slowest request.
+
+    Each block spans a compaction cycle of `cycle_s`, if the window has at least two.
     """
-    blocks = blocks_of(latencies, window, BLOCKS)
+    cycles = len(window) * BIN_S / cycle_s
+    blocks = blocks_of(latencies, window, round(cycles) if 2 <= cycles < BLOCKS else BLOCKS)
     blocks = blocks[blocks.any(axis=1)]
     if len(blocks) < 2:
         return math.nan

@@ -187,11 +187,12 @@ def _window_error_metrics(
     latencies = latency[["bin", "bucket", "count"]].to_numpy(np.int64).T
     throughput_change, p99_change = changes_without_a_third(latencies, window, 99)
     cycle_s = compaction_cycle_s(config, metrics["throughput_rps"])
+    interval_share = p99_interval_share(latencies, window, cycle_s)
     is_transient = config.faults or metrics["overloaded"] > 0 or cycle_s > config.duration_s
     return {
         "throughput_error_share": throughput_change,
         "p99_error_share": p99_change,
-        "p99_interval_share": math.nan if is_transient else p99_interval_share(latencies, window),
+        "p99_interval_share": math.nan if is_transient else interval_share,
         "compaction_cycle_s": cycle_s,
     }
 

@@ -144,7 +144,8 @@ class StoppingRule:
         if length_s < shortest_s or max(median_change, p99_change) > needs.change_share:
             return False
         # Running on is futile if the time left can neither halve the interval nor meet the need.
-        share = p99_interval_share(latencies, judged(window))
+        cycle_s = compaction_cycle_s(self._config, rate_rps)
+        share = p99_interval_share(latencies, judged(window), cycle_s)
         share_at_limit = share * math.sqrt(len(window) / bins_max)
         is_futile = share_at_limit > max(share / 2, needs.interval_share)
         return share <= needs.interval_share or is_futile

@@ -145,3 +145,11 @@ def test_single_runs_differ_in_their_p99_only_beyond_their_intervals(
         for p99_ms in (10.0, 10 * times)
     )
     assert contrast(one, other, "latency_ms_p99").verdict == verdict
+
+
+def test_identical_repeats_do_not_narrow_a_p99_interval() -> None:
+    one, other = (
+        point_of(100, 100, 100, latency_ms_p99=p99_ms, p99_interval_share=0.2, **SIMULATED)
+        for p99_ms in (10.0, 11.5)
+    )
+    assert contrast(one, other, "latency_ms_p99").verdict == "unclear"

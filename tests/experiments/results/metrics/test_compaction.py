@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from experiments.results.metrics.compaction import CYCLES_MIN, compaction_cycle_s
+from experiments.results.metrics.compaction import compaction_cycle_s
 from tests.support.simulated import measure, point
 
 STORE = {
@@ -37,11 +37,16 @@ def test_a_cycle_lasts_until_writes_fill_the_journal(changes: dict, cycle_s: flo
     assert found_s == pytest.approx(cycle_s, rel=0.1, nan_ok=True)
 
 
+def test_a_window_that_misses_compaction_has_no_p99_interval() -> None:
+    small = {"kv_keys": 100, "arrival_rate_rps": 200, "journal_bytes_max": 8_000_000}
+    found = measure(**STORE | small, warmup_s=0.1, duration_s=0.5)
+    assert found["compaction_cycle_s"] == pytest.approx(1000 / found["throughput_rps"], rel=0.01)
+    assert math.isnan(found["p99_interval_share"])
+
+
 @pytest.mark.long
-def test_a_run_that_misses_compaction_names_a_duration_that_shows_it() -> None:
-    short = measure(**STORE)
-    assert short["compaction_cycle_s"] == pytest.approx(CYCLE_S, rel=0.05)
-    assert math.isnan(short["p99_interval_share"])
-    long = measure(**STORE, duration_s=math.ceil(CYCLES_MIN * short["compaction_cycle_s"]))
-    assert long["latency_ms_p99"] == pytest.approx(1170, rel=0.1)
-    assert not long["overloaded"]
+def test_a_whole_cycle_shows_the_stall_in_the_p99() -> None:
+    """Before the first compaction, the p99 is 14 ms. An 80 MB snapshot takes 640 ms to write."""
+    found = measure(**STORE, duration_s=math.ceil(CYCLE_S))
+    assert found["compaction_cycle_s"] == pytest.approx(CYCLE_S, rel=0.05)
+    assert found["latency_ms_p99"] == pytest.approx(640, rel=0.1)

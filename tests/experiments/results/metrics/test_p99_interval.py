@@ -56,6 +56,11 @@ def test_a_cliff_just_above_the_p99_is_inside_the_interval() -> None:
     assert p99_interval_share(np.array(rows).T, range(5)) >= 9
 
 
+def test_three_equal_compaction_cycles_have_a_narrow_interval() -> None:
+    rows = [(number, 650 if number % 20 == 7 else 400, 200) for number in range(60)]
+    assert p99_interval_share(np.array(rows).T, range(60), cycle_s=2.0) < 0.02
+
+
 def test_a_fixed_run_has_an_interval_unless_it_has_faults() -> None:
     settings = {"network_delay_ms": 10, "clients": 1, "warmup_s": 0.2, "duration_s": 0.5}
     assert 0 < measure(**settings)["p99_interval_share"] < 0.02
