@@ -21,7 +21,7 @@ from experiments.results.bottlenecks import host_resources
 from experiments.results.bottlenecks.limits import Cause, is_unsustainable
 from experiments.results.estimates.points import is_valid, varying_settings
 from experiments.results.model.capacity import batch_settings
-from experiments.results.rows import Point, Run, cell, points_in, runs_in
+from experiments.results.rows import Point, Run, cell, is_real, points_in, runs_in
 from experiments.suite.run_config import (
     THROTTLES,
     RunConfig,
@@ -115,7 +115,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")
     if protocol is None:
-        real_systems = {run["protocol"] for run in runs_in(usable) if host_resources.is_real(run)}
+        real_systems = {run["protocol"] for run in runs_in(usable) if is_real(run)}
         candidates = sorted(real_systems) or names
         if len(candidates) > 1:
             raise InputError(f"has runs of {' and '.join(candidates)}; choose one with --system")
@@ -170,7 +170,7 @@ def _hosts_of_run(row: Run) -> Hosts:
         network["packet_header_bytes"] = TCP_HEADER_BYTES
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(capacities["cpu_cores"]) if math.isfinite(capacities["cpu_cores"]) else 1.0
-    if host_resources.has_real_hosts(row) and not host_resources.is_real(row):
+    if host_resources.has_real_hosts(row) and not is_real(row):
         # Each actor of a protocol has one thread.
         cores = min(cores, 2.0 if batch_settings(config_of(row)).disseminates else 1.0)
     return Hosts(limited, cores, host_resources.has_real_hosts(row))

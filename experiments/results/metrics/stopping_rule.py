@@ -119,7 +119,8 @@ class StoppingRule:
             bins = math.ceil(bins - bins % cycle_bins)
         window = range(end_bin - bins, end_bin)
 
-        latencies = np.hstack([(table.bins, table.buckets, table.counts) for table in tables])
+        columns = [(table.bins, table.buckets, table.counts) for table in tables]
+        latencies = np.hstack(columns, dtype=np.int64)
         if must_end or (not awaits_cycles and self._suffices(latencies, window, bins_max)):
             self.found = Window(round(window.start * BIN_S, 1), round(bins * BIN_S, 1))
         return self.found is not None
