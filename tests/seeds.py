@@ -48,6 +48,15 @@ def pytest_configure_node(node: Any) -> None:
     node.workerinput["seeds"] = _as_option(node.config)
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Print the seeds first, too, because a killed run has no summary."""
+    config = session.config
+    if config.getoption("--long") and (
+        terminal := config.pluginmanager.get_plugin("terminalreporter")
+    ):
+        terminal.write_line(f"Seeds: --laws {_as_option(config)}")
+
+
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
     """Say how to replay a long run."""
     if config.getoption("--long"):

@@ -32,7 +32,7 @@ jobs:
       matrix:
         goal: [test-long, test-mutants, test-published]
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
         with:
