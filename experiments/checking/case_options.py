@@ -29,7 +29,7 @@ def parse_without(text: str) -> frozenset[int]:
     try:
         return frozenset(int(number) for number in text.split(",") if number)
     except ValueError as error:
-        raise ArgumentError("without", text, "must be numbers of faults, such as 0,3") from error
+        raise ArgumentError("without", text, "must be fault numbers, such as 0,3") from error
 
 
 def check_protocols(protocols: Iterable[str]) -> None:
@@ -40,7 +40,9 @@ def check_protocols(protocols: Iterable[str]) -> None:
     for name in protocols:
         if is_system(name):
             instead = "use `paxoscope run` with faults and service = kv, which checks its replies"
-            raise ArgumentError("protocol", name, f"is a real system, not simulated; {instead}")
+            raise ArgumentError(
+                "protocol", name, f"is an external system, not simulated; {instead}"
+            )
         try:
             protocol = PROTOCOLS.find(name)
             find_monitor(protocol.specification or "none")

@@ -36,10 +36,10 @@ ALIKE_MAX = 5
 """How many further cases are named after a failure that they resemble."""
 
 _SEVERITY_PHRASES = {
-    Severity.SAFETY: "Safety is violated in",
-    Severity.ERROR: "The protocol raises an exception in",
-    Severity.LIVENESS: "Liveness is violated in",
-    Severity.MEMORY: "Memory is not released in",
+    Severity.SAFETY: "Safety violated in",
+    Severity.ERROR: "The protocol raised an exception in",
+    Severity.LIVENESS: "Liveness violated in",
+    Severity.MEMORY: "Unbounded memory or work in",
 }
 
 Findings = CheckResult
@@ -71,16 +71,16 @@ def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str
     found = {name: PROTOCOLS.find(name) for name in protocols or replicated_protocols()}
     if unsuited := [name for name, protocol in found.items() if not declared.suits(protocol)]:
         yield (
-            f"--faults {scenario} is made for other protocols than {listed(unsuited)}. "
-            "Its faults are injected, but what they aim at is not tested there"
+            f"--faults {scenario} targets protocols other than {listed(unsuited)}. "
+            "Its faults are injected, but the mechanism that they target is not tested"
         )
     crash_model = declared.settings.get("crash_model")
     if isinstance(crash_model, str):  # Of a tuple, each case draws one.
         lacking = [name for name, each in found.items() if crash_model not in each.crash_models]
         if lacking:
             yield (
-                f"--faults {scenario} needs the crash model {crash_model}. "
-                f"For {listed(lacking)}, the strongest declared one replaces it"
+                f"--faults {scenario} needs crash_model={crash_model}. "
+                f"For {listed(lacking)}, the strongest supported crash model is used instead"
             )
 
 
@@ -183,7 +183,7 @@ def replay(case: Case, *, trace: bool) -> int:
         _show_violations(console, outcome, events)
         console.print(f"\nsmallest failing case: {case_options.replay_command(case)}")
         if not trace:
-            console.print(f"Add --trace to see all its {len(events):,} events.")
+            console.print(f"Add --trace to see all {len(events):,} events.")
     else:
         console.print("\n".join(describe_coverage(outcome.coverage)))
         console.print("ok: no violations", style="green")
@@ -203,7 +203,7 @@ def _show_violations(console: Terminal, outcome: Outcome, events: Sequence[Event
     for problem in outcome.problems[1:]:
         by_checker.setdefault(checker_of(problem), []).append(problem)
     if by_checker:
-        console.print("\nOther violations, which may follow from this one:")
+        console.print("\nOther violations, possibly caused by this one:")
     for first, *further_problems in by_checker.values():
         more = f" (and {len(further_problems):,} more)" if further_problems else ""
         console.print(f"  {first}{more}")
@@ -215,7 +215,7 @@ def _show_violations(console: Terminal, outcome: Outcome, events: Sequence[Event
 def test_mutants(address: str | None) -> int:
     """Print how each mutant is caught. Return the exit code, which is 1 if one survives."""
     console = Terminal()
-    table = Table("mutant", "bug", "caught by", "seeds", "first case", box=None)
+    table = Table("mutant", "bug", "caught by", "cases", "first failure", box=None)
     survivors = 0
     try:
         with workers.progress_bar(console, "mutants") as progress:

@@ -73,11 +73,11 @@ class Harms(AttackSteps):
             for host in self._hosts:
                 self._restart_if_down(host)
 
-        words = f"crash {{}} and all others that may be down {self._downtime(length_s)}"
+        words = f"crash {{}} and as many others as tolerated {self._downtime(length_s)}"
         return Harm(words, begin, end)
 
     def _downtime(self, length_s: float) -> str:
-        return _lasting(length_s) if self._system.can_restart(0) else "for good"
+        return _lasting(length_s) if self._system.can_restart(0) else "permanently"
 
     def _election(self, _length_s: float) -> Harm:
         return Harm("let {} start an election", self._system.suspect)
@@ -91,7 +91,7 @@ class Harms(AttackSteps):
     def _overload(self, length_s: float) -> Harm:
         busy_s = self._rng.choice((0.0002, 0.001))
         return Harm(
-            f"let {{}} take {1e3 * busy_s:g} ms for each event {_lasting(length_s)}",
+            f"let {{}} take {1e3 * busy_s:g} ms per event {_lasting(length_s)}",
             partial(self._system.slow_down, busy_per_event_s=busy_s),
             partial(self._system.slow_down, busy_per_event_s=0.0),
         )
