@@ -16,7 +16,7 @@ from experiments.terminal import Terminal
 
 def check(
     *protocols: str | PathLike[str],
-    seeds: int | Iterable[int] = range(1, 501),
+    seeds: int | Iterable[int] = range(1, 441),
     replicas: int | Iterable[int] = (),
     faults: str = "all",
     address: str | None = None,

@@ -179,7 +179,7 @@ class CaseRun:
         for host in self._hosts:
             self._system.resume(host)
             self._system.slow_down(host, 0.0)
-            if self._system.can_restart(host):
+            if self._system.can_restart(host) and host not in self._nemesis.stay_down:
                 self._system.restart(host)
         self._nemesis.cut_lasting_links()
 
@@ -360,9 +360,10 @@ class CaseRun:
         return self._nemesis.restarts + len(self._hosts) - len(self._recovered)
 
     def _nodes(self) -> dict[NodeId, Node]:
-        """Return all nodes on hosts that are up."""
-        addresses = chain.from_iterable(map(self._system.nodes_of, self._recovered))
-        return {address: self._world.nodes[address] for address in addresses}
+        """Return all nodes of hosts that are up, including those that still recover."""
+        nodes = self._world.nodes
+        hosts = (each for each in map(self._system.nodes_of, self._hosts) if {*each} <= {*nodes})
+        return {address: nodes[address] for address in chain.from_iterable(hosts)}
 
     def _describe_stall(self) -> str:
         return describe_stall(self._system, self._recorder)

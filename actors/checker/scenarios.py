@@ -6,6 +6,7 @@ the *rotation*.
 
 import random
 from collections import Counter
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from actors.checker.case_run import CaseRun
@@ -18,6 +19,7 @@ from actors.checker.recorder import Recorder
 from actors.checker.settings import draw_config
 from actors.checker.violations import worst_first
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.quorums import Grid
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.recording import Recording
 from actors.simulation.simulator import Simulator, gc_disabled
@@ -39,6 +41,11 @@ SCENARIOS_IN_TURN = (
 )
 """The scenarios of one rotation."""
 
+_SHARED_WITH_SWARM = frozenset(
+    ("network", "views", "crash", "epoch", "full", "slow", "connections", "outages")
+)
+"""These scenarios need few cases, because their faults wait for no rare state."""
+
 
 def extra_scenarios(protocol: str) -> list[str]:
     """Return the scenarios that the last seed of each rotation runs in addition to its own."""
@@ -46,16 +53,37 @@ def extra_scenarios(protocol: str) -> list[str]:
     return [name for name, scenario in EXTRA.items() if scenario.suits(declaration)]
 
 
-def sizes_in_turn(seed: int) -> tuple[int, int]:
+def sizes_in_turn(seed: int, protocol: str) -> tuple[int, int]:
     """Return two numbers of replicas to check a seed with.
 
     Every eighth rotation has 7 in place of 5. Such systems take twice as long as the others, but
-    only their grid quorums are not square.
+    only their grid quorums are not square. Quorum reads depend on that shape, so a protocol with a
+    grid runs the attacks on reads with 7 in every other rotation.
     """
-    rotation = seed // len(SCENARIOS_IN_TURN)
-    if rotation % 8 == 1:
+    rotation, turn = divmod(seed, len(SCENARIOS_IN_TURN))
+    period = 2 if SCENARIOS_IN_TURN[turn] == "plots-reads" and _has_grid(protocol) else 8
+    if rotation % period == 1:
         return 3, 7
     return 3, 5
+
+
+def _has_grid(protocol: str) -> bool:
+    quorums = PROTOCOLS.find(protocol).quorums
+    return isinstance(quorums, type) and issubclass(quorums, Grid)
+
+
+def scenarios_by_size(seed: int, sizes: Sequence[int]) -> list[tuple[str, int]]:
+    """Return the scenario that a seed of the rotation runs with each number of replicas.
+
+    Some scenarios give one of several sizes to `swarm`, which combines the most features. In two of
+    three rotations that is the largest size, where two hosts can fail at once.
+    """
+    rotation, turn = divmod(seed, len(SCENARIOS_IN_TURN))
+    own = SCENARIOS_IN_TURN[turn]
+    if own not in _SHARED_WITH_SWARM or len(set(sizes)) == 1:
+        return [(own, size) for size in sizes]
+    shared = min(sizes) if rotation % 3 == 1 else max(sizes)
+    return [("swarm" if size == shared else own, size) for size in sizes]
 
 
 class Case(NamedTuple):
@@ -96,7 +124,7 @@ class Outcome(NamedTuple):
 def run_case(case: Case, log: Log | None = None, recording: Recording | None = None) -> Outcome:
     """Run a case and check its history."""
     try:
-        run = _set_up(case, log, recording)
+        _, run = set_up(case, log, recording)
     except Exception as error:  # A replica cannot be created.
         return Outcome([describe_failure(error, case.protocol)], faults=[], coverage=Counter())
     problems = worst_first(run.execute())
@@ -112,8 +140,10 @@ def _draw_settings(case: Case) -> tuple[random.Random, str, WorkloadConfig]:
     return rng, name, draw_config(case.seed, case.protocol, case.replicas, settings, rng)
 
 
-def _set_up(case: Case, log: Log | None, recording: Recording | None) -> CaseRun:
-    """Draw the settings, the network and the faults of a case."""
+def set_up(
+    case: Case, log: Log | None = None, recording: Recording | None = None
+) -> tuple[System, CaseRun]:
+    """Draw the settings, the network and the faults of a case, without running it."""
     rng, name, config = _draw_settings(case)
     scenario = CATALOGUE[name]
     # Encoding every message tests that it fits a frame, but is slow. So only some cases do.
@@ -130,7 +160,7 @@ def _set_up(case: Case, log: Log | None, recording: Recording | None) -> CaseRun
     recorder = recorder_type(config, lambda: world.now, varies_snapshots=scenario.varies_snapshots)
     system = System(config, world=world, recorder=recorder)
     nemesis = FaultGenerator(system, name, rng)
-    return CaseRun(system, recorder, nemesis, case.requests, case.skipped_faults)
+    return system, CaseRun(system, recorder, nemesis, case.requests, case.skipped_faults)
 
 
 def _draw_scenario(rng: random.Random) -> str:

@@ -1,9 +1,9 @@
 """Draws the settings and the network of a case of the checker.
 
 `draw_config` begins with the usual settings. The scenario of the case then overrides some of them,
-often with one of the named sets below. The names are fields of `WorkloadConfig`. A tuple means that
-one of its values is drawn, and costs one random draw. So adding a tuple, or moving one, changes the
-case of every seed.
+often with one of the named sets below. Last come the optional features that the scenario leaves
+open. The names are fields of `WorkloadConfig`. A tuple means that one of its values is drawn, and
+costs one random draw. So adding a tuple, or moving one, changes the case of every seed.
 
 The values are extremes rather than realistic: a size of 1 or 20 bytes makes a limit apply at once,
 and 65507, 65536 or `1 << 20` means that a short run does not reach it.
@@ -28,6 +28,9 @@ Each setting has one of three forms:
 - A tuple, from which one value is drawn. A value that is repeated in it is more likely.
 - A function that takes the settings drawn so far, and returns a value or a tuple.
 """
+
+_BATCHES_PER_FRAME = 3
+"""A frame must have room for this many full batches."""
 
 _USUAL: Settings = {
     "suspect_timeout_ms": (30, 60, 120),
@@ -55,6 +58,20 @@ _USUAL: Settings = {
     "journal_bytes_max": (500, 5000, 1 << 20),
 }
 """The settings of every case. Timeouts and limits are small, so that a short run reaches them."""
+
+_OPTIONAL: Settings = {
+    "crash_model": ("crash_stop", "crash_stop", "epoch", "full"),
+    "lagging_replicas": ("leave_behind", "wait"),
+    "reads_from": lambda config: _any_reads(config) if config.service == "kv" else "log",
+    "frame_bytes_max": lambda config: _holding_batches(config, 1000, 3000, 16 << 20),
+    "regions": ("", "", "", "aws-2021"),
+}
+"""The features that every scenario draws, unless it sets them itself.
+
+Groups are not among them, because attacks and the playground follow a single log.
+"""
+
+NO_OPTIONAL_FEATURES = {name: getattr(WorkloadConfig(), name) for name in _OPTIONAL}
 
 CRASH_MODELS = ("crash_stop", "epoch", "full")
 
@@ -184,7 +201,7 @@ SWARM: Settings = {
     "kv_get_fraction": (0.0, 0.5, 0.95),
     "reads_from": lambda config: _any_reads(config) if config.service == "kv" else "log",
     "regions": ("", "aws-2021"),
-    "lagging_replicas": ("leave_behind", "leave_behind", "wait"),
+    "lagging_replicas": ("leave_behind", "wait", "wait"),
     "group_replicas": lambda config: (0, 0, 3, config.replicas) if _can_form_groups(config) else 0,
     "groups": GROUPS["groups"],
 }
@@ -194,7 +211,7 @@ SWARM: Settings = {
 def draw_config(
     seed: int, protocol: str, replicas: int, changes: Settings, rng: random.Random
 ) -> WorkloadConfig:
-    """Draw the usual settings and then `changes`, as far as the protocol supports them."""
+    """Draw the usual settings, `changes`, and the optional features that the protocol supports."""
     declaration = PROTOCOLS.find(protocol)
     # The seeds cycle through the variants of the protocol, such as Raft's rules of election.
     options = declaration.checked_options[seed % len(declaration.checked_options)]
@@ -203,6 +220,11 @@ def draw_config(
     )
     for name, setting in (*_USUAL.items(), *changes.items()):
         config = replace(config, **{name: _draw_value(setting, config, rng)})
+    # A separate stream, so that a new optional feature changes no case's network or faults.
+    optional_rng = random.Random(f"{seed} {protocol} {replicas} {[*changes]}")  # noqa: S311 - reproducible by design.
+    for name, setting in _OPTIONAL.items():
+        if name not in changes:
+            config = replace(config, **{name: _draw_value(setting, config, optional_rng)})
     if config.crash_model not in declaration.crash_models:
         config = replace(config, crash_model=declaration.strongest_crash_model)
     return config
@@ -218,7 +240,14 @@ def _draw_value(setting: object, config: WorkloadConfig, rng: random.Random) -> 
 
 
 def _fitting_a_frame(config: WorkloadConfig, *sizes_bytes: int) -> tuple[int, ...]:
-    return tuple(size for size in sizes_bytes if 3 * size <= config.frame_bytes_max)
+    return tuple(
+        size for size in sizes_bytes if _BATCHES_PER_FRAME * size <= config.frame_bytes_max
+    )
+
+
+def _holding_batches(config: WorkloadConfig, *frames_bytes: int) -> tuple[int, ...]:
+    batch_bytes = max(config.batch_bytes_max, config.dissemination_batch_bytes_max)
+    return tuple(size for size in frames_bytes if _BATCHES_PER_FRAME * batch_bytes <= size)
 
 
 def _can_form_groups(config: WorkloadConfig) -> bool:

@@ -15,6 +15,7 @@ from actors.checker.scenarios import (
     Case,
     extra_scenarios,
     run_case,
+    scenarios_by_size,
     sizes_in_turn,
 )
 from actors.checker.violations import severity
@@ -129,7 +130,7 @@ def _count_cases(
     usual = len(protocols) * _count_seeds(seeds)
     extra_per_rotation = sum(len(extra_scenarios(protocol)) for protocol in protocols)
     extra = _count_rotation_ends(seeds, scenario) * extra_per_rotation
-    sizes = replicas or sizes_in_turn(seeds[0])  # All seeds have equally many sizes.
+    sizes = replicas or sizes_in_turn(seeds[0], protocols[0])  # Their number never varies.
     return len(sizes) * (usual + extra)
 
 
@@ -169,11 +170,14 @@ def cases(
     Without `replicas`, each seed has two sizes.
     """
     for seed in seeds:
-        sizes = replicas or sizes_in_turn(seed)
         for protocol in protocols:
+            sizes = replicas or sizes_in_turn(seed, protocol)
+            if scenario == "all":
+                usual = scenarios_by_size(seed, sizes)
+            else:
+                usual = [(scenario, size) for size in sizes]
             extra = extra_scenarios(protocol) if _ends_rotation(seed, scenario) else []
-            scenarios = [scenario_of(seed, scenario), *extra]
-            for scenario_name, size in itertools.product(scenarios, sizes):
+            for scenario_name, size in (*usual, *itertools.product(extra, sizes)):
                 yield Case(seed, protocol, size, scenario_name)
 
 
@@ -211,5 +215,5 @@ def describe_coverage(coverage: Mapping[str, int]) -> list[str]:
     if seen:
         lines.append(f"Tested with {', '.join(seen)}.")
     if unseen:
-        lines.append(f"Not tested, because none occurred: {', '.join(unseen)}.")
+        lines.append(f"Not exercised: {', '.join(unseen)}.")
     return lines

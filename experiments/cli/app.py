@@ -384,7 +384,7 @@ def check(
         list[int] | None,
         option("N", "Number of replicas. Default: 3, 5 and 7 in turn. Repeatable."),
     ] = None,
-    seeds: Annotated[str, option("A..B", "Random seeds to test.")] = "1..500",
+    seeds: Annotated[str, option("A..B", "Random seeds to test.")] = "1..440",
     faults: Annotated[
         str,
         option(

@@ -93,12 +93,20 @@ class LoadAttacks(AttackSteps):
         how = self._rng.choice(("mute", "mute", "mute", "deaf", "apart"))
         senders, receivers = (others, [host]) if how == "deaf" else ([host], others)
         yield self._partition(senders, receivers, one_way=how != "apart", after_s=stays_s)
+        yield from self._maybe_reboot(host, stays_s)
+
+    def _maybe_reboot(self, host: ReplicaId, at_s: float) -> Iterator[Fault]:
+        """In most cases, crash a host and restart it at once, if the crash model allows that."""
+        if self._system.can_restart(host) and self._rng.random() < 0.7:
+            yield self._crash(host, at_s)
+            yield from self._restart(host, at_s)
 
     def _batch_lost_with_its_host(self) -> Iterator[Fault]:
         """Crash a host for good that has acknowledged a batch which no other host has got."""
         host = self._draw_host()
         at_s = self._rng.uniform(0.0, self._timeout_s)
         yield self._lose_batches(host, self._others(host))._replace(at_s=at_s)
+        self.stay_down.add(host)
         crash_s = at_s + self._rng.uniform(0.01, 0.03)
         yield self._crash(host, crash_s, self._is_coordinator_blocked(host))
 
@@ -145,6 +153,7 @@ class LoadAttacks(AttackSteps):
         It crashes just before `TimeoutNow` arrives, or during the election that this starts.
         """
         self.faults_s = 3 * self._timeout_s
+        self.stay_down.add(LEADER)
         delay_s = self._short_delay(self._timeout_s / 4)
 
         def crash_soon(sender: NodeId, receiver: NodeId, message: Message) -> bool:

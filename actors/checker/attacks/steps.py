@@ -52,6 +52,8 @@ class AttackSteps:
         """When the leader reaches all hosts that it needs."""
         self.replies_must_flow = NEVER
         """When nothing must interrupt the replies to clients."""
+        self.stay_down: set[ReplicaId] = set()
+        """The hosts that the repair does not restart, whatever the crash model."""
         self._system = system
         self._world = system.world
         self._rng = rng

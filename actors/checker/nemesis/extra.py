@@ -62,8 +62,10 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
 
     @EXTRA.add(**SWARM, network=swarm_network, varies_snapshots=True)
     def swarm(self) -> Iterator[Fault]:
-        """Any settings and faults, each drawn independently of the others."""
-        return self._swarm()
+        """Random settings and faults, drawn independently (swarm testing)."""
+        yield from self._swarm()
+        if self._rng.random() < 0.5:
+            yield from self._lose_a_minority()
 
     @EXTRA.add(**STABLE_VIEWS, crash_model="full", network=timely_network)
     def unsynced(self) -> Iterator[Fault]:
@@ -81,14 +83,14 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         network=timely_network,
     )
     def checkpoints(self) -> Iterator[Fault]:
-        """Any faults, while replicas write a checkpoint after every vote (full)."""
+        """Random faults, while replicas write a checkpoint after every vote (full)."""
         if not self._has_leader:
             return self._draw_attacks(self._restart_after_skip, self._revokers_in_turn)
         return self._swarm()
 
     @EXTRA.add(**LONG_TIMEOUTS, **GROUPS, network=timely_network)
     def idle(self) -> Iterator[Fault]:
-        """No requests for many timeouts, during which no leader must be replaced."""
+        """No requests for many timeouts, during which every leader must stay."""
         yield self._force_election(self._draw_host(), self._draw_time() / 8)
         clients = NodeId("client_actor", 0)
         self.faults_s = 4 * PHASE_S
@@ -103,10 +105,12 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         crash_model="full", suspect_timeout_ms=120, retransmit_timeout_ms=20, suits=_may_use_raft
     )
     def split_votes(self) -> Iterator[Fault]:
-        """Any faults, with quick elections and votes that must survive restarts (full)."""
+        """Random faults, with fast elections and votes that must survive restarts (full)."""
         return self._swarm()
 
-    @EXTRA.add(**SMALL_FRAMES, network=timely_network, suits=_may_use_raft)
+    @EXTRA.add(
+        **SMALL_FRAMES, crash_model="crash_stop", network=timely_network, suits=_may_use_raft
+    )
     def terms(self) -> Iterator[Fault]:
         """A candidate crashes, and leaves a bare majority in different terms."""
         return self._draw_attacks(self._minority_in_a_later_term)
@@ -128,6 +132,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
 
     @EXTRA.add(
         **GROUPS,
+        crash_model="crash_stop",
         **MANY_KEYS,
         regions=regions_in_turn,
         **BACKPRESSURE,
@@ -175,19 +180,25 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         awaits_catch_up=True,
     )
     def lagging(self) -> Iterator[Fault]:
-        """A follower fetches a long snapshot under load. It must catch up, and the leader stay."""
+        """A follower fetches a large snapshot under load, and must not depose the leader."""
         return self._follower_returns()
 
-    @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, suits=_can_form_groups)
+    @EXTRA.add(
+        **STEADY_LOAD,
+        **TWO_GROUPS,
+        lagging_replicas="leave_behind",  # Waiting for the slow host would pause the replies.
+        network=steady_network,
+        suits=_can_form_groups,
+    )
     def balancing(self) -> Iterator[Fault]:
-        """The first host of a group is slow or deaf, or the transfer back to it fails."""
+        """A group's preferred leader is slow or unreachable, or the transfer back to it fails."""
         if self._rng.random() < 0.2:
             return self._failed_transfer()
         return self._unfit_successor()
 
     @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, suits=_can_form_groups)
     def successor(self) -> Iterator[Fault]:
-        """The first host of a group crashes for good while the leadership returns to it."""
+        """A group's preferred leader crashes permanently during a leadership transfer."""
         return self._successor_crashes()
 
     @EXTRA.add(
@@ -198,22 +209,29 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         varies_snapshots=True,
     )
     def transfers(self) -> Iterator[Fault]:
-        """Chunks of a snapshot are lost and reordered, and another source takes over."""
+        """Snapshot chunks are lost and reordered, and another source takes over."""
         return self._long_attack(self._source_changes)
 
-    @EXTRA.add(**STEADY_LOAD, network=steady_network, awaits_catch_up=True)
+    @EXTRA.add(
+        **STEADY_LOAD | {"retained_log_bytes_max": (1000, 1 << 20)},
+        network=steady_network,
+        awaits_catch_up=True,
+    )
     def detours(self) -> Iterator[Fault]:
         """A follower returns under load. It must catch up, although some links stay cut."""
         follower, *others = self._rng.sample(self._hosts[1:], len(self._hosts) - 1)
+        self._minority = [follower]
         # It keeps its links to the leader, because in Raft nobody else repairs its log.
         for other in others[: self._rng.randint(1, len(others))]:
             mute, deaf = (follower, other), (other, follower)
             self._lasting_cuts += self._rng.choice(([mute], [mute], [deaf], [mute, deaf]))
         yield self._partition([follower], self._others(follower), after_s=self._draw_time() / 2)
+        if self._any_may_crash:  # With `epoch`, it would need the cut links to recover.
+            yield from self._maybe_reboot(follower, self._draw_time())
 
     @EXTRA.add(**LOW_LIMITS, network=timely_network, outlasts_limits=True)
     def lasting(self) -> Iterator[Fault]:
-        """A host stays mute, deaf, cut off or down. Memory and work must stay bounded."""
+        """A host stays partitioned or down. Memory and work must stay bounded."""
         if self._rng.random() < 0.25:
             return self._batch_lost_with_its_host()
         return self._host_stays_behind()

@@ -20,6 +20,7 @@ from actors.checker.settings import (
     CRASH_MODELS,
     LONG_TIMEOUTS,
     MANY_OPEN,
+    NO_OPTIONAL_FEATURES,
     ONE_KEY,
     any_network,
     reads_except,
@@ -41,7 +42,7 @@ LEADERS_CUT_OFF = 9
 class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
     """Each method draws the faults of one scenario."""
 
-    @GENERAL.add(network=partial(any_network, is_lossy=False))
+    @GENERAL.add(**NO_OPTIONAL_FEATURES, network=partial(any_network, is_lossy=False))
     def none(self) -> Iterator[Fault]:
         """No faults."""
         return iter(())
@@ -63,7 +64,7 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
         """Frequent view changes, caused by false suspicions and cut links."""
         return self._preset(self._election, self._election, self._cut_off, at_least=4, at_most=12)
 
-    @GENERAL.add()
+    @GENERAL.add(crash_model="crash_stop")
     def crash(self) -> Iterator[Fault]:
         """Up to f hosts crash and do not restart."""
         yield from self._crashes()
@@ -189,11 +190,11 @@ class GeneralScenarios(RandomFaults, ViewAttacks, RestartAttacks, ReadAttacks):
         crashes = self._kinds_of_crashes() if self._system.can_restart(0) else ()
         return self._preset(*kinds, *crashes, at_least=2, at_most=8)
 
-    @GENERAL.add(regions=regions_in_turn)
+    @GENERAL.add(regions=regions_in_turn, crash_model=CRASH_MODELS)
     def isolated(self) -> Iterator[Fault]:
         """A minority stays partitioned, and the majority must make progress."""
         yield from self._preset(self._election, self._cut_off, at_least=1, at_most=4)
-        self._lasting_cuts = self._draw_cuts_of_a_minority()
+        yield from self._lose_a_minority()
 
     @GENERAL.add(regions=regions_in_turn)
     def connections(self) -> Iterator[Fault]:

@@ -19,6 +19,8 @@ class RandomFaults(SwarmFaults):
         super().__init__(system, rng)
         self._lasting_cuts: list[tuple[ReplicaId, ReplicaId]] = []
         """The links, as sender and receiver, that stay cut after the other faults have ended."""
+        self._minority: list[ReplicaId] = []
+        """Each of those links has an end at one of these hosts."""
 
     def _draw_time(self) -> float:
         return self._rng.uniform(0.0, FAULTS_S)
@@ -88,12 +90,16 @@ class RandomFaults(SwarmFaults):
 
     # --- Links that stay cut ---
 
-    def _draw_cuts_of_a_minority(self) -> list[tuple[ReplicaId, ReplicaId]]:
-        """Draw links to cut for good, all of them to or from a minority of hosts.
+    def _lose_a_minority(self) -> Iterator[Fault]:
+        """Cut a minority off for good. Its hosts may also crash, and restart behind the cut."""
+        self._minority = self._rng.sample(self._hosts, self._rng.randint(1, self._down_max))
+        self._lasting_cuts = self._draw_cuts_of(self._minority)
+        for host in self._minority:
+            if self._rng.random() < 0.4:
+                yield self._crash(host, self._draw_time())
 
-        The other hosts, a majority, stay connected.
-        """
-        minority = self._rng.sample(self._hosts, self._rng.randint(1, self._down_max))
+    def _draw_cuts_of(self, minority: list[ReplicaId]) -> list[tuple[ReplicaId, ReplicaId]]:
+        """Draw links to or from a minority. The other hosts stay connected."""
         links = [(one, other) for one in minority for other in self._others(one)]
         back = [(other, one) for one, other in links]
         match self._rng.choice(("apart", "mute", "deaf", "some")):
@@ -106,6 +112,11 @@ class RandomFaults(SwarmFaults):
         return links + back
 
     def cut_lasting_links(self) -> None:
-        """Cut the links that this scenario cuts for good."""
+        """Cut the links that this scenario cuts for good, unless the majority needs them.
+
+        It does if one of its hosts is down or still recovering.
+        """
+        if not all(map(self._system.has_recovered, self._others(*self._minority))):
+            return
         for host, other in self._lasting_cuts:
             self._system.cut(host, other, one_way=True)

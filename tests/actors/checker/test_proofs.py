@@ -108,11 +108,14 @@ def test_an_exception_in_a_group_is_proven_by_the_snapshots_of_its_host() -> Non
 def test_the_steps_of_a_group_are_events_of_its_hosts() -> None:
     trace: list[Event] = []
     with raft.idle_leader_replaced.patched():
-        problems = run_case(Case(2, "raft", 5, "idle"), trace.append).problems
+        cases = (Case(seed, "raft", 5, "idle") for seed in range(20))
+        case = next(each for each in cases if "group 1" in str(run_case(each).problems))
+        problems = run_case(case, trace.append).problems
     assert any("group 1" in violation for violation in problems)
     for violation in problems:
         step = proof_of(violation)[-1]
-        assert step.at_s in times_of("receive", step, trace)
+        # With a journal, a vote counts once it is synced.
+        assert step.at_s in times_of("receive", step, trace) + times_of("sync", step, trace)
         assert f"host {step.host} " in violation
 
 

@@ -6,6 +6,7 @@ from itertools import combinations
 import pytest
 
 from actors.checker.faults import always
+from actors.checker.nemesis import CATALOGUE
 from actors.checker.nemesis.message_filters import MessageFault, types_in_use
 from actors.checker.scenarios import Case, _draw_settings, run_case
 from actors.protocols.config import WorkloadConfig
@@ -47,6 +48,15 @@ def test_any_two_features_meet() -> None:
         drawn = Counter(tuple(getattr(config, name) for name in pair) for config in configs)
         ones, others = map(set, zip(*drawn, strict=True))
         assert len(drawn) == len(ones) * len(others) >= 9, pair
+
+
+@pytest.mark.parametrize("scenario", CATALOGUE)
+def test_a_scenario_draws_the_features_that_it_does_not_fix(scenario: str) -> None:
+    configs = [_draw_settings(Case(seed, "jpaxos", 3, scenario))[-1] for seed in range(40)]
+    for name in ("crash_model", "lagging_replicas", "regions"):
+        drawn = {getattr(config, name) for config in configs}
+        fixed = CATALOGUE[scenario].settings.get(name)
+        assert drawn == {fixed} if isinstance(fixed, str) else len(drawn) > 1, name
 
 
 def test_skipping_faults_changes_no_other() -> None:

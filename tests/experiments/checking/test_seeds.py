@@ -75,6 +75,14 @@ def test_sizes_take_turns_too() -> None:
     assert {case.replicas for case in found} == {3, 5, 7}
 
 
+def test_the_general_generator_gets_an_eighth_of_the_cases_and_displaces_no_scenario() -> None:
+    found = list(cases(["jpaxos"], [3, 5], range(3 * len(SCENARIOS_IN_TURN)), "all"))
+    assert sum(case.scenario == "swarm" for case in found) > len(found) / 8
+    assert len(set(found)) == len(found)
+    for size in (3, 5):
+        assert {case.scenario for case in found if case.replicas == size} >= {*SCENARIOS_IN_TURN}
+
+
 def test_the_command_of_a_case_contains_all_its_settings() -> None:
     case = Case(7, "spaxos", 5, "full", 12, frozenset({3, 1}))
     assert replay_command(case) == (
