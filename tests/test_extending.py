@@ -87,14 +87,14 @@ def test_a_link_to_the_playground_does_not_import_code() -> None:
 @pytest.mark.parametrize(
     ("file", "source", "problem"),
     [
-        ("own", example().replace("tag=90", "tag=3"), "Copy needs a tag of its own, from 90 on"),
-        ("own", example().replace(", tag=91", ""), "Copied needs a tag of its own, from 90 on"),
+        ("own", example().replace("tag=90", "tag=3"), "Copy needs a unique tag of 90 or higher"),
+        ("own", example().replace(", tag=91", ""), "Copied needs a unique tag of 90 or higher"),
         (
             "own",
             example().replace("messages=(", "quorums=lambda _: None, messages=("),
             "'NoneType' object has no attribute 'crashes_tolerated'",
         ),
-        ("my-own", example(), "the name of its file may have only letters, digits and _"),
+        ("my-own", example(), "its file name may contain only letters, digits and _"),
     ],
 )
 def test_a_mistake_in_a_protocol_is_reported_before_it_runs(

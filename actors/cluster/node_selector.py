@@ -24,7 +24,9 @@ class NodeSelector(NamedTuple):
         """Parse a selector; raise ValueError."""
         selector = cls(tuple(_CONDITION.findall(text)))
         if str(selector) != "".join(text.split()):  # Some part of the text is no condition.
-            raise ValueError("must be labels such as role=host or role!=client, separated by ,")
+            raise ValueError(
+                "must be labels such as role=host or role!=client, separated by commas"
+            )
         return selector
 
     def __str__(self) -> str:

@@ -114,7 +114,7 @@ class Extensions(Generic[Kind]):
             return self._import(name)
         if Path(f"{name}.py").is_file():
             if not name.isidentifier():
-                why = "the name of its file may have only letters, digits and _"
+                why = "its file name may contain only letters, digits and _"
                 raise LookupError(f"no {self._noun} {name!r}: {why}")
             return self._import(name)
         names = [*self.names(), *other_names()]

@@ -294,7 +294,7 @@ def _check(protocol: Protocol) -> None:
         raise ValueError(f"clients = {protocol.clients!r}: must be one of {get_args(Clients)}")
     models = get_args(CrashModel)
     if not protocol.crash_models or any(model not in models for model in protocol.crash_models):
-        raise ValueError(f"crash_models = {protocol.crash_models!r}: must be some of {models}")
+        raise ValueError(f"crash_models = {protocol.crash_models!r}: must be a subset of {models}")
     for field in ("round_trips", "syncs"):
         count = getattr(protocol, field)
         if not isinstance(count, int) or count < 0:
@@ -304,7 +304,7 @@ def _check(protocol: Protocol) -> None:
     for message in [kind for kind in protocol.messages if kind not in SHARED_MESSAGES]:
         tag = message.__struct_config__.tag
         if tag is None or tag in tags:
-            raise ValueError(f"{message.__name__} needs a tag of its own, from 90 on")
+            raise ValueError(f"{message.__name__} needs a unique tag of 90 or higher")
         tags.add(tag)
 
 

@@ -95,8 +95,8 @@ def parse_slow_hosts(text: str) -> tuple[SlowHost, ...]:
         match = _SLOW_HOST.fullmatch(" ".join(entry.split()))
         if match is None:
             raise ValueError(
-                "must be a host (a number, leader or follower), a resource (cpu, link or disk) and "
-                "its speed, such as follower link 25%; separate several by ;"
+                "must be a host (a number, leader or follower), a resource (cpu, link or disk) "
+                "and its speed, such as follower link 25%; separate entries with ;"
             )
         who, resource, share = match.groups()
         entries.append(

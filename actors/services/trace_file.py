@@ -74,8 +74,8 @@ def _read(path: str, size: int, modified_ns: int) -> Trace:
     """Read a trace. Its size and time are arguments, so that the cache notices a changed file."""
     if size > FILE_BYTES_MAX:
         raise ValueError(
-            f"has {size / 1e9:.1f} GB: must have at most {FILE_BYTES_MAX / 1e9:g} GB, "
-            "or about 100 million requests; replay a part of it"
+            f"is {size / 1e9:.1f} GB: must be at most {FILE_BYTES_MAX / 1e9:g} GB, or about 100 "
+            "million requests; replay a shorter trace"
         )
     if size < SHARED_BYTES_MIN:
         table = _parse(path, size)
@@ -119,8 +119,8 @@ def _repeat_rows(table: _Table, counts: U32s) -> _Table:
     requests = int(counts.sum(dtype=np.uint64))
     if requests > REPEATED_REQUESTS_MAX:
         raise ValueError(
-            f"has {requests:,} requests by its column op_count: must have at most "
-            f"{REPEATED_REQUESTS_MAX:,}; replay a part of it"
+            f"has {requests:,} requests according to its op_count column: must have at most "
+            f"{REPEATED_REQUESTS_MAX:,}; replay a shorter trace"
         )
     return np.repeat(table, counts)
 

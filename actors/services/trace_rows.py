@@ -264,8 +264,8 @@ def _parse_operation(text: str) -> int:
     name = text.strip(_PADDING).lower()
     if name not in _REPLAYED:
         raise ValueError(
-            f"operation = {_quote(text)} must be get, put, delete or exchange; "
-            "replace it by one of these, or remove its rows"
+            f"operation = {_quote(text)} must be get, put, delete or exchange; replace it with "
+            "one of these, or remove its rows"
         )
     return _REPLAYED[name]
 
@@ -287,7 +287,7 @@ def _parse_size(text: str) -> int:
         decimal = re.sub("[.,]", ".", digits)
         whole = re.sub("[.,]", "", digits)
         raise ValueError(
-            f"size = {_quote(text)} may be {decimal} or {whole}: write it without separator"
+            f"size = {_quote(text)} may be {decimal} or {whole}: write it without a separator"
         )
     try:
         number = float(digits.replace(",", "."))
@@ -361,7 +361,7 @@ def _find_error(path: str, layout: _Layout, rows: int) -> str:
                 return f"line {line}: {error}"
 
 
-_OPEN_QUOTE = "has a quote that is never closed"
+_OPEN_QUOTE = "has an unclosed quote"
 
 
 def _check_row(cells: list[str], layout: _Layout) -> None:

@@ -51,7 +51,7 @@ def version(options: Options) -> str:
     output = subprocess.check_output([options.program, "--version"], text=True)  # noqa: S603 - the user's choice.
     match = re.search(r"etcd Version: ((\d+)\.(\d+)\.(\d+)\S*)", output)
     if not match:
-        raise ValueError(f"{options.program} --version does not print a version of etcd")
+        raise ValueError(f"{options.program} --version does not print an etcd version")
     if options.sync_delay_ms and not shutil.which("strace"):
         raise ValueError("sync_delay_ms needs strace, which was not found")
     installed, *numbers = match.groups()

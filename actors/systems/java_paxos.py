@@ -113,7 +113,7 @@ class JavaPaxos(NamedTuple):
             self.connect,
             self.leads,
             installation=f"install Java, compile a clone of github.com/{self.repository} into its "
-            f"folder bin, and set {self.variable} to the clone",
+            f"bin folder, and set {self.variable} to the clone",
             options=Options,
             label=f"{name} (Java)",
             paper=PROTOCOLS.find(resembles).paper,
@@ -195,7 +195,7 @@ class JavaPaxos(NamedTuple):
             raise ValueError(f"{self.variable} is not set")
         path = expand_home(build)
         if not path.is_absolute():
-            raise ValueError(f"the path of the build must be absolute, not {build}")
+            raise ValueError(f"the build path must be absolute, not {build}")
         return path
 
 

@@ -27,7 +27,7 @@ def as_protocol(system: System) -> Protocol:
     """Return what settings, results and figures need to know of a system. It has no nodes."""
 
     def no_replica(*_: object) -> NoReturn:
-        raise LookupError(f"{system.name} is a real system, which has no Python replica")
+        raise LookupError(f"{system.name} is an external system, which has no Python replica")
 
     return Protocol(
         system.name,

@@ -107,7 +107,7 @@ def _check_nodes(runs: Sequence[RunSpec]) -> None:
     for run in runs:
         for event in schedule.parse(run.config.faults):
             if event.action.verb == "kill" and event.action.targets[0].part == "node":
-                reason = "needs a Ray cluster of several nodes: give its --address"
+                reason = "needs a multi-node Ray cluster: pass its --address"
                 raise InputError(f"faults: {event.action} {reason}")
 
 

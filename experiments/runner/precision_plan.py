@@ -147,7 +147,7 @@ class PointPlan:
         runs = counted(len(self._rows), "run")
         if exactness.share <= self._asked_share and self.rivals:
             rival_protocols = " and ".join(self.rivals)
-            return f"{exactness} after {runs}, but intervals overlap those of {rival_protocols}"
+            return f"{exactness} after {runs}, but its interval overlaps with {rival_protocols}"
         if exactness.share <= self._asked_share or not exactness.reason:
             return ""
         if exactness.share == math.inf:

@@ -276,7 +276,7 @@ def _capacity_columns(config: RunConfig) -> dict[str, Any]:
         try:
             bound = capacity(config)
         except InputError as error:
-            _log.warning("no capacity is computed: %s", error)
+            _log.warning("cannot compute the capacity: %s", error)
         else:
             if math.isfinite(bound.throughput_rps):
                 return {"capacity_rps": bound.throughput_rps, "bottleneck": bound.bottleneck}

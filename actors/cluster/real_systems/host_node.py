@@ -29,11 +29,11 @@ def why_links_cannot_be_cut(is_cluster: bool = True) -> str:
     """Return why this process cannot cut links, and what to do; "" if it can."""
     if not (is_cluster and os.getenv(TESTBED_VARIABLE)):
         return (
-            "the links of a real system can be cut only on a test bed; use "
-            '`sudo "$(which paxoscope)" testbed run -- paxoscope run SUITE --address auto`, '
-            "or pause a host instead"
+            "an external system's links can be cut only on a test bed; use `sudo \"$(which "
+            'paxoscope)" testbed run -- paxoscope run SUITE --address auto`, or pause a host '
+            "instead"
         )
-    return "" if shutil.which("nft") else "cutting links needs nft; install the package nftables"
+    return "" if shutil.which("nft") else "cutting links needs nft; install the nftables package"
 
 
 def command_to_heal() -> str:

@@ -85,7 +85,9 @@ def parse(text: str) -> Regions:
         match = _ROUND_TRIP.match(rest)
         if not match or match[1] == match[2]:
             bad_entry = rest.splitlines()[0][:60]
-            expected = "two regions, a word each, and a round trip in ms, as in paris tokyo 220.5"
+            expected = (
+                "two regions (one word each) and a round-trip time in ms, as in paris tokyo 220.5"
+            )
             raise ValueError(
                 f"{bad_entry!r} must be {expected}, or {', '.join(TABLES)}, or a CSV file"
             )

@@ -25,7 +25,7 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
 
 PROTOCOL = Protocol(
     "unreplicated",
-    "no replication: one host executes and answers, to compare the others with",
+    "no replication: a single host executes and replies, as a baseline",
     StandaloneServer,
     is_replicated=False,
     batches_requests=False,

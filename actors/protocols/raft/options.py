@@ -12,8 +12,9 @@ from actors.protocols.types import Term
 ElectionRule = Annotated[
     Literal["published", "helped"],
     Meta(
-        description="elections with random timeouts, as in the dissertation (published), or in "
-        "turn, with voters that send a candidate the entries that it lacks (helped)"
+        description="randomized election timeouts, as in the dissertation (published), or "
+        "round-robin elections in which voters send the candidate its missing "
+        "entries (helped)"
     ),
 ]
 TimeoutSpread = Annotated[

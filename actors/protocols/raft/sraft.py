@@ -23,7 +23,7 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
 
 PROTOCOL = SPAXOS._replace(
     name="sraft",
-    description="S-Paxos over Raft: every host disseminates, the leader of Raft orders ids",
+    description="S-Paxos over Raft: every host disseminates, the Raft leader orders ids",
     replica=SRaftReplica,
     messages=(*SPAXOS.messages, *MESSAGES),
     crash_models=("crash_stop", "full"),

@@ -285,7 +285,7 @@ def _cost(round_: Round, config: WorkloadConfig) -> None:
 
 PROTOCOL = Protocol(
     "compartmentalized",
-    "Compartmentalized MultiPaxos: all hosts take turns as proxies of the leader, and reply",
+    "Compartmentalized MultiPaxos: all hosts take turns as proxy leaders and send replies",
     CompartmentalizedReplica,
     messages=(Relay, RelayedPropose, Decision),
     crash_models=("crash_stop", "full"),

@@ -67,7 +67,7 @@ class PigPaxosOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The settings of PigPaxos."""
 
     relay_groups: Annotated[
-        int, Meta(ge=0, le=100, description="groups with a relay each; 0 = no relays")
+        int, Meta(ge=0, le=100, description="number of relay groups; 0 = no relays")
     ] = 2
 
 

@@ -156,7 +156,7 @@ class RayBackend:
                     raise ConnectionFailed("Ray died again when the run was repeated")
                 has_ray_died = True
                 self._restart_ray()
-                yield Retrying(run, "Ray died and was started again; repeating the run")
+                yield Retrying(run, "Ray died and was restarted; repeating the run")
                 continue
 
             # Only the speed of the machine makes a safe run invalid.
@@ -242,9 +242,9 @@ class RayBackend:
         if self._is_cluster and nodes < hosts and (hosts, nodes) not in self._shortages:
             self._shortages.add((hosts, nodes))
             _log.warning(
-                "%d hosts share %s of the cluster, so they compete for cores, and messages within "
-                "a node do not cross the network. Add nodes, or see in `ray status` why some are "
-                "missing.",
+                "%d hosts share %s of the cluster, so they compete for cores, and messages "
+                "within a node do not cross the network. Add nodes, or check `ray status` for "
+                "missing ones.",
                 hosts,
                 counted(nodes, "node"),
             )

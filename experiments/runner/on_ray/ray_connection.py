@@ -157,8 +157,8 @@ def check_own_ray(address: str | None, needed: int) -> None:
     else:
         remedy = "add nodes, or call ray.shutdown() and use the address local"
     raise InputError(
-        f"a run needs {needed} CPUs, one for each host and client actor, but the Ray that this "
-        f"program is connected to has {cpus:g}; {remedy}, or use ray.init(num_cpus={needed})"
+        f"a run needs {needed} CPUs, one per host and client actor, but the Ray that this program "
+        f"is connected to has {cpus:g}; {remedy}, or use ray.init(num_cpus={needed})"
     )
 
 
@@ -295,7 +295,7 @@ def _check_reachable(address: str) -> None:
         if status == grpc.StatusCode.UNAUTHENTICATED:
             raise InputError(f"it rejects this token; {TOKEN_HINT}")
     if status in (grpc.StatusCode.UNIMPLEMENTED, grpc.StatusCode.DEADLINE_EXCEEDED):
-        raise InputError("another program than Ray answers there")
+        raise InputError("the server at that address is not Ray")
 
 
 def parse_address(address: str) -> tuple[str, int]:
@@ -303,7 +303,7 @@ def parse_address(address: str) -> tuple[str, int]:
     match = _ADDRESS.fullmatch(address)
     if not match or not 1 <= int(match["port"]) <= 65535:
         expected = "HOST:6379 or ray://HOST:10001, with a port from 1 to 65535"
-        raise InputError(f"the address must be like {expected}, not {address!r}")
+        raise InputError(f"the address must look like {expected}, not {address!r}")
     return match["host"].strip("[]"), int(match["port"])
 
 

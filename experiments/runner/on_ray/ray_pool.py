@@ -116,7 +116,9 @@ def _count_cores() -> int:
         with suppress(RayError):  # The node is lost.
             machine, node_cores, quota, node_digest = ray.get(call)
             if node_digest != code_digest():
-                raise RunFailed(f"a node has other code than this command; {OTHER_CODE_ADVICE}")
+                raise RunFailed(
+                    f"a node runs a different code version than this command; {OTHER_CODE_ADVICE}"
+                )
             cores_by_machine[machine] |= node_cores
             quotas_by_machine[machine].add(quota)
     # The nodes of a machine share its cores, and can use no more than the sum of their CPU quotas.

@@ -49,7 +49,7 @@ class SweepNodes:
         while self._acquire(demand, fit_min) < fit_min:
             need = _NEEDS[fit_min].format(hosts=counted(len(demand.hosts), "host"))
             if not can_grow or time.monotonic() >= deadline_s:
-                remedy = "add the missing nodes" if can_grow else "give the cluster's --address"
+                remedy = "add the missing nodes" if can_grow else "pass the cluster's --address"
                 raise ConnectionFailed(
                     f"this sweep had {need}, but Ray now has {counted(len(self._nodes), 'node')} "
                     f"for hosts and clients; {remedy}, or start over with another --out"

@@ -67,9 +67,9 @@ METRICS = {
     "paxoscope_latency_seconds_sum": Metric("sum of their latencies, within 1%"),
     "paxoscope_cpu_cores": Metric("recent CPU usage of a host, in cores", ("host",)),
     "paxoscope_network_bytes_per_second": Metric(
-        "bytes that a host sent (out) or received (in) per second, lately", ("host", "direction")
+        "recent bytes per second sent (out) or received (in) by a host", ("host", "direction")
     ),
-    "paxoscope_view": Metric("view that a host's replica is in", ("host",)),
+    "paxoscope_view": Metric("current view of a host's replica", ("host",)),
     "paxoscope_open_instances": Metric(
         "undecided instances that a host's replica has opened as leader", ("host",)
     ),

@@ -91,7 +91,7 @@ def searches_of(suite: Suite, trials: int) -> list[Search]:
     ]
     if not all(search.suite.axes for search in searches):
         example = "--set 'window=[1, 10, 50]'"
-        raise InputError(f"{suite.name}: has no settings to choose from; add some: {example}")
+        raise InputError(f"{suite.name}: has no settings to tune; add some: {example}")
     return searches
 
 

@@ -151,7 +151,7 @@ class LocalWorkerPool(WorkerPool):
             with without_users_code():
                 process.start()
         except OSError as error:
-            raise RunFailed(f"no process can be started: {error.strerror}") from error
+            raise RunFailed(f"cannot start a worker process: {error.strerror}") from error
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, former_mask)
         child_end.close()

@@ -124,13 +124,13 @@ ERRORS = {
     "0,a,1,8,7,get,0\n0,a,1,8,7,append,0\n": "line 2: operation = 'append' must be",
     "op,key,size,op_count\nget,a,1,1\nget,a,1,many\n": "line 3: op_count = 'many' must be",
     "op,key,size,op_count\nget,a,1,0\n": "must have at least one request",
-    "op,key,size,op_count\nget,a,1,999999999\n": "has 999,999,999 requests by its column op_count",
+    "op,key,size,op_count\nget,a,1,999999999\n": "has 999,999,999 requests",
     HEADER + "get,a,-1\n": "line 2: size = '-1' must be a whole number from 0 to 1,048,576",
     HEADER + "get,a,1\n\nget,a\n": "line 4: must have 3 cells like line 1, not 2",
     HEADER + "put,a,100000000\n": "line 2: size = '100000000' must be a whole number from 0 to",
-    HEADER + 'get,a,1\nput,"a,1\nget,a,1\n': "line 3: has a quote",
-    HEADER + 'put,"a,1\nget,b",1\nget,a,1\n': "line 2: has a quote",
-    HEADER + 'put,"a,1\n' + "get,a,1\n" * 20_000: "line 2: has a quote",
+    HEADER + 'get,a,1\nput,"a,1\nget,a,1\n': "line 3: has an unclosed quote",
+    HEADER + 'put,"a,1\nget,b",1\nget,a,1\n': "line 2: has an unclosed quote",
+    HEADER + 'put,"a,1\n' + "get,a,1\n" * 20_000: "line 2: has an unclosed quote",
     HEADER + "get,a,n/a\n": "line 2: size = 'n/a' must be",
     HEADER + "put,a,\n": "line 2: size = '' must be",
     HEADER + "put,a,1.5\n": "line 2: size = '1.5' must be",
@@ -189,7 +189,7 @@ def test_a_file_that_is_too_large_is_refused_at_once(tmp_path: Path) -> None:
     path = tmp_path / "trace.csv"
     path.write_text(PLAIN)
     os.truncate(path, trace_file.FILE_BYTES_MAX + 1)
-    with pytest.raises(ValueError, match=r"^has 2\.0 GB: must have at most"):
+    with pytest.raises(ValueError, match=r"^is 2\.0 GB: must be at most"):
         read_trace(str(path))
 
 

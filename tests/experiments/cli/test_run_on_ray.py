@@ -257,7 +257,7 @@ def test_an_address_without_ray_is_reported_in_one_line(
     assert (ended.exit_code, len(ended.stderr.splitlines())) == (1, 1)
     ended = CliRunner().invoke(app, [*arguments, "127.0.0.1:99999"])
     right = "like HOST:6379 or ray://HOST:10001, with a port from 1 to 65535"
-    reason = f"cannot connect to 127.0.0.1:99999: the address must be {right}"
+    reason = f"cannot connect to 127.0.0.1:99999: the address must look {right}"
     assert ended.stderr == f"paxoscope: {reason}, not '127.0.0.1:99999'\n"
     assert ended.exit_code == 2
 

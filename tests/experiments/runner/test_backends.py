@@ -51,7 +51,7 @@ def test_killing_a_node_is_refused_on_a_local_ray(monkeypatch: pytest.MonkeyPatc
     lost = RunSpec("lost", RunConfig(faults="2 cut host 0; +1 kill node leader"), 0)
     with pytest.raises(InputError) as refusal:
         backends_for([LIVE, lost], None)
-    reason = "needs a Ray cluster of several nodes: give its --address"
+    reason = "needs a multi-node Ray cluster: pass its --address"
     assert str(refusal.value) == f"faults: kill node leader {reason}"
     backends_for([LIVE, lost], "somewhere:6379")
 

@@ -117,7 +117,7 @@ def test_a_comparison_that_stays_open_is_named(sweeps: Sweeps) -> None:
     few = replace(SUITE, repeats_max=5)
     sweeps.run(CLOSE, few)
     text = " ".join(sweeps.screen.getvalue().split())
-    assert "after 5 runs, but intervals overlap those of jpaxos" in text
+    assert "after 5 runs, but its interval overlaps with jpaxos" in text
 
 
 @pytest.mark.long

@@ -228,7 +228,7 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     row = store.runs(tmp_path).iloc[0]
     assert row["outcome"] == "ok"
     assert math.isnan(row["capacity_rps"])
-    assert "no capacity is computed: ZeroDivisionError" in caplog.text
+    assert "cannot compute the capacity: ZeroDivisionError" in caplog.text
 
 
 @pytest.mark.long

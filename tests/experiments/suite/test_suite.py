@@ -216,7 +216,8 @@ FILE_ERRORS = {
         "suspect_timeout_ms = 50.0: must be more than heartbeat_interval_ms = 100"
     ),
     '[base]\nclient_labels = "role"': (
-        "client_labels = 'role': must be labels such as role=host or role!=client, separated by ,"
+        "client_labels = 'role': must be labels such as role=host or role!=client, "
+        "separated by commas"
     ),
     '[base]\nhost_labels = "a=b; a=c"': (
         "host_labels = 'a=b; a=c': must be one selector for all hosts, or one for each replica"

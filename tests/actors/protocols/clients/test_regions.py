@@ -53,7 +53,7 @@ def test_a_named_table_keeps_its_name() -> None:
     [
         (
             "aws",
-            "'aws' must be two regions, a word each, and a round trip in ms, as in "
+            r"'aws' must be two regions \(one word each\) and a round-trip time in ms, as in "
             "paris tokyo 220.5, or aws-2020, aws-2021",
         ),
         ("a a 3", "'a a 3' must be two regions"),

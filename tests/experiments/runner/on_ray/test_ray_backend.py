@@ -537,7 +537,7 @@ def test_a_run_during_which_ray_dies_is_repeated_on_a_new_ray(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recorder = Machine(deaths=1).sweep(tmp_path, monkeypatch)
-    reason = "Ray died and was started again; repeating the run"
+    reason = "Ray died and was restarted; repeating the run"
     assert [report for report, _ in recorder.reports] == ["started", reason, "started", "ok"]
 
 

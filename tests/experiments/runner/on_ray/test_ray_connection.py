@@ -209,7 +209,7 @@ def test_another_program_than_ray_is_recognized(
     monkeypatch: pytest.MonkeyPatch, scheme: str, answer: bytes
 ) -> None:
     monkeypatch.setattr(ray_connection, "CONNECT_TIMEOUT_S", 0.1)
-    with _listening(answer) as port, pytest.raises(InputError, match="another program than Ray"):
+    with _listening(answer) as port, pytest.raises(InputError, match="is not Ray"):
         ray_connection._check_reachable(f"{scheme}127.0.0.1:{port}")
 
 
@@ -236,7 +236,7 @@ def test_an_invalid_address_in_the_environment_is_named(monkeypatch: pytest.Monk
     monkeypatch.setenv("RAY_ADDRESS", "http://head:8265")
     monkeypatch.setattr(ray, "is_initialized", lambda: False)
     monkeypatch.setattr(ray, "shutdown", lambda: None)
-    reason = "^cannot connect to http://head:8265, as RAY_ADDRESS says: the address must be like "
+    reason = "^cannot connect to http://head:8265, as RAY_ADDRESS says: the address must look like "
     with pytest.raises(InputError, match=reason):
         RayConnection("auto").__enter__()
 
@@ -260,7 +260,7 @@ def test_an_invalid_address_in_the_environment_is_named(monkeypatch: pytest.Monk
 @pytest.mark.sampled(every=6, first=4)
 def test_invalid_addresses_of_clusters_are_refused(address: str) -> None:
     with pytest.raises(
-        InputError, match=r"^the address must be like HOST:6379 or ray://HOST:10001, with"
+        InputError, match=r"^the address must look like HOST:6379 or ray://HOST:10001, with"
     ):
         ray_connection.parse_address(address)
 

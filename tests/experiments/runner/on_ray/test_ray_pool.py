@@ -79,7 +79,7 @@ def test_a_node_with_other_code_is_refused(address: str, monkeypatch: pytest.Mon
     with RayWorkerPool(address):  # Ray copies a task, with the names it uses, at its first call.
         pass
     monkeypatch.setattr(ray_pool, "code_digest", lambda: "that of this command")
-    with pytest.raises(RunFailed, match="a node has other code than this command"):
+    with pytest.raises(RunFailed, match="a node runs a different code version than this command"):
         RayWorkerPool(address).__enter__()
 
 
