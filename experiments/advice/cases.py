@@ -10,6 +10,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
+from actors.runtime.metrics import end_of_bin_s
 from experiments.advice.candidates import ONE_LEADER
 from experiments.advice.computing import tuned_config
 from experiments.advice.design import Design, UnderLoad
@@ -17,7 +18,7 @@ from experiments.advice.first_trial import first_trial, searched_case, unless_gi
 from experiments.advice.question import Question, Settings
 from experiments.planning import open_loop
 from experiments.planning.simulation_cost import cpu_s
-from experiments.planning.sizing import round_up_to_bins, short_times_s
+from experiments.planning.sizing import short_times_s
 from experiments.results.model.capacity import capacity
 from experiments.runner.search.peak_settings import TUNED
 from experiments.suite.run_config import RunConfig, in_range
@@ -116,7 +117,7 @@ def wait_case(question: Question, design: Design, cost: str) -> Settings:
         **_timeouts_for_waits(question, config),
         **run_times(settling_s, duration_s),
         # The fault is repaired when the load ends. Ordinary requests are answered before that.
-        "cooldown_s": round_up_to_bins(settling_s),
+        "cooldown_s": end_of_bin_s(settling_s),
         "faults": f"{FAULT_AT_S} pause host {silent_host}",
         "request_bytes": baseline.request_bytes,
     }
@@ -170,4 +171,4 @@ def _open_loop_case(
 def run_times(warmup_s: float, duration_s: float) -> Settings:
     """Return the settings for a warm-up and a measurement of at least these lengths."""
     times_s = {"warmup_s": warmup_s, "duration_s": duration_s}
-    return {key: in_range(key, round_up_to_bins(time_s)) for key, time_s in times_s.items()}
+    return {key: in_range(key, end_of_bin_s(time_s)) for key, time_s in times_s.items()}

@@ -14,6 +14,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX, WorkloadConfig
+from actors.runtime.metrics import end_of_bin_s
 from actors.services.kv_filling import filling_requests
 from actors.systems.registry import find_protocol, is_system
 from experiments.errors import InputError
@@ -123,8 +124,8 @@ class Sizing:
         is_simulated = config.backend == "simulation"
         shortest_s = BIN_S if is_simulated else margins.REAL_WARMUP_S_MIN
         return {
-            "warmup_s": round_up_to_bins(max(warmup_s, shortest_s)),
-            "duration_s": round_up_to_bins(max(duration_s, 2 * shortest_s)),
+            "warmup_s": end_of_bin_s(max(warmup_s, shortest_s)),
+            "duration_s": end_of_bin_s(max(duration_s, 2 * shortest_s)),
             "cooldown_s": 0.0 if is_simulated else margins.REAL_COOLDOWN_S,
         }
 
@@ -227,9 +228,3 @@ def round_up(value: float) -> int:
     digits = math.floor(math.log10(max(1.0, value))) + 1
     unit = 10 ** max(0, digits - 2)
     return int(math.ceil(value / unit) * unit)
-
-
-def round_up_to_bins(seconds: float) -> float:
-    """Round a time up to a multiple of `BIN_S`, the resolution of all measurements over time."""
-    bins = math.ceil(round(seconds / BIN_S, 6))  # A rounding error must not add a bin.
-    return round(bins * BIN_S, 1)

@@ -11,8 +11,8 @@ import argparse
 
 from msgspec.structs import replace
 
+from actors.runtime.metrics import end_of_bin_s
 from experiments.planning.load import expected_load
-from experiments.planning.sizing import round_up_to_bins
 from experiments.planning.windows import free_windows, widest, with_planned_windows
 from experiments.runner.simulated.pilots import with_piloted_windows
 from experiments.suite.run_config import RunConfig
@@ -73,8 +73,8 @@ def misses(config: RunConfig) -> list[str]:
 def _with_fixed_length(config: RunConfig) -> RunConfig:
     load = expected_load(config)
     requests = OPEN_LOOP_REQUESTS if config.arrival_rate_rps else CLOSED_LOOP_REQUESTS
-    duration_s = round_up_to_bins(max(LATENCIES * load.latency_s, requests / load.rate_rps))
-    warmup_s = round_up_to_bins(LATENCIES / 3 * load.latency_s)
+    duration_s = end_of_bin_s(max(LATENCIES * load.latency_s, requests / load.rate_rps))
+    warmup_s = end_of_bin_s(LATENCIES / 3 * load.latency_s)
     return replace(config, run_length="fixed", warmup_s=warmup_s, duration_s=duration_s)
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from actors.runtime.metrics import end_of_bin_s
 from experiments.advice.advise import advise
 from experiments.advice.answer import Advice
 from experiments.advice.computing import tuned_config
@@ -19,7 +20,6 @@ from experiments.advice.design import Design, UnderLoad
 from experiments.advice.model_error import latency_gain_min
 from experiments.advice.question import Question
 from experiments.advice.recommendation import cheap_designs, with_needed_guarantees
-from experiments.planning.sizing import round_up_to_bins
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
 from experiments.suite.run_config import RunConfig
@@ -66,7 +66,7 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
         clients=2000,
         kv_keys=KEYS,
         warmup_s=3.0,
-        duration_s=round_up_to_bins(REQUESTS / load_rps),
+        duration_s=end_of_bin_s(REQUESTS / load_rps),
     )
     return _simulated_p99_ms(config)
 

@@ -75,8 +75,8 @@ class RayWorkerPool:
         """
         with noticing_lost_head():
             ended, _ = ray.wait(list(calls), timeout=CHECK_AFTER_S)
-        if not ended:
-            _check_ray()
+        if not ended and ray_nodes.is_ray_gone():
+            raise ConnectionFailed("Ray has stopped answering")
         for call in ended:
             self._running.remove(call)
             try:
@@ -92,11 +92,6 @@ class RayWorkerPool:
 @cache  # Ray sends the code to the cluster once for each result of `ray.remote`.
 def _as_task(work: Callable[[Any], Any]) -> Any:
     return ray.remote(num_cpus=1, max_retries=0, scheduling_strategy="SPREAD")(work)
-
-
-def _check_ray() -> None:
-    if ray_nodes.is_ray_gone():
-        raise ConnectionFailed("Ray has stopped answering")
 
 
 def _count_cores() -> int:

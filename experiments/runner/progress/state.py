@@ -1,36 +1,28 @@
 """The progress state of a command, which both the terminal and the dashboard show."""
 
-import time
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable, Sequence
 
 from experiments.results.rows import Run
 from experiments.results.storage.tables import is_valid
 from experiments.runner.plan import Forecast, Plan
-from experiments.runner.progress.time_estimate import Corrections, SweepProgress
+from experiments.runner.progress.time_estimate import SweepProgress
 from experiments.suite import RunSpec
 
 
 class CommandProgress(SweepProgress):
     """Keeps the run count and the remaining time in step with the plan that it follows."""
 
-    def __init__(
-        self,
-        clock_s: Callable[[], float] = time.monotonic,
-        at_once: int = 1,
-        corrections: Corrections | None = None,
-    ) -> None:
-        super().__init__(clock_s, at_once, corrections)
-        self.failed = 0
-        self.plan: Plan  # Set by `follow`, which must precede the first run.
-        self.folder = "."
-        self._later: list[Forecast] = []
+    plan: Plan  # Set by `follow`, which must precede the first run.
+    folder = "."
+    failed = 0
+    _later: Sequence[Forecast] = ()
 
     def follow(self, plan: Plan, later: Iterable[Forecast] = (), folder: str = ".") -> None:
         """Track a plan and the work after it. `folder` is relative to the command's folder."""
         self.plan = plan
         self.folder = folder
         self._later = list(later)
-        self.expect(plan.forecast() + self._later)
+        self.expect([*plan.forecast(), *self._later])
 
     def finished(self, run: RunSpec, row: Run) -> None:
         """Count a run whose result the plan has been told."""
@@ -38,4 +30,4 @@ class CommandProgress(SweepProgress):
         if not is_valid(row):
             self.failed += 1
         if not self.plan.is_fixed:  # Rereading a large grid after each run would be quadratic.
-            self.expect(self.plan.forecast() + self._later)
+            self.expect([*self.plan.forecast(), *self._later])
