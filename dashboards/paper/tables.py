@@ -16,7 +16,7 @@ from experiments.overview import setting_words
 from experiments.overview.caveats import Caveat, footnotes, marked_caveats, sweep_caveats
 from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names
-from experiments.overview.numbers import marked_heading, measure_heading
+from experiments.overview.numbers import marked_heading, measure_heading, safely_rounded
 from experiments.overview.study import Study
 from experiments.results import suite_order
 from experiments.results.comparison.cells import TIE, WARNED, Cell
@@ -59,7 +59,7 @@ class Marked(NamedTuple):
             return cls(number.shown, column.mark(number))
         if number is None or not number.has_number:
             return None
-        times = number.times.value
+        times = safely_rounded(number.times.value, number.bound)
         return cls(Estimate(times, times, times), column.mark(number))
 
 

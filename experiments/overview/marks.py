@@ -69,13 +69,14 @@ class ColumnMarks(NamedTuple):
 
     def mark(self, number: Number | None) -> str:
         """Return the one mark that a cell shows, or ""."""
-        return most_serious({each.mark for each in self.stated(number)} - set(self.heading))
+        covered = {*self.shared, *self.elsewhere}
+        return most_serious({each.mark for each in _reasons(number) if each not in covered})
 
     def stated(self, number: Number | None) -> list[Reason]:
         """Return the reasons of a number whose mark is visible, in its cell or on the heading."""
         reasons = [each for each in _reasons(number) if each not in self.elsewhere]
-        own = most_serious({each.mark for each in reasons} - set(self.heading))
-        return [each for each in reasons if each.mark in own + self.heading]
+        visible = self.mark(number) + self.heading
+        return [each for each in reasons if each.mark in visible]
 
 
 class Marking:

@@ -55,9 +55,20 @@ def times_text(times: float, bound: Bound = "exact") -> str:
     A bound is rounded to its safe side.
     """
     decimals = 2 if times == 0 or 0.995 <= times < 1.495 else 1 - _power_of_ten(times)
-    steps = round(times * 10**decimals, 6)  # Rounding removes the error of binary fractions.
-    whole = _ROUNDINGS.get(bound, round)(steps)
-    return f"{whole / 10**decimals:,.{max(decimals, 0)}f}"
+    return f"{_round(times, decimals, bound):,.{max(decimals, 0)}f}"
+
+
+def safely_rounded(value: float, bound: Bound) -> float:
+    """Round a bound to three significant digits, to its safe side. Leave other values unchanged."""
+    if bound not in _ROUNDINGS or value == 0:
+        return value
+    return _round(value, 2 - math.floor(math.log10(abs(value))), bound)
+
+
+def _round(value: float, decimals: int, bound: Bound) -> float:
+    scale: float = 10**decimals
+    steps = round(value * scale, 6)  # Rounding removes the error of binary fractions.
+    return _ROUNDINGS.get(bound, round)(steps) / scale
 
 
 def _power_of_ten(value: float) -> int:

@@ -4,13 +4,14 @@ import math
 import re
 
 import pandas as pd
+import pytest
 
 from dashboards.paper.tables import result_table, to_latex, to_markdown
 from experiments.overview.study import Study
 from experiments.results import suite_order
 from experiments.results.estimates.intervals import Interval
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
-from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of
+from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 TABLE = pd.DataFrame(
     {
@@ -82,6 +83,23 @@ def test_the_marks_of_the_table_follow_their_numbers_onto_paper() -> None:
     jpaxos, spaxos = to_latex(table_of(runs)).splitlines()[-4:-2]
     assert (r"\dag" in jpaxos, r"\geq" in jpaxos) == (True, False)
     assert (spaxos.count(r"\geq"), spaxos.count(r"\dag")) == (2, 0)
+
+
+@pytest.mark.parametrize(
+    ("bounded", "throughput_rps", "ratio"),
+    [
+        ("spaxos", 1996.0, r"\geq 1.99"),
+        ("spaxos", 1150.0, r"\geq 1.15"),
+        ("jpaxos", 500.1, r"\leq 0.501"),
+        ("neither", 1996.0, "2.00"),
+    ],
+)
+def test_a_bounded_ratio_is_rounded_to_its_safe_side(
+    bounded: str, throughput_rps: float, ratio: str
+) -> None:
+    runs = without_noise(sweep_of()).assign(throughput_rps=[1000.0, throughput_rps])
+    table = table_of(missed_peaks(runs, f"protocol == '{bounded}'"))
+    assert rows(to_latex(table.iloc[:, -1:]))[-1].startswith(ratio)
 
 
 def test_the_table_has_the_measure_of_its_ratios() -> None:

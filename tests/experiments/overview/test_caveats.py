@@ -78,6 +78,12 @@ def test_a_cell_shows_its_most_serious_mark_and_the_frame_keeps_all() -> None:
     assert as_frame(Study(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
 
 
+def test_a_dagger_on_the_heading_does_not_hide_another_warning_in_a_cell() -> None:
+    texts = texts_of(PAIR.assign(completed=500.0, loading_share=[0.0, 0.5]))
+    assert WARNED in texts.columns[-1].heading.text
+    assert [WARNED in row.cells[-1].text for row in texts.rows] == [False, True]
+
+
 def test_warnings_share_one_footnote_with_one_fix() -> None:
     (note,) = texts_of(PAIR.assign(completed=500.0, loading_share=[0.0, 0.5])).footnotes
     assert note.fix.change.keys() == {"warmup_s", "duration_s"}
