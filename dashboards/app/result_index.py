@@ -68,6 +68,12 @@ class _CachedFolder:
         """What `ResultIndex.cached` has computed from this folder, by key."""
 
     @cached_property
+    def started_at(self) -> str:
+        """The start of the first run, in UTC and ISO 8601, or "" if no run has one."""
+        starts: Iterable[object] = self.runs.get("started_at", ())
+        return min((each for each in starts if isinstance(each, str) and each), default="")
+
+    @cached_property
     def points(self) -> pd.DataFrame:
         points = aggregate_repeats(self.runs).assign(folder=self._name)
         ids = pd.Index(_point_ids(self._name, points), dtype=object)
@@ -136,10 +142,15 @@ class ResultIndex:
         return next((name for name in names if not self.problem(name)), names[0] if names else "")
 
     def parent(self, name: str) -> str:
-        """Return the sweep that a readable folder reruns, or "" if none can be read."""
+        """Return the sweep that a readable folder reruns, or "" if none can be read.
+
+        A sweep that started after the rerun has only reused the parent's name.
+        """
         relative = read_notes(self.root / name).parent
         parent = posixpath.join(posixpath.dirname(name), relative)
-        return parent if relative and not self.problem(parent) else ""
+        if not relative or parent == name or self.problem(parent):
+            return ""
+        return parent if self._read(parent).started_at <= self._read(name).started_at else ""
 
     def skipped_links(self) -> list[str]:
         """Return the names of the symbolic links that hide results."""

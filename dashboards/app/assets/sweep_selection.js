@@ -8,12 +8,19 @@
     // Return the folders that this page selects, the baseline second, or null if it keeps the selection.
     function selectedHere() {
         const query = new URLSearchParams(location.search);
-        if (isAt("/runs")) return document.getElementById("runs-folders") ? query.getAll("folders") : [];
-        if (isAt("/live")) return []; // The running sweep is the latest.
+        if (isAt("/runs")) return query.has("folders") ? selectedOnRuns() : [];
+        if (isAt("/live")) return document.getElementById("live-finished") ? [] : null; // Its sweep is the latest.
         if (isAt("/run")) return stored().includes(query.get("folder")) ? null : query.getAll("folder");
         if (!isAt("/")) return null;
         const { folder, baseline } = document.getElementById("shown-sweep")?.dataset ?? {};
         return query.has("folder") || baseline ? [folder, baseline].filter(Boolean) : [];
+    }
+
+    // The server puts a rerun before its parent. A pair that the reader swapped on "Results" stays swapped.
+    function selectedOnRuns() {
+        const folders = JSON.parse(document.getElementById("runs-sweeps")?.dataset.folders ?? "[]");
+        const isUnchanged = folders.length === stored().length && folders.every((each) => stored().includes(each));
+        return isUnchanged ? null : folders;
     }
 
     const stored = () => JSON.parse(sessionStorage.getItem(KEY)) ?? [];

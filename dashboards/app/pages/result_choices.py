@@ -78,13 +78,13 @@ class Choices(NamedTuple):
     def of_link(cls, results: ResultIndex, query: str) -> Self:
         """Return the choices with their defaults: the latest folder, and its parent as baseline.
 
-        An empty `baseline` in the link turns the comparison off.
+        The parent must be comparable. An empty `baseline` in the link turns the comparison off.
         """
         choices = cls.parse(query)
         folder, baseline = choices.folder or results.latest(), choices.baseline
         given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
         if "baseline" not in given and not results.problem(folder):
-            baseline = results.parent(folder)
+            baseline = cls(folder, baseline=results.parent(folder)).drawable(results).baseline
         return choices._replace(folder=folder, baseline="" if baseline == folder else baseline)
 
     def pair(self, results: ResultIndex) -> SweepPair | None:

@@ -5,13 +5,14 @@ in the store `runs-choices`. A setting of which the figure prints one value has 
 which changes the filter.
 """
 
+import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
 from typing import Any
 
 import dash_mantine_components as dmc
 import plotly.graph_objects as go
-from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc
+from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
 from dashboards.app import prefix
 from dashboards.app.components import report_address, report_link, select
@@ -85,11 +86,14 @@ def layout(results: ResultIndex, state: RunsState) -> list[Any]:
             setattr(control, attribute, setting)
         controls.append(control)
     figure, *of_view = controls
-    report = _report_button(results, state.folders)
+    sweeps = _rerun_first(results, state.folders)
+    report = _report_button(results, sweeps)
+    selected: dict[str, Any] = {"data-folders": json.dumps(sweeps)}  # For `sweep_selection.js`.
     return [
         dmc.Group([figure, _filter(results, state), *report], className="choice-of-figure"),
         dmc.Group(of_view, className="choice-of-view"),
         dcc.Store(id="runs-offered", data=offered),
+        html.Div(id="runs-sweeps", hidden=True, **selected),
     ]
 
 
@@ -188,14 +192,17 @@ def folder_options(results: ResultIndex) -> list[dict[str, str]]:
     return options
 
 
-def _report_button(results: ResultIndex, folders: Sequence[str]) -> list[Any]:
-    """Return one report for one or two folders. Any that no report can combine get a menu."""
+def _rerun_first(results: ResultIndex, folders: Sequence[str]) -> list[str]:
+    """Return the readable folders. Of two, the second is the baseline, so a parent goes last."""
     names = [name for name in folders if not results.problem(name)]
+    return names[::-1] if len(names) == 2 and results.parent(names[1]) == names[0] else names
+
+
+def _report_button(results: ResultIndex, names: Sequence[str]) -> list[Any]:
+    """Return one report for one or two folders. Any that no report can combine get a menu."""
     if len(names) < 2:
         return [report_link(name, "button") for name in names]
     name, baseline, *others = names
-    if results.parent(baseline) == name:
-        name, baseline = baseline, name
     if not others and results.pair(name, baseline).is_comparable:
         return [report_link(name, "button", baseline)]
     items = [

@@ -1,5 +1,6 @@
 """The pages, exports and commands of a sweep with a baseline."""
 
+import json
 import shutil
 from itertools import permutations
 from pathlib import Path
@@ -12,13 +13,14 @@ from dashboards.app.pages import point_panel, results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.result_screen import Screen
+from dashboards.app.pages.runs import controls, selection_view, table
 from dashboards.app.pages.runs import page as runs_page
-from dashboards.app.pages.runs import selection_view, table
 from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.cli import compare
 from experiments.overview.headline import headline
+from experiments.results.storage import store, trash
 from experiments.results.storage.notes import update_notes
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import open_site
@@ -53,6 +55,32 @@ def test_the_parent_is_the_baseline_unless_the_link_has_another(index: ResultInd
     shutil.rmtree(index.root / "old")
     assert not Choices.of_link(index, "folder=new").baseline
     assert "old is gone" in texts(results.layout(index, "folder=new&baseline=old"))
+
+
+def test_a_parent_without_matching_points_is_not_preselected(index: ResultIndex) -> None:
+    write_results(
+        index.root / "peak", sweep_of(clients=[64]).assign(tuned="clients", peak_role="at")
+    )
+    update_notes(index.root / "peak", parent="old")
+    assert index.parent("peak") == "old"
+    assert not Choices.of_link(index, "folder=peak").baseline
+
+
+def test_a_later_sweep_with_a_deleted_parents_name_is_not_the_baseline(index: ResultIndex) -> None:
+    runs = store.runs(index.root / "old")
+    parent = trash.delete(index.root, "old")
+    write_results(index.root / "old", runs.assign(started_at="2099-01-01T00:00:00+00:00"))
+    assert index.pair("new", "old").is_comparable
+    assert not Choices.of_link(index, "folder=new").baseline
+    trash.delete(index.root, "old")
+    trash.restore(index.root, parent.id)
+    assert Choices.of_link(index, "folder=new").baseline == "old"
+
+
+def test_the_runs_page_selects_a_rerun_before_its_parent(index: ResultIndex) -> None:
+    for folders in permutations(["old", "new"]):
+        *_, selected = controls.layout(index, RunsState(folders=folders))
+        assert json.loads(getattr(selected, "data-folders")) == ["new", "old"]
 
 
 def test_a_baseline_without_matching_points_is_named_but_not_exported(index: ResultIndex) -> None:
