@@ -68,6 +68,9 @@ class CatchUp(Part):
         self._last_proposal = instance
         self._in_order_until = now + self._peers.suspect_s if is_in_order else -inf
 
+    def _expects_proposals(self, leader: ReplicaId, now: float) -> bool:
+        return leader != self._me and now < self._in_order_until
+
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:
         """Record that `replica` knows all decisions below `undecided`."""
         peer = self._peers[replica]
@@ -96,7 +99,7 @@ class CatchUp(Part):
             ahead = self._ahead(leader)
             # If only busy replicas are ahead, keep waiting: the decisions may be in their send
             # queues, and a response would only queue up behind them.
-            senders = [leader] if now < self._in_order_until else ahead
+            senders = [leader] if self._expects_proposals(leader, now) else ahead
             if self._queries.is_queried(CATCH_UP) or any(peer in overdue for peer in senders):
                 self._burst.reset()
                 self._request(ahead, now)
@@ -199,7 +202,7 @@ class CatchUp(Part):
     def on_progress(self, sender: ReplicaId, leader: ReplicaId, now: float) -> None:
         """Continue at once if this replica is still behind. `sender` has sent the last response."""
         self._queries.cancel(CATCH_UP)
-        if self._log.first_undecided < self._target and now >= self._in_order_until:
+        if self._log.first_undecided < self._target and not self._expects_proposals(leader, now):
             sender_first = sorted(self._ahead(leader), key=lambda replica: replica != sender)
             self._request(sender_first, now)
         else:

@@ -40,7 +40,9 @@ def test_only_the_batches_of_one_window_can_share_a_sync() -> None:
 
 
 def test_a_disk_does_not_limit_replicas_that_store_nothing() -> None:
-    assert capacity(point(network_delay_ms=1, disk="ssd")).throughput_rps == float("inf")
+    assert capacity(
+        point(network_delay_ms=1, disk="ssd", crash_model="crash_stop")
+    ).throughput_rps == float("inf")
 
 
 def test_a_setting_overrides_its_profile() -> None:

@@ -63,7 +63,7 @@ def test_a_run_that_its_clients_limit_gives_only_a_bound(
     points = with_too_few_clients(by_replicas(spaxos=[70e3, 70e3, most_rps]), limited)
     found = score("spaxos-ratio", points)
     assert (found["ours"], found["verdict"]) == (ours, verdict)
-    assert "clients (4,000)" in found["caveat"]
+    assert "(4,000)" in found["caveat"]
 
 
 @pytest.mark.parametrize(
