@@ -143,13 +143,11 @@ class MandatorReplica(SPaxosReplica):
 
         The lanes take turns at being first, so that none starves.
         """
-        stable = self._stability.stable  # By origin: the sequence up to which batches are stable.
-        room = self._room(proposed)
-        for origin in (*range(self._first_origin, len(stable)), *range(self._first_origin)):
-            last = proposed[origin].contiguous_up_to
-            if (batches := int(min(stable[origin] - last, room))) > 0:
-                room -= batches
-                yield BatchId(origin, last + batches)
+        batches = list(super()._iter_stable_unproposed(proposed))
+        if batches and (room := self._room(proposed)) < len(batches):
+            batches = self._in_turns(batches, proposed)[: int(room)]
+        last = {batch.origin: batch for batch in batches}
+        yield from (batch for batch in batches if batch is last[batch.origin])
 
     def _next_to_propose(self, proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
         """Return the next cut to propose, and add all batches that it covers to `proposed`."""

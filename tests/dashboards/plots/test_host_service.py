@@ -20,6 +20,7 @@ def test_each_host_that_has_clients_has_a_bar_and_their_sum_is_the_throughput(re
         results.runs["throughput_rps"].sum(), rel=0.02
     )
     assert max(spaxos_latency.x) == spaxos_latency.x[1]
+    assert spaxos.x[0] == pytest.approx(spaxos.x[2], rel=0.25), "healthy hosts share equally"
 
 
 def test_the_load_of_a_slow_host_is_a_share_of_what_it_has(results) -> None:

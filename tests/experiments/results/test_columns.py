@@ -31,6 +31,9 @@ class LastRow:
     def __init__(self) -> None:
         self.row: Row = {}
 
+    def well_placed_rows(self) -> dict:
+        return {}
+
     def save_run(self, row: Row, tables: object) -> None:
         self.row = row
 
