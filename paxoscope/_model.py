@@ -62,7 +62,7 @@ def advise(
         one_order: True if all requests must be in one total order. False allows designs that
             split the keys over several logs.
         crashes: How many crashed hosts the design must tolerate. The load and the latency must
-            also be met while so many are down. By default, as many as one leader tolerates.
+            also be met while they are down. By default, as many as one leader tolerates.
         load_rps: The requests per second that you must serve, as a positive number or a text such
             as `"20k"`.
         p99_ms: The highest 99th percentile of the latency that you accept under that load, in ms

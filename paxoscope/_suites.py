@@ -39,7 +39,7 @@ def run(
             cluster in `RAY_ADDRESS` or the one to which the script was submitted, and otherwise
             this machine.
         parallel: How many simulated runs may run at the same time. By default, one per core.
-        **settings: Settings that override those of the suite, such as `backend="simulation"`.
+        **settings: Settings that override the suite's, such as `backend="simulation"`.
             A list, a range or an array is swept: `clients=[3, 500]` makes runs with both values.
             `peak=True` searches the peak throughput of each protocol, by choosing the clients,
             windows and batch sizes that are not set.

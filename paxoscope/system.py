@@ -1,4 +1,4 @@
-"""The classes with which you describe a real system, so that Paxoscope can measure it."""
+"""The classes that describe an external system, so that Paxoscope can measure it."""
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.presentation import Paper

@@ -115,7 +115,7 @@ class ProbeReply(Message, frozen=True, tag=45):
 class CatchUpQuery(Message, frozen=True, omit_defaults=True, tag=7):
     """A replica requests the decisions from `first` up to, not including, `last`.
 
-    It takes up to so many `responses` at once.
+    `responses` limits the size of the answering burst.
     """
 
     first: Instance
@@ -252,7 +252,7 @@ class PreVoteOk(Message, frozen=True, tag=58):
 
 
 class SnapshotQuery(Message, frozen=True, omit_defaults=True, tag=40):
-    """Requests so many `chunks` from byte `offset` on.
+    """Requests `chunks` chunks, starting at byte `offset`.
 
     The snapshot is the one with this `checksum` after `batches` batches, or any (0).
     """

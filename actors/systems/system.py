@@ -43,7 +43,7 @@ class Host(NamedTuple):
 
 
 class Deployment(NamedTuple):
-    """The hosts and the settings of a real system in one run."""
+    """The hosts and settings of an external system in one run."""
 
     hosts: Sequence[Host]
     """All hosts of the system, in the order of their numbers."""
@@ -99,7 +99,7 @@ class Redirect(Refused):
 
 
 class System(NamedTuple):
-    """A real system. A file that defines one as `SYSTEM` is chosen by the setting `protocol`."""
+    """An external system. Set `protocol` to a file that defines one as `SYSTEM`."""
 
     name: str
     description: str

@@ -92,7 +92,7 @@ def lines(
     notes: Iterable[str] = (),
     **options: Any,
 ) -> go.Figure:
-    """Plot measures against the setting `layout.x`, or against the measure `x`.
+    """Plot measures vs. setting `layout.x`, or against the measure `x`.
 
     Against a measure, numbers beside the markers give the value of the setting. Markers are not
     joined if the setting has no scale. With `has_capacity`, throughputs have their computed limit.

@@ -66,7 +66,7 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
     caption="Downtime: the longest time that any client waited for a reply. {faults}",
 )
 def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
-    """Plot the longest wait of a client."""
+    """Plot the downtime that clients observe."""
     return _draw(longest_wait.title, points, view, subject, WAIT)
 
 

@@ -59,7 +59,7 @@ from experiments.results.rows import cell, points_in
     suits=has_closed_loads,
 )
 def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the latency against the clients, with a column for each percentile or the chosen one."""
+    """Plot the latency vs. clients, with a column for each percentile or the chosen one."""
     if view.percentile:
         layout = place_settings(points, view, x="clients")
         measures = [Shown(replace(latency_axis(view.percentile), is_log=True))]
@@ -91,7 +91,7 @@ _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
 def latency_by_throughput(
     points: pd.DataFrame, percentile: str = "p99", view: View = AUTOMATIC
 ) -> go.Figure:
-    """Plot the median latency and another `percentile` against throughput.
+    """Plot the median latency and another `percentile` vs. throughput.
 
     Lines connect the points from low to high load. `percentile` is a key of `curves.LATENCIES`.
     """
@@ -284,7 +284,7 @@ def has_trials(points: pd.DataFrame) -> bool:
     suits=has_trials,
 )
 def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the distributions of the time without a leader and of the longest wait over runs.
+    """Plot the distributions of election time and downtime over runs.
 
     `trials` are all runs with faults, including those that failed.
     """

@@ -53,7 +53,7 @@ def latency_under_load(
     percentile: str = DEFAULT_PERCENTILE,
     view: View = AUTOMATIC,
 ) -> go.Figure:
-    """Plot p50, p90 or p99 of the latency against throughput, with a line for each curve.
+    """Plot p50, p90 or p99 of the latency vs. throughput, with a line for each curve.
 
     Raises InputError for another `percentile`.
     """

@@ -172,7 +172,7 @@ def throughput_by_split(points: pd.DataFrame) -> pd.DataFrame:
     "request.",
 )
 def calibration(points: pd.DataFrame) -> go.Figure:
-    """Plot throughput against replicas: JPaxos as lines, S-Paxos as a band over all shares."""
+    """Plot throughput vs. replicas: JPaxos as lines, S-Paxos as a band over all shares."""
     rows = throughput_by_split(points)
     figure = theme.figure(
         calibration.title,

@@ -59,7 +59,7 @@ LOAD_PANELS = {
     suits=has_offered_loads,
 )
 def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the latency and service time of open-loop points against the offered load."""
+    """Plot the latency and service time of open-loop points vs. offered load."""
     rate = "arrival_rate_rps"
     layout = place_settings(open_loop_points(points), view, x=rate, directions=["rows"])
     measures = [

@@ -36,7 +36,7 @@ NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
 def scatter_plot(
     points: pd.DataFrame, x: Axis, y: Axis, *, along: str = "clients", facet: str = ""
 ) -> go.Figure:
-    """Plot `y` against `x`, with one line per curve.
+    """Plot `y` vs. `x`, with one line per curve.
 
     `points` is a nonempty result of `points.aggregate_repeats`. Lines connect them in the order
     of `along`. With `facet`, each value of that setting has its own column of panels.
@@ -55,7 +55,7 @@ def custom(
     *,
     view: View = AUTOMATIC,
 ) -> go.Figure:
-    """Plot a measure or a numeric setting `y` against a measure or a setting `x`.
+    """Plot a measure or a numeric setting `y` vs. a measure or a setting `x`.
 
     `facet` is another name for the columns of the view. Raises InputError for an unknown name.
     """

@@ -25,7 +25,7 @@ from experiments.results.rows import points_in
     suits=has_closed_loads,
 )
 def throughput_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median throughput against the clients, one line per curve."""
+    """Plot the median throughput vs. clients, one line per curve."""
     return _throughput_lines("clients", throughput_by_clients.title, points, view)
 
 
@@ -40,7 +40,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
     suits=_has_several_replicas,
 )
 def throughput_by_replicas(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median throughput and the computed limit against the number of replicas."""
+    """Plot the median throughput and the computed limit vs. number of replicas."""
     return _throughput_lines("replicas", throughput_by_replicas.title, points, view)
 
 
@@ -56,7 +56,7 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
     suits=_has_several_sizes,
 )
 def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median throughput and the computed limit against the size of a request."""
+    """Plot the median throughput and the computed limit vs. size of a request."""
     return _throughput_lines("request_bytes", throughput_by_request_size.title, points, view)
 
 
@@ -118,7 +118,7 @@ def _is_landscape(points: pd.DataFrame) -> bool:
     suits=_is_landscape,
 )
 def landscape(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot throughput and latency against the number of hosts, with a column per request size."""
+    """Plot throughput and latency vs. number of hosts, with a column per request size."""
     points = points.assign(**{_PER_HOST: points["throughput_rps"] / points["replicas"]})
     per_host = Axis(_PER_HOST, "Throughput per host (requests/s)")
     measures = [Shown(y) for y in (Axis.of(THROUGHPUT), per_host, Axis.of("latency_ms_p50"))]

@@ -117,7 +117,7 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
     suits=has_both_transports,
 )
 def transport_costs(table: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the table of `cost_per_curve` against the clients, with one panel per measure.
+    """Plot the table of `cost_per_curve` vs. clients, with one panel per measure.
 
     `layout.meta["sentences"]` has `summary_sentences`.
     """

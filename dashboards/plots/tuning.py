@@ -65,7 +65,7 @@ def has_many_settings(points: pd.DataFrame) -> bool:
 def best_settings(
     points: pd.DataFrame, p99_ms_max: float = math.inf, view: View = AUTOMATIC
 ) -> go.Figure:
-    """Plot throughput against latency, and connect the best points of each protocol.
+    """Plot throughput vs. latency, and connect the best points of each protocol.
 
     Only the load and the settings that can be tuned differ within a panel. The best ones up to the
     latency `p99_ms_max` are printed, and also marked if it is finite.

@@ -121,7 +121,7 @@ class Results:
         Raise `InputError` if no run is valid, or if the subject or the measure does not suit.
 
         Args:
-            subject: A setting that was varied. By default it is that of the suite, or the first.
+            subject: A setting that was varied. By default, the suite's subject or the first.
             measure: The main measure, such as "latency_ms_p99". By default it suits the sweep.
             by_load: Whether each load gets a row of its own.
 

@@ -57,8 +57,8 @@ Each figure is a function from tables to a Plotly figure, in a module of `dashbo
 _CHOSEN_BY_TABLE = {
     "throughput": "to any sweep",
     "latency": "to any sweep",
-    "longest_wait": "if the longest wait is the main measure",
-    "faults_over_time": "if the longest wait is the main measure, and there are faults",
+    "longest_wait": "if downtime is the main measure",
+    "faults_over_time": "if downtime is the main measure, and there are faults",
     "request_cost": "to any sweep; it is on the first screen if a cost is the main measure",
     "host_usage": "if two protocols have run with equal settings",
 }

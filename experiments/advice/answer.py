@@ -212,7 +212,7 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def model_errors(self) -> str:
-        """How far the model erred on real systems that resemble this one."""
+        """The model's error on similar external systems."""
         return caveats.model_errors(self.decision)
 
 

@@ -125,7 +125,7 @@ class ClientSessions:
         )
 
     def select_pending(self, requests: RequestBatch) -> RequestBatch:
-        """Return those of the admitted requests that are still pending."""
+        """Return the admitted requests that are still pending."""
         if requests.count == 1:
             client, sequence = requests.only
             return requests if self._sequence_of[client] == sequence else EMPTY
