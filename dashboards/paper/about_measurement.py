@@ -127,7 +127,7 @@ def intervals(runs: pd.DataFrame) -> Iterator[str]:
     if kind := kind_of_intervals(aggregate_repeats(runs)):
         yield (
             f"We report the median of the repeats and {kind}, and call two results different only "
-            "if their intervals do not overlap."
+            "if the 95% interval of their ratio excludes 1."
         )
 
 

@@ -328,7 +328,7 @@ def test_open_loop_clients_are_shown_by_their_offered_load() -> None:
 def test_repeats_intervals_and_checks_are_explained() -> None:
     page = render(runs_of(clients=(10,), repeats=3))
     assert "We measured each point 3 times, in random order" in page
-    assert "different only if their intervals do not overlap" in page
+    assert "different only if the 95% interval of their ratio excludes 1" in page
 
 
 @pytest.mark.long

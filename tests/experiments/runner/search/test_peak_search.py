@@ -80,7 +80,7 @@ def test_the_report_shows_the_chosen_settings_and_the_limits(found) -> None:
     section = page[page.index("Settings at the peaks") :].partition("</section>")[0]
     peak = found.points.query("peak_role == 'at' and protocol == 'jpaxos'").iloc[0]
     assert f">{peak['window']}<" in section
-    assert "uplink of the leader" in section
+    assert "s uplink<" in section
     assert page.rindex('class="figure"') < page.index(section)  # A long table would hide them.
 
 
