@@ -15,7 +15,7 @@ import paxoscope
 from experiments.checking.case_options import replay_command
 from experiments.checking.seeds import cases
 from experiments.cli.check import parse_seeds
-from tests.benchmarks.feature_pairs.features import Pair, observe, valid_pairs
+from tests.support.checker_features import Pair, observe, valid_pairs
 
 DEFAULT_SEEDS = signature(paxoscope.check).parameters["seeds"].default
 SHOWN_MAX = 15

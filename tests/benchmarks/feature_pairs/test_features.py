@@ -7,8 +7,8 @@ import pytest
 from actors.checker.scenarios import Case, run_case, set_up
 from actors.simulation.trace import Event
 from experiments.checking.seeds import cases
-from tests.benchmarks.feature_pairs.features import Feature, _Probe, observe, valid_pairs
 from tests.benchmarks.feature_pairs.measure import DEFAULT_SEEDS
+from tests.support.checker_features import Feature, _Probe, observe, valid_pairs
 
 pytestmark = pytest.mark.slow
 

@@ -298,7 +298,7 @@ def test_a_deleted_folder_is_no_longer_shown(tmp_path: Path) -> None:
     results = ResultIndex(tmp_path)
     runs_page.layout(results, "folders=one")
     shutil.rmtree(tmp_path / "one")
-    assert "Nothing to show yet" in texts(runs_page.layout(results, "folders=one"))
+    assert "one is gone" in texts(runs_page.layout(results, "folders=one"))
     assert runs_page.table.table_rows(results, ["one"]) == []
 
 
