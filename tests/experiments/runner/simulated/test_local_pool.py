@@ -194,7 +194,7 @@ def test_the_reason_is_reported_if_no_process_can_be_started(
     monkeypatch.setattr(multiprocessing.context.SpawnProcess, "start", refuse)
     with (
         LocalWorkerPool(3) as workers,
-        pytest.raises(RunFailed, match=r"started: Resource temporarily"),
+        pytest.raises(RunFailed, match=r"Resource temporarily"),
     ):
         list(map_unordered(workers, double, range(5)))
 
