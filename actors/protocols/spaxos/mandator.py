@@ -144,8 +144,7 @@ class MandatorReplica(SPaxosReplica):
         The lanes take turns at being first, so that none starves.
         """
         batches = list(super()._iter_stable_unproposed(proposed))
-        if batches and (room := self._room(proposed)) < len(batches):
-            batches = self._in_turns(batches, proposed)[: int(room)]
+        batches = self._within_room(batches, proposed)
         last = {batch.origin: batch for batch in batches}
         yield from (batch for batch in batches if batch is last[batch.origin])
 

@@ -19,7 +19,7 @@ steps leave open: when to take them, and what to do about losses, restarts and s
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import islice
 from math import inf
 
@@ -185,18 +185,21 @@ class OrderingLayer(LogReplica):
     def _next_to_propose(self, proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
         """Return as many stable, unproposed ids as fit a value, and add them to `proposed`."""
         batches = list(islice(self._iter_stable_unproposed(proposed), self._ids_max))
-        if batches and (room := self._room(proposed)) < len(batches):
-            batches = self._in_turns(batches, proposed)[: int(room)]
+        batches = self._within_room(batches, proposed)
         for batch in batches:
             proposed[batch.origin].add(batch.sequence)
         if batches:
             self._first_origin = (batches[-1].origin + 1) % len(self._stability.stable)
         return batches
 
-    @staticmethod
-    def _in_turns(ids: Iterable[BatchId], proposed: defaultdict[int, SequenceSet]) -> list[BatchId]:
-        """Interleave the origins, so that they share limited room equally."""
-        return sorted(ids, key=lambda each: each.sequence - proposed[each.origin].contiguous_up_to)
+    def _within_room(
+        self, ids: list[BatchId], proposed: defaultdict[int, SequenceSet]
+    ) -> list[BatchId]:
+        """Return the ids that fit the next value. The origins share limited room equally."""
+        if not ids or (room := self._room(proposed)) >= len(ids):
+            return ids
+        turns = sorted(ids, key=lambda each: each.sequence - proposed[each.origin].contiguous_up_to)
+        return turns[: int(room)]
 
     def _room(self, proposed: defaultdict[int, SequenceSet]) -> float:
         """Return how many batches the next value may order; infinity if nobody holds it back.
