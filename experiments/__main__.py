@@ -13,7 +13,7 @@ GC_OBJECTS = 50_000
 
 
 def main() -> None:
-    """Run the command `paxoscope` with the arguments in `sys.argv`, and then end the process."""
+    """Run the `paxoscope` command with the arguments in `sys.argv`, then exit."""
     search_current_folder_last()
     import signal  # noqa: PLC0415 # Only now a user's file of this name is ignored.
 

@@ -35,14 +35,14 @@ class OneLine(BaseException):
 class InputError(OneLine, ValueError):
     """An argument, a setting or a file is invalid.
 
-    The message names the input, and says what would be right.
+    The message names the input, and says what is expected.
     """
 
     exit_code = EXIT_USAGE
 
 
 class ArgumentError(InputError):
-    """An argument of a function is invalid.
+    """A function argument is invalid.
 
     The attributes `name` and `value` identify the argument, and `reason` says what is wrong with
     it. The command line reports the error under the name of the corresponding option.
@@ -57,7 +57,7 @@ class ArgumentError(InputError):
 
 
 class ConnectionFailed(OneLine, Exception):  # noqa: N818 # The world's state, not an error of the program.
-    """Nothing answers at an address, or not any more; the message says where and why."""
+    """A connection could not be opened or was lost; the message says where and why."""
 
 
 class RunFailed(OneLine, Exception):  # noqa: N818 # Part of a sweep's life, not an error of the program.
@@ -65,7 +65,7 @@ class RunFailed(OneLine, Exception):  # noqa: N818 # Part of a sweep's life, not
 
 
 class WorkerLost(RunFailed):
-    """A process or a machine that was doing a part of the work has died.
+    """A worker process or machine died.
 
     `paxoscope.check` tries again, and raises this only if the same cases are lost three times.
     """

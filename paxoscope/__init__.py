@@ -1,7 +1,7 @@
 """The Python API of Paxoscope: run suites, check protocols, and read and compare results.
 
-To write a protocol or a service of your own, import from `paxoscope.protocol`. To measure a real
-system of your own, import from `paxoscope.system`.
+To write your own protocol or service, import from `paxoscope.protocol`. To measure your own
+external system, import from `paxoscope.system`.
 """
 # ruff: noqa: I001 # The first import decides where the others are found.
 

@@ -21,22 +21,22 @@ def check(
     faults: str = "all",
     address: str | None = None,
 ) -> CheckResult:
-    """Test the safety and the liveness of protocols by deterministic simulation.
+    """Test protocol safety and liveness by deterministic simulation.
 
-    Each case is one simulated run, whose faults follow from its seed. The check stops early once 20
-    cases have failed.
+    Each case is one simulated run, with faults determined by its seed. The check stops early once
+    20 cases have failed.
 
     Args:
-        *protocols: Names of protocols, or files of your own protocols. By default, all shipped
+        *protocols: Protocol names, or paths to your own protocol files. By default, all shipped
             protocols that replicate.
-        seeds: The seeds to test. A single number is one seed, and not a number of seeds.
-        replicas: The numbers of replicas to test. By default, 3, 5 and 7 in turn.
+        seeds: The seeds to test. A single number is one seed, not a seed count.
+        replicas: The replica counts to test. By default, 3, 5 and 7 in turn.
         faults: The kind of faults to inject, such as `"none"`, `"network"` or `"crash"`. `"all"`
             uses all kinds in turn. `paxoscope check --help` lists them.
         address: The address of a Ray cluster that runs the cases, as for `run`.
 
     Returns:
-        A `CheckResult`. A case that fails raises no error, but the result then counts as false.
+        A `CheckResult`. A failing case raises no error, but makes the result falsy.
 
     Raises:
         InputError: An argument is invalid, or a protocol cannot be loaded.
@@ -65,23 +65,23 @@ def check(
 def judge(
     file: str | PathLike[str], *, initial: object = None, failed_cas: FailedCas = "ignored"
 ) -> HistoryVerdict:
-    """Check whether a history of operations on registers is linearizable.
+    """Check whether a history of register operations is linearizable.
 
     Args:
         file: The history as Jepsen stores it: in EDN, in JSON, or as the lines of its log.
-        initial: The value that every register has at first, such as 0. By default, it has none.
-            A text is read as EDN, like the option `--initial`. So `"0"` is the number 0, and
+        initial: The initial value of every register, such as 0. By default, registers start empty.
+            A string is read as EDN, like the option `--initial`. So `"0"` is the number 0, and
             `'"0"'` is a string.
         failed_cas: What it means if a compare-and-set fails without an error. With `"ignored"`,
             it means only that the operation had no effect. With `"observed"`, it also means that
             the register did not have the expected value.
 
     Returns:
-        A `HistoryVerdict`, which counts as true only if the history is linearizable. Its
-        `decision` is `"linearizable"`, `"not linearizable"` with a `proof`, or `"undecided"`.
+        A `HistoryVerdict`, which is truthy only if the history is linearizable. Its `decision` is
+        `"linearizable"`, `"not linearizable"` with a `proof`, or `"undecided"`.
 
     Raises:
-        InputError: The file cannot be read, or holds no such history.
+        InputError: The file cannot be read, or contains no register history.
 
     Example:
         >>> with open("stale.edn", "w") as file:

@@ -37,42 +37,41 @@ def advise(
     out: str | PathLike[str] | None = None,
     **settings: Setting,
 ) -> Advice:
-    """Simulate changes to a service with one leader, and recommend the least that meets your need.
+    """Simulate changes to a single-leader service; recommend the smallest that meets your targets.
 
-    With `load_rps` or `p99_ms`, the designs run under that load, with all hosts and while some are
-    down. Without them, the recommendation is the design with the highest peak. It keeps every
+    With `load_rps` or `p99_ms`, the designs run under that load, both with all hosts up and with
+    some down. Without them, the recommendation is the design with the highest peak. It keeps every
     guarantee of a single leader that you do not give up with `one_order` or `crashes`.
 
     Args:
         replicas: The number of hosts, at least 3.
-        link_mbit_s: The bandwidth of each host in each direction, in Mbit/s or as a text such as
+        link_mbit_s: The bandwidth of each host in each direction, in Mbit/s or as a string such as
             `"10 Gbit/s"`. By default, 1 Gbit/s.
-        request_bytes: The size of a request, in bytes or as a text such as `"2 kB"`. By default,
-            1,000 bytes.
-        cpu_us: The CPU time that a request costs the host that serves its client, in µs. By
-            default, 12.7 µs.
-        execution_us: The CPU time in which each replica executes a request. By default, 1.4 µs.
-        cores: The cores of each host. By default, one.
-        delay_ms: The one-way delay of the network. By default, 0.1 ms.
+        request_bytes: The request size, in bytes or as a string such as `"2 kB"`. By default, 1,000
+            bytes.
+        cpu_us: The CPU time per request on the serving host, in µs. By default, 12.7 µs.
+        execution_us: The CPU time to execute a request on each replica. By default, 1.4 µs.
+        cores: Cores per host. By default, one.
+        delay_ms: The one-way network delay. By default, 0.1 ms.
         disk: `"ssd"` or `"cloud-volume"`, to sync requests to a disk. By default, none.
-        regions: The round trips between the regions of hosts and clients, such as `"aws-2020"`.
-            By default, all are in one region.
+        regions: The round-trip times between host and client regions, such as `"aws-2020"`. By
+            default, all are in one region.
         workload: A key-value workload, such as `"ycsb-a"`, or the path of a YCSB file.
         profile: The limits of the hosts, such as the `profile` of a `Calibration`.
         one_order: True if all requests must be in one total order. False allows designs that
             split the keys over several logs.
-        crashes: How many crashed hosts the design must tolerate. The load and the latency must
+        crashes: How many crashed hosts the design must tolerate. The load and latency targets must
             also be met while they are down. By default, as many as one leader tolerates.
-        load_rps: The requests per second that you must serve, as a positive number or a text such
+        load_rps: The requests per second that you must serve, as a positive number or a string such
             as `"20k"`.
-        p99_ms: The highest 99th percentile of the latency that you accept under that load, in ms
-            or as a text such as `"30 s"`.
+        p99_ms: The highest acceptable p99 latency under that load, in ms or as a string such as
+            `"30 s"`.
         out: The folder for the runs and their report. By default, a folder below `results`.
-        **settings: Further settings of the runs, each with a single value.
+        **settings: Additional run settings, each with a single value.
 
     Returns:
-        An `Advice`. Its `table` compares the designs, and its `sentence` is the recommendation.
-        Its `decision` has the reasons as values.
+        An `Advice`. Its `table` compares the designs, and its `sentence` is the recommendation. Its
+        `decision` has the reasons as structured data.
 
     Raises:
         InputError: An argument or a setting is invalid, or the two contradict each other.
@@ -117,13 +116,13 @@ def calibrate(
     hold_out: Mapping[str, Setting] | None = None,
     **settings: Setting,
 ) -> Calibration:
-    """Fit the model of hosts to a measured system, and predict what offloading would gain it.
+    """Fit the host model to a measured system, and predict the gain from offloading its leader.
 
     Args:
         results: The measured runs, as `Results` or as the path of a result folder.
         out: The folder for the fitted profile and the report. By default, the name of the result
             folder with `-calibration` appended.
-        system: Whose runs to fit, as the setting `protocol` names it. By default, the only real
+        system: The system to fit, named as in the `protocol` setting. By default, the only external
             system in the results.
         like: The protocol that the simulator runs in place of the system, such as `"raft"`. By
             default, the one that the system resembles.

@@ -29,8 +29,8 @@ def run(
 ) -> Results:
     """Run a suite, and return its results.
 
-    Runs that the result folder already has are not repeated, so the same call resumes an
-    interrupted sweep. Progress is printed to standard error.
+    Runs already in the result folder are not repeated, so the same call resumes an interrupted
+    sweep. Progress is printed to standard error.
 
     Args:
         suite: The name of a shipped suite, such as `"demo"`, or the path of a TOML file.
@@ -39,14 +39,14 @@ def run(
             cluster in `RAY_ADDRESS` or the one to which the script was submitted, and otherwise
             this machine.
         parallel: How many simulated runs may run at the same time. By default, one per core.
-        **settings: Settings that override the suite's, such as `backend="simulation"`.
-            A list, a range or an array is swept: `clients=[3, 500]` makes runs with both values.
-            `peak=True` searches the peak throughput of each protocol, by choosing the clients,
-            windows and batch sizes that are not set.
+        **settings: Settings that override the suite's, such as `backend="simulation"`. A list, a
+            range or an array is swept: `clients=[3, 500]` runs both values. `peak=True` searches
+            for each protocol's peak throughput by choosing the clients, windows and batch sizes
+            that are not set.
 
     Returns:
-        The `Results` of all runs of the suite, including those that were finished earlier. A run
-        that fails raises no error, but the results then count as false.
+        The `Results` of all runs of the suite, including those that were finished earlier. A failed
+        run raises no error, but makes the results falsy.
 
     Raises:
         InputError: The suite, a setting or an argument is invalid.
@@ -93,16 +93,16 @@ def run(
 
 
 def load(folder: str | PathLike[str]) -> Results:
-    """Return the results that a folder holds, without running anything.
+    """Load the results in a folder, without running anything.
 
     Args:
-        folder: A result folder, as `run` or `paxoscope run` has written it.
+        folder: A result folder, written by `run` or `paxoscope run`.
 
     Returns:
         The `Results` of the whole folder, including runs with earlier settings.
 
     Raises:
-        ResultsError: The folder has no results that can be read.
+        ResultsError: The folder has no readable results.
 
     Example:
         >>> results = paxoscope.load("results/demo")
@@ -128,11 +128,11 @@ def compare(
     Args:
         a: The baseline, as `Results` or as the path of a result folder.
         b: The results to compare with the baseline, in either form.
-        threshold: By how many percent the throughput may fall, and the 99th percentile of the
-            latency may rise, before a point counts as worse.
+        threshold: How far throughput may fall or p99 latency may rise, in percent, before a point
+            counts as worse.
 
     Returns:
-        A `Comparison`. It counts as false if a point is worse in `b`, or only failed there.
+        A `Comparison`. It is falsy if a point is worse in `b`, or all its runs failed there.
 
     Raises:
         InputError: The two have no point in common, or a folder cannot be read.

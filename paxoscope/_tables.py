@@ -18,12 +18,11 @@ def runs(folder: str | PathLike[str]) -> pd.DataFrame:
         folder: A result folder.
 
     Returns:
-        A DataFrame with one row for each run, which holds its settings and its measures.
-        `paxoscope list columns` describes the columns. The trials of a search for a peak are left
-        out.
+        A DataFrame with one row per run, holding its settings and measures.
+        `paxoscope list columns` describes the columns. Peak search trials are excluded.
 
     Raises:
-        ResultsError: The folder has no results that can be read.
+        ResultsError: The folder has no readable results.
 
     Example:
         >>> table = paxoscope.runs("results/demo")
@@ -47,7 +46,7 @@ def measurements(
             `"service"` has the latencies of open-loop clients without the time before a request
             was sent. `"events"` has the faults and their consequences. `"phases"` has the latency
             breakdown per serving host, for all requests and for the slowest 1%.
-        run_ids: The runs to read, as the column `run_id` of `runs` names them. By default, all.
+        run_ids: The runs to read, from the `run_id` column of `runs`. By default, all.
 
     Returns:
         A DataFrame with the rows of all these runs. Its column `run_id` tells them apart.

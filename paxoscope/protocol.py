@@ -1,4 +1,4 @@
-"""The classes and functions with which you write a protocol or a service of your own.
+"""The classes and functions for writing your own protocol or service.
 
 This module needs neither pandas nor Ray, so your protocol also works in a browser.
 """

@@ -90,17 +90,17 @@ class Case(NamedTuple):
     """One simulated run of the checker. Equal cases produce exactly the same events."""
 
     seed: int
-    """The seed from which all random choices follow, such as faults and delays."""
+    """The seed that determines all random choices, such as faults and delays."""
     protocol: str
     """The name of the protocol under test."""
     replicas: int = 3
     """The number of replicas."""
     scenario: str = "all"
-    """The kind of faults to inject, as `paxoscope check --faults` names it."""
+    """The kind of faults to inject, as in `paxoscope check --faults`."""
     requests: int = REQUESTS
-    """The number of requests, as `paxoscope check --requests` gives it."""
+    """The number of requests, as in `paxoscope check --requests`."""
     skipped_faults: frozenset[int] = frozenset()
-    """The numbers of the faults that are left out, to find the fewest that cause a failure."""
+    """The indices of the faults to skip, used to shrink a failure to the fewest faults."""
 
     @property
     def has_groups(self) -> bool:

@@ -26,4 +26,4 @@ class Slot(NamedTuple):
     votes: int = 0
     """The replicas whose votes for the value it has counted, with one bit for each."""
     owner: ReplicaId | None = None
-    """The host whose turn the instance is, if hosts take turns."""
+    """The host that owns the instance, if hosts take turns."""

@@ -75,7 +75,7 @@ class EffectBuffer:
         self.broadcasts = 0
         """Messages sent to several receivers so far."""
         self.tracer = NO_TRACER
-        """Receives the milestones of requests."""
+        """Receives request milestones."""
 
     def send(self, to: NodeId, message: Message) -> None:
         """Send `message` to one receiver."""
@@ -110,7 +110,7 @@ class EffectBuffer:
         self._effects.append(Store(record, lazy))
 
     def rewrite(self, records: Sequence[bytes]) -> None:
-        """Replace the whole journal by `records`."""
+        """Replace the whole journal with `records`."""
         self._effects.append(ReplaceRecords(tuple(records)))
 
     def add(self, effect: Effect) -> None:

@@ -24,7 +24,7 @@ class Paper(msgspec.Struct, frozen=True, omit_defaults=True):
     journal: str = ""
     conference: str = ""
     institution: str = ""
-    """Of a technical report."""
+    """The institution that issued a technical report."""
     volume: int | str = ""
     number: int | str = ""
     pages: str = ""

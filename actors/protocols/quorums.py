@@ -12,12 +12,12 @@ from actors.protocols.types import ReplicaId
 
 
 def bits(replicas: Iterable[ReplicaId]) -> int:
-    """Return a set of replicas as an integer, in which bit i stands for replica i.
+    """Return a set of replicas as a bitmask, in which bit i stands for replica i.
 
     The methods of `Quorums` take sets in this form.
 
     Args:
-        replicas: The numbers of the replicas, each at most once.
+        replicas: The replica ids, each at most once.
 
     Example:
         >>> from paxoscope.protocol import bits
@@ -40,13 +40,13 @@ class Quorums(Protocol):
     """
 
     crashes_tolerated: int
-    """How many replicas may crash, whichever they are, so that a quorum of each kind remains."""
+    """How many replicas may crash, in the worst case, while leaving a quorum for each phase."""
 
     def can_promise(self, replicas: int) -> bool:
         """Return whether a candidate may lead with the promises of these replicas."""
 
     def can_decide(self, replicas: int) -> bool:
-        """Return whether a value is decided that these replicas have accepted in one view."""
+        """Return whether a value is decided once these replicas have accepted it in one view."""
 
 
 class Majority:
@@ -78,7 +78,7 @@ class Grid:
     """Grid quorums (Flexible Paxos): a row is a phase 1 quorum, and a column a phase 2 quorum.
 
     The grid is as square as possible. Replicas that do not fit into the grid only execute. Three
-    replicas make no grid that tolerates a crash, so any two of them are a quorum.
+    replicas cannot form a grid that tolerates a crash, so any two of them are a quorum.
 
     Args:
         replicas: The number of replicas. They fill the grid row by row.

@@ -58,9 +58,9 @@ NUMBER = 100_000
 
 
 class Round(TypingProtocol):
-    """The messages of one round of full batches, from which the capacity of hosts is computed.
+    """The messages of one round of full batches, used to compute host capacity.
 
-    A protocol sends the least that it has to, without heartbeats and retransmissions.
+    A protocol sends only the required messages, without heartbeats or retransmissions.
     """
 
     def batch(self, bytes_max: int) -> bytes:
@@ -109,11 +109,11 @@ class NoOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class Protocol(NamedTuple):
     """The declaration of a protocol: how to create its nodes, and what it supports.
 
-    The file of a protocol defines one as `PROTOCOL`. Only `name`, `description` and `replica` are
-    required, and `messages` if the protocol has messages of its own.
+    A protocol file defines one as `PROTOCOL`. Only `name`, `description` and `replica` are
+    required, and `messages` if the protocol defines its own messages.
 
-    Nodes are created with the journal records of their former incarnations. If hosts have
-    coordinators, these receive the requests of clients.
+    Nodes are created with the journal records of their previous incarnations. If hosts have
+    coordinators, the coordinators receive client requests.
 
     The fields `clients`, `specification` and `disseminates` may be None, since protocols that were
     written for earlier releases do not set them. To read them, use `clients_go_to`,
@@ -129,13 +129,13 @@ class Protocol(NamedTuple):
     name: str
     """The value of the setting `protocol`."""
     description: str
-    """One line for users."""
+    """A one-line description for users."""
     replica: Callable[[ReplicaId, WorkloadConfig, Service, Records], ReplicaNode]
     """Creates a replica from its number, the settings, the service and its journal records."""
     coordinator: Callable[[ReplicaId, WorkloadConfig, Records], Node] | None = None
     """Creates the coordinator of a host, if a second process serves its clients, as in S-Paxos."""
     messages: tuple[type[Message], ...] = ()
-    """Its own messages, beside those that all protocols share."""
+    """Its own messages, in addition to the messages that all protocols share."""
     is_replicated: bool = True
     """Whether it has several hosts and tolerates crashes, so that faults can be tested."""
     batches_requests: bool = True
@@ -158,9 +158,9 @@ class Protocol(NamedTuple):
     checked_options: Sequence[str] = ("",)
     """Values of `protocol_options` that `paxoscope check` uses in turn."""
     tuned_options: Sequence[str] = ()
-    """Values of `protocol_options` among which `--peak` chooses, beside the default."""
+    """Values of `protocol_options` that `--peak` tries in addition to the default."""
     label: str = ""
-    """Its name for readers, such as "S-Paxos". By default, `name`."""
+    """Its display name, such as "S-Paxos". By default, `name`."""
     colour: str = ""
     """Its colour in figures, such as "#D55E00". It should be visible on white and on black."""
     paper: Paper | None = None
@@ -190,11 +190,11 @@ class Protocol(NamedTuple):
     disseminates: bool | None = None
     """Whether hosts disseminate batches and the log orders their ids, as in S-Paxos."""
     syncs: int = 1
-    """For how many syncs in turn the log makes a lone request wait with `crash_model = "full"`."""
+    """Sequential log syncs that a lone request waits for with `crash_model = "full"`."""
     round_trips: int = 1
-    """How many round trips to a quorum, one after the other, the log takes to order a batch.
+    """How many sequential quorum round trips the log takes to order a batch.
 
-    Those of the client, of dissemination and of relays do not count.
+    Client, dissemination and relay round trips do not count.
     """
     relays: Callable[[Config], int] = lambda _: 0
     """Returns how many relays get each proposal from the leader. Any relay adds a round trip."""
@@ -216,16 +216,16 @@ class Protocol(NamedTuple):
 
     @property
     def orders_ids(self) -> bool:
-        """Whether the log orders the ids of batches: the value of `disseminates`, if it is set.
+        """Whether the log orders batch ids: the value of `disseminates`, if it is set.
 
-        Otherwise this is true if the replicas store payloads as those of S-Paxos do.
+        Otherwise this is true if the replicas store payloads as S-Paxos replicas do.
         """
         if self.disseminates is None:
             return hasattr(self.replica, "has_payload")
         return self.disseminates
 
     def specification_of(self, replica: ReplicaNode) -> str:
-        """Return `specification`. By default, that of the replicated log of a replica, if any."""
+        """Return `specification`. By default, the specification of the replica's log, if any."""
         log = log_of(replica)
         return self.specification or ("none" if log is None else log.specification)
 
@@ -236,7 +236,7 @@ class Protocol(NamedTuple):
 
     @property
     def strongest_crash_model(self) -> CrashModel:
-        """The one of `crash_models` under which a restarted host remembers most."""
+        """The entry of `crash_models` under which a restarted host retains the most state."""
         return max(self.crash_models, key=get_args(CrashModel).index)
 
     @property
@@ -315,7 +315,7 @@ def quorums_of(config: Config) -> Quorums:
     """Return the quorums that the protocol of a run declares.
 
     Args:
-        config: The settings of the run. If it has several groups, the quorums are those of one.
+        config: The settings of the run. With several groups, the quorums apply to a single group.
 
     Example:
         >>> from paxoscope.protocol import WorkloadConfig, quorums_of

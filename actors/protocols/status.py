@@ -7,7 +7,7 @@ from actors.protocols.types import ReplicaId, View
 
 
 class Status(NamedTuple):
-    """The state of a replica. The defaults are those of a protocol without a leader.
+    """The state of a replica. The defaults describe a leaderless protocol.
 
     A protocol with several leaders reports one of them. That one is the fault target `leader`.
     """
@@ -18,7 +18,7 @@ class Status(NamedTuple):
     """Whether it is that leader, and may propose."""
     view: View = 0
     views_per_term: int = 1
-    """For protocols that give each candidate of a term a view of its own: how many a term has."""
+    """Views per term, for protocols that give each candidate in a term its own view."""
     is_recovering: bool = False
     """Whether it has restarted and not rejoined yet."""
     decided: int = 0
@@ -34,7 +34,7 @@ class Status(NamedTuple):
         return self.view // self.views_per_term
 
     def gauges(self) -> dict[str, float]:
-        """Return the gauges from which figures learn who leads and who recovers."""
+        """Return the gauges that figures use to show which replicas are leading or recovering."""
         return {
             "view": self.term,
             "leads": float(self.is_leader),

@@ -20,7 +20,7 @@ class ServiceDefinition(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     """The value of the setting `service`."""
     description: str
-    """One line for users."""
+    """A one-line description for users."""
     service: Callable[[], Service]
     """Return the state machine of one replica, in its initial state."""
     workload: Callable[[WorkloadConfig], Workload]

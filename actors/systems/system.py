@@ -25,9 +25,9 @@ class Host(NamedTuple):
     ip: str
     """The address on which its process must listen."""
     peer_port: int
-    """A free port for the connections of the other hosts."""
+    """A free port for peer connections."""
     client_port: int
-    """A free port for the connections of clients."""
+    """A free port for client connections."""
     folder: Path
     """The working folder of its process, empty at first. It exists only on its machine."""
 
@@ -56,11 +56,11 @@ class Deployment(NamedTuple):
 class Operation(NamedTuple):
     """An operation of a client.
 
-    A request of another service than `kv` is a put of its bytes, with the client's number as key.
+    For services other than `kv`, a request is a put of its bytes, keyed by client number.
     """
 
     kind: Literal["get", "put", "exchange", "compare_and_set", "delete", "scan"]
-    """An exchange is a put that returns the former value."""
+    """An exchange is a put that returns the previous value."""
     key: bytes
     """The key to read or write, or the first key of a scan."""
     value: bytes = b""
@@ -72,14 +72,14 @@ class Operation(NamedTuple):
 
 
 class Connection(Protocol):
-    """The connection of one client to one host. It has one operation outstanding at most."""
+    """The connection of one client to one host. It has at most one outstanding operation."""
 
     async def perform(self, operation: Operation) -> bytes | None:
         """Return the value that the key had before the operation, or None if it had none.
 
         The result of a put or a scan is ignored. Raise `Redirect` or `Refused` only if the
-        operation surely had no effect. After an OSError, an EOFError or a timeout, its outcome is
-        unknown, and the connection is closed. Any other exception fails the run.
+        operation definitely had no effect. After an OSError, an EOFError or a timeout, its outcome
+        is unknown, and the connection is closed. Any other exception fails the run.
         """
 
     def close(self) -> None:
@@ -103,7 +103,7 @@ class System(NamedTuple):
 
     name: str
     description: str
-    """One line for users."""
+    """A one-line description for users."""
     version: Callable[[Any], str]
     """Returns the installed version, given the options. It becomes part of a run's identity.
 
@@ -124,21 +124,21 @@ class System(NamedTuple):
     options: type[msgspec.Struct] = NoOptions
     """Its own settings, which users give in `protocol_options`."""
     services: tuple[str, ...] = ("null",)
-    """The services whose operations it performs. Only with `kv` is linearizability checked."""
+    """The services whose operations it performs. Linearizability is checked only with `kv`."""
     crash_models: tuple[CrashModel, ...] = ("crash_stop",)
     """With "full", a host that restarts finds its state in its folder."""
     reads_from: tuple[ReadsFrom, ...] = ("log",)
     """With "any_replica", clients spread their reads over all hosts."""
     spreads_clients: bool = False
-    """Whether clients use all hosts alike. Otherwise they follow the leader."""
+    """Whether clients are spread evenly over all hosts. Otherwise they follow the leader."""
     label: str = ""
-    """Its name for readers. By default, `name`."""
+    """Its display name. By default, `name`."""
     colour: str = ""
     """Its colour in figures, such as "#D55E00"."""
     paper: Paper | None = None
     """The publication that `paxoscope paper` cites for it."""
     resembles: str = "raft"
-    """For shipped ones: the protocol that `paxoscope calibrate` simulates in its place."""
+    """For shipped systems: the protocol that `paxoscope calibrate` simulates in its place."""
     refusal: Callable[[WorkloadConfig, Any, bool], str] = lambda *_: ""
     """Returns why it cannot run, and what to do; "" if it can.
 

@@ -29,7 +29,7 @@ from experiments.results.storage.tables import failure_reason
 
 
 class Fact(NamedTuple):
-    """One result beside the main finding: a row of the comparison table."""
+    """A secondary finding: a row of the comparison table."""
 
     title: str
     """What the fact is about, or the conditions under which it holds."""
@@ -42,28 +42,28 @@ class Fact(NamedTuple):
 
 
 class Findings(NamedTuple):
-    """What a set of results shows, in words. Print it to see all its texts."""
+    """A text summary of a result set. Print it to see the full summary."""
 
     sentence: str
     """The main finding: the line that answers the sweep, or else its best row."""
     reason: str = ""
-    """Why the main finding came about, such as the resource that was saturated. May be empty."""
+    """The cause of the main finding, such as a saturated resource. May be empty."""
     facts: Sequence[Fact] = ()
     """Further results."""
     plot: theme.Plot[...] | None = None
-    """The function that draws the figure of `sentence`. None selects the figure of throughput."""
+    """The function that draws the figure of `sentence`. None selects the throughput figure."""
     conditions: str = ""
-    """The conditions under which the runs were made, in words."""
+    """A description of the run conditions."""
     comparison: Comparison | None = None
-    """The comparison of protocols that `sentence` reports. Of several, the one with most gain."""
+    """The protocol comparison in `sentence`. If there are several, the one with the most gain."""
     regions: pd.DataFrame | None = None
     """The latency in each region, if `sentence` is about regions."""
     runs: pd.DataFrame | None = None
     """The runs that were compared, if the folder also has runs with earlier settings."""
     points: Sequence[Point] = ()
-    """The points on which `sentence` rests, if it does not rest on all."""
+    """The points that `sentence` is based on, if only a subset."""
     varied: Sequence[str] = ()
-    """The settings across which `sentence` sums up, apart from the protocol."""
+    """The settings that `sentence` aggregates over, apart from the protocol."""
 
     def __repr__(self) -> str:
         """Return the texts, one a line."""

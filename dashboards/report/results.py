@@ -44,9 +44,8 @@ class Results:
     """The runs of a result folder, with their tables, their main finding and their figures.
 
     `paxoscope.run` and `paxoscope.load` return this. A notebook displays the comparison table and a
-    figure. Results count as false if a run failed, violated safety or is missing, so `assert
-    results` tests that all went well. The methods raise `ResultsError` if a stored table cannot be
-    read.
+    figure. Results are falsy if a run failed, violated safety or is missing, so `assert results`
+    tests that all went well. The methods raise `ResultsError` if a stored table cannot be read.
 
     Example:
         >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -66,7 +65,7 @@ class Results:
         self.is_complete = is_complete
         """Whether all runs of the suite are there.
 
-        Runs are missing if, for example, the file of your protocol was edited during the sweep.
+        Runs are missing if, for example, your protocol file was edited during the sweep.
         """
 
     def __bool__(self) -> bool:
@@ -107,23 +106,23 @@ class Results:
         columns are:
 
         - The varied settings, the protocol, and the load of the highest throughput.
-        - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load of the latencies.
-        - `limited_by`: what limited the throughput, such as "uplink of the leader".
-        - `vs_protocol` and `vs_first`: the main measure relative to that of the first protocol, and
-          to that with the first value of the subject. Their `_direction` is "better", "worse",
-          "tie" or "open".
+        - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load for the latency columns.
+        - `limited_by`: the bottleneck, such as "uplink of the leader".
+        - `vs_protocol` and `vs_first`: the main measure relative to the first protocol and to the
+          subject's first value, respectively. Their `_direction` is "better", "worse", "tie" or
+          "open" (inconclusive).
         - Each measure, such as `throughput_rps`.
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
-        - `warnings`: the names of the warnings that concern a number of the row, and `repeats`.
-        - `overloaded`: whether the offered load exceeded capacity. Such a point has no latency.
+        - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
+        - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.
         - `p99_interval_share`: the relative half-width of a single run's 95% interval for the p99.
 
-        Raise `InputError` if no run is valid, or if the subject or the measure does not suit.
+        Raise `InputError` if no run is valid, or if the subject or measure does not apply.
 
         Args:
             subject: A setting that was varied. By default, the suite's subject or the first.
-            measure: The main measure, such as "latency_ms_p99". By default it suits the sweep.
-            by_load: Whether each load gets a row of its own.
+            measure: The main measure, such as "latency_ms_p99". The default depends on the sweep.
+            by_load: Whether each load gets its own row.
 
         Example:
             >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -161,7 +160,7 @@ class Results:
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
-        """The reasons why numbers may mislead, with one row for each run and each warning about it.
+        """The reasons why numbers may mislead, with one row per run and warning.
 
         The column `severity` says how serious a warning is, and `words` holds its text.
         """
@@ -178,13 +177,13 @@ class Results:
         `name` is one of `figures`. Without it, you get the figure of the main finding. Each setting
         that varies gets a place in the figure, and these `options` change that:
 
-        - `x`, `rows` and `columns` name the settings of the x axis and of the panels.
-        - `where` gives the value or the values to draw of some settings: `{"replicas": [3, 5]}`.
-        - `percentile` is that of the latency, such as "p50".
+        - `x`, `rows` and `columns` name the settings for the x axis and the panels.
+        - `where` filters settings to one or more values: `{"replicas": [3, 5]}`.
+        - `percentile` selects the latency percentile, such as "p50".
         - `log_x` and `log_y` make an axis logarithmic, or linear.
 
-        The reference of figures lists further options. Raise `InputError` if the figure or an
-        option does not suit these runs.
+        The figure reference lists further options. Raise `InputError` if the figure or an option
+        does not apply to these runs.
         """
         return figures.figure(self.folder, name, self.runs, None, **options)
 
@@ -193,9 +192,9 @@ class Results:
     ) -> Path:
         """Draw a figure in the style of a paper, write it to a file, and return the file's path.
 
-        The ending of `file` selects PDF, SVG or PNG. `name` is one of `figures`, by default that of
-        the main finding. `width` is the width of the paper's column in cm, mm, in or pt. `options`
-        are those of `figure`. Drawing needs Chrome or Chromium.
+        The extension of `file` selects PDF, SVG or PNG. `name` is one of `figures`, by default the
+        main finding's figure. `width` is the paper's column width in cm, mm, in or pt. `options`
+        are the same as for `figure`. Drawing needs Chrome or Chromium.
         """
         path = Path(expanduser(file))
         images.save({path: self.figure(name, **options)}, images.parse_width(width))

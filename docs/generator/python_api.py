@@ -19,7 +19,7 @@ This page lists all [public](../explanations/public.md) names. The package ships
 annotations. For an introduction, see [the guide](../guides/python.md).
 
 Examples assume `import paxoscope`. The [`run`](#run) example creates `results/demo`, which
-others read."""
+other examples read."""
 
 _OTHER_PAGES = {"WorkloadConfig": "Its attributes are the [settings](settings.md)."}
 """Classes whose members another page describes."""
@@ -34,7 +34,7 @@ def page() -> Iterator[str]:
         yield from (f"## `{module.__name__}`", prose(module.__doc__))
         found = [source.find(module.__name__, name) for name in module.__all__]
         if known := [each.name for each in found if ast.dump(each.node) in described]:
-            yield f"It also has {code(*known)}, as above."
+            yield f"It also exports {code(*known)}, described above."
         for each in sorted(found, key=lambda each: not isinstance(each.node, ast.FunctionDef)):
             if each.name not in known:
                 yield from _describe(each, module)

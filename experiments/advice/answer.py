@@ -31,18 +31,18 @@ ADVICE_FILE = "advice.json"
 
 
 class Advice(msgspec.Struct, frozen=True):
-    """The designs that were compared for some hosts, and the one that is recommended.
+    """The designs compared for a set of hosts, and the recommended one.
 
-    `paxoscope.advise` returns this. Print it to see the tables and the recommendation. It counts as
-    false if a simulation has failed or is missing.
+    `paxoscope.advise` returns this. Print it to see the tables and the recommendation. It is falsy
+    if a simulation has failed or is missing.
     """
 
     HEADINGS: ClassVar = design_table.HEADINGS
 
     question: Question
-    """The hosts, the requests and the needs that were given."""
+    """The hosts, requests and requirements that you specified."""
     hosts: str
-    """The hosts and the requests in words."""
+    """A description of the hosts and requests."""
     designs: list[Design]
     """The designs that were compared. The first is the baseline, which has a single leader."""
     notes: list[str] = []
@@ -50,14 +50,15 @@ class Advice(msgspec.Struct, frozen=True):
     folder: str = ""
     """The result folder with the simulated runs and their report."""
     assumptions: dict[Quantity, float] = {}
-    """The numbers about the hosts and the requests that were left at their defaults."""
+    """The host and request parameters that were left at their defaults."""
     doubts: list[Outcome] = []
-    """The assumptions whose half or double would change the recommendation.
+    """The assumptions that would change the recommendation if halved or doubled.
 
-    If only the CPU time of a request was given, also the part of it that would do so as execution.
+    If only the CPU time per request was given, this also includes the execution share of that time
+    that would change the recommendation.
     """
     remedies: list[Outcome] | None = None
-    """If no design is enough: the better hardware with which one would be.
+    """If no design meets the targets, the hardware upgrades that would let one meet them.
 
     It is None until the last simulation has ended.
     """
@@ -76,17 +77,17 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def decision(self) -> Decision:
-        """What was decided and why, as values. All tables and sentences only put it into words.
+        """The decision and its reasons as structured data, the source of all tables and text.
 
-        Its `conclusion` has the recommended design with the reasons, or says why there is none.
-        Its `assessments` compare each design with the needs, and its `accuracy` has the errors of
-        the model that apply.
+        Its `conclusion` has the recommended design with the reasons, or says why there is none. Its
+        `assessments` compare each design with the requirements, and its `accuracy` has the
+        applicable model errors.
         """
         return decide(self.question, self.designs, self.assumptions, self.doubts, self.remedies)
 
     @property
     def simulated_share(self) -> float:
-        """The share of the numbers that the answer needs which simulations have given so far."""
+        """The fraction of the required numbers that have been simulated so far."""
         known = [bool(getattr(design, cost) > 0) for design in self.designs for cost in COSTS]
         known += [design.simulated_rps > 0 or design.is_peak_skipped for design in self.designs]
         for design in self.designs:
@@ -109,16 +110,17 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def table(self) -> pd.DataFrame:
-        """A row for each design. A number that is not known is nan.
+        """One row per design. Unknown values are nan.
 
         `gain_bound` says whether `gain` is "exact", or the true gain is "at least" or "at most"
         that, or "unknown". `leader_wait_is_lower_bound` and `follower_wait_is_lower_bound` say
-        whether a wait lasted until its simulation ended. `needs_building` is false for the designs
-        that only change settings, and `window` and `batch_bytes` are what the search has chosen.
+        whether the downtime lasted until the simulation ended. `needs_building` is false for the
+        designs that only change settings, and `window` and `batch_bytes` are the values chosen by
+        the search.
 
-        With a needed load or latency, `p99_ms` is the 99th percentile under that load. While
+        With a load or latency target, `p99_ms` is the 99th percentile under that load. While
         `hosts_down` hosts are down it is `degraded_p99_ms`, and the computed peak is
-        `degraded_peak_rps`. `verdict` says whether that is enough.
+        `degraded_peak_rps`. `verdict` says whether the design meets the targets.
         """
         decision = self.decision
         rows = [self._table_row(each, decision.recommended) for each in decision.assessments]
@@ -164,7 +166,7 @@ class Advice(msgspec.Struct, frozen=True):
         return cells | {"verdict": assessment.standing.value}
 
     def rows(self) -> list[list[str]]:
-        """Return the main columns of the table as texts, below `HEADINGS`."""
+        """Return the main columns of the table as strings, in the order of `HEADINGS`."""
         return design_table.text_rows(self.decision)
 
     def tables(self) -> list[TextTable]:
@@ -173,7 +175,7 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def remarks(self) -> list[str]:
-        """What the marks of the tables mean, and which designs are excluded or left out."""
+        """What the table markers mean, and which designs are excluded or left out."""
         exclusions = [
             f"Excluded, because it {reason}: {design.name}."
             for design in self.designs
@@ -182,12 +184,12 @@ class Advice(msgspec.Struct, frozen=True):
         return [*design_table.legend(self.decision), *exclusions, *self.notes]
 
     def why_excluded(self, design: Design) -> str:
-        """Return which needs a design misses, to follow its name; "" if none."""
+        """Return the requirements a design misses, as a phrase to follow its name; "" if none."""
         return describe_missed(design, missed_needs(self.question, design))
 
     @property
     def recommended(self) -> Design | None:
-        """The design to use; None if none meets the needs, or if the peaks are not known."""
+        """The design to use; None if none meets the requirements, or if the peaks are unknown."""
         return self.decision.recommended
 
     @property
@@ -202,7 +204,7 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def reasons(self) -> list[str]:
-        """What the recommendation costs, what limits the peak, and what more can be had."""
+        """The recommendation's cost, its bottleneck, and what further gains are possible."""
         return sentences.reasons(self.decision)
 
     @property

@@ -77,20 +77,20 @@ _Row = dict[str, Any]
 class Comparison:
     """The comparison of two result sets, A and B, point by point.
 
-    `paxoscope.compare` returns this. It counts as false if a point is worse in B, or is lost, which
-    means that A has valid runs of it and all runs of B failed.
+    `paxoscope.compare` returns this. It is falsy if a point is worse in B, or is lost, which means
+    that A has valid runs of it and all runs of B failed.
     """
 
     points: pd.DataFrame
     """One row per point, the worst first, with its `verdict`.
 
     Each measure has its median on both sides and its relative change, such as `throughput_rps_a`,
-    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a rise by 10%.
+    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a 10% increase.
     """
     changes: pd.DataFrame
     """The settings, code, versions and machine that differ between A and B."""
     threshold_percent: float
-    """The largest change for the worse that was accepted, in percent."""
+    """The largest tolerated regression, in percent."""
 
     @classmethod
     def of(cls, runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold_percent: float) -> Self:

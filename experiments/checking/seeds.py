@@ -43,8 +43,8 @@ _EXPECTED = {
 class CheckResult:
     """The outcome of testing protocols by deterministic simulation.
 
-    `paxoscope.check` returns this. It counts as false if a case failed. Print it to see the worst
-    violation of each such case, and the command that replays it.
+    `paxoscope.check` returns this. It is falsy if a case failed. Print it to see the worst
+    violation of each failing case, and the command that replays it.
     """
 
     cases: int = 0

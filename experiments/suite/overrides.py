@@ -29,7 +29,7 @@ has the names of those to run.
 
 _SingleValue = str | PathLike[str] | SupportsFloat
 Setting = _SingleValue | Iterable[_SingleValue]
-"""The value of a setting in Python: a text, a path or a number, or several of them to sweep."""
+"""The value of a setting in Python: a string, a path or a number, or several of them to sweep."""
 
 
 def from_python(settings: Mapping[str, Setting]) -> Overrides:

@@ -32,7 +32,7 @@ class ClientSessions:
         self.pending = 0
         """Requests admitted and not answered."""
         self.has_copies = False
-        """Whether clients have sent some of the requests that were taken last before."""
+        """Whether the most recently taken requests include retransmissions."""
         self._admitted = 0
         self._answered = 0
         self._pending_max = config.pending_requests_max
@@ -144,7 +144,7 @@ class ClientSessions:
             self._throttle()
 
     def answer(self, replies: RequestBatch) -> None:
-        """Send replies to all requests, also to those that another host has admitted."""
+        """Send replies to all requests, including requests admitted by another host."""
         self._answered += replies.count
         if replies.count == 1:
             self._send(self._client_actor_of[replies.clients.item()], replies)

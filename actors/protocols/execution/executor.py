@@ -79,17 +79,17 @@ class Executor:
         return replies
 
     def read(self, requests: RequestBatch) -> RequestBatch:
-        """Return the replies to requests that change nothing."""
+        """Return the replies to read-only requests."""
         self._reads += requests.count
         replies = cast(ReadableService, self._service).read(requests.payloads)
         return RequestBatch(requests.clients, requests.sequences, replies)
 
     def inspect(self, commands: ByteStringArray) -> ByteStringArray:
-        """Return the replies to commands that change nothing, and that no client has sent."""
+        """Return the replies to read-only commands that do not come from a client."""
         return self._service.execute(commands)
 
     def snapshot(self) -> bytes:
-        """Return the state of the service and of the deduplication."""
+        """Return the service state and the deduplication state."""
         state = _State(
             self.batches,
             self.requests,
@@ -101,7 +101,7 @@ class Executor:
         return msgspec.msgpack.encode(state)
 
     def restore(self, snapshot: bytes) -> None:
-        """Replace the state by a snapshot; raises RemoteProtocolError if it is invalid."""
+        """Replace the state with a snapshot; raises RemoteProtocolError if it is invalid."""
         try:
             state = msgspec.msgpack.decode(snapshot, type=_State)
         except msgspec.DecodeError as error:
@@ -142,7 +142,7 @@ class Executor:
         return self._last_replies_to(np.flatnonzero(self.last_sequence).astype(U32))
 
     def find_replies(self, requests: RequestBatch) -> RequestBatch:
-        """Return the last replies to the clients of those requests that are executed."""
+        """Return the last reply to each client whose request has already been executed."""
         is_executed = requests.sequences <= self.last_sequence[requests.clients]
         return self._last_replies_to(requests.clients[is_executed])
 

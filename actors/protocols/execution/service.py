@@ -10,7 +10,7 @@ from actors.protocols.request_batch import Bytes, ByteStringArray, U32s
 
 
 class Service(Protocol):
-    """A deterministic state machine: equal commands in equal order give equal replies."""
+    """A deterministic state machine: the same command sequence gives the same replies."""
 
     def execute(self, commands: ByteStringArray) -> ByteStringArray:
         """Execute the commands in order; return one reply for each.
@@ -22,7 +22,7 @@ class Service(Protocol):
         """Return the whole state. Equal states may give different bytes."""
 
     def restore(self, snapshot: bytes) -> None:
-        """Replace the state by a snapshot."""
+        """Replace the state with a snapshot."""
 
 
 def has_canonical_snapshots(service: Service) -> bool:
@@ -35,7 +35,7 @@ def has_canonical_snapshots(service: Service) -> bool:
 
 @runtime_checkable
 class ReadableService(Service, Protocol):
-    """A service some of whose commands change nothing, so that they need no order."""
+    """A service with read-only commands, which need no ordering."""
 
     def read(self, commands: ByteStringArray) -> ByteStringArray:
         """Return one reply for each command, an error reply if it would change the state."""
@@ -53,7 +53,7 @@ class ReadableWorkload(Workload, Protocol):
     """The workload of a `ReadableService`."""
 
     def reads(self, commands: ByteStringArray) -> NDArray[np.bool_]:
-        """Return which of the commands change nothing."""
+        """Return which of the commands are read-only."""
 
 
 class KeyedWorkload(Workload, Protocol):
@@ -97,7 +97,7 @@ OUTCOMES = ("load", "write", "read", "missed read")
 
 @runtime_checkable
 class ClassifiedWorkload(CheckedWorkload, Protocol):
-    """A checked workload whose reads and writes have latencies of their own."""
+    """A checked workload whose read and write latencies are reported separately."""
 
     def outcomes(self, clients: U32s, sequences: U32s, replies: Bytes) -> Bytes:
         """Return the index in `OUTCOMES` of each (client, sequence). `replies` as in `accesses`."""

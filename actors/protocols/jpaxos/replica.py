@@ -50,9 +50,9 @@ class JPaxosReplica(LogReplica):
         self._out = EffectBuffer()
         # A user's subclass may rebind `me`, `others` and `out`, so this class uses private names.
         self.me = me
-        """The number of this replica, from 0."""
+        """This replica's id, from 0."""
         self.others: Sequence[NodeId] = other_replicas(me, config.replicas)
-        """The other replicas that answer. The log sends silent ones what they miss."""
+        """The other responsive replicas. The log sends unresponsive ones what they missed."""
         self.out = self._out
         """Collects the messages to send."""
         if not self._routes_type.is_direct:
@@ -80,7 +80,7 @@ class JPaxosReplica(LogReplica):
     def replicate(self, proposal: Propose) -> None:
         """Send a new proposal to the other replicas. Only the leader calls this.
 
-        A protocol sends it to `self.others` in messages of its own.
+        A protocol sends it to `self.others` in its own messages.
         """
         self._out.broadcast(self.others, proposal)
 
@@ -110,7 +110,7 @@ class JPaxosReplica(LogReplica):
     # --- Events ---
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        """Handle a message of a replica or a client actor."""
+        """Handle a message from a replica or a client actor."""
         self._now = now
         if type(message) is Requests:
             self._sessions.on_requests(sender, message)
@@ -181,7 +181,7 @@ class JPaxosReplica(LogReplica):
             self._sessions.send_replies(replies)
 
     def attach_tracer(self, tracer: Tracer) -> None:
-        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        """Report request milestones to `tracer`, for the latency breakdown."""
         self._out.tracer = tracer
         self.ordering.log.trace_decision = self._trace_decision
 

@@ -43,7 +43,7 @@ class LogReplica:
         self.ordering.suspect_leader(now)
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        """Handle a message of another replica, or reads of clients."""
+        """Handle a message from another replica, or client reads."""
         self._now = now
         if type(message) is Reads:
             self.ordering.reads.on_reads(sender, message)
@@ -90,7 +90,7 @@ class BasicReplica(BackwardCompatible):
             raise RestartError("a replica cannot restart with crash_model = crash_stop")
         super().__init__(me, config, records)
         self.me = me
-        """The number of this replica, from 0."""
+        """This replica's id, from 0."""
         self.others = other_replicas(me, config.replicas)
         """The addresses of all other replicas."""
         self.out = EffectBuffer()
@@ -115,9 +115,9 @@ class BasicReplica(BackwardCompatible):
         raise NotImplementedError(f"{type(self).__name__} must define `replicate`")
 
     def execute(self, number: int, batch: bytes) -> None:
-        """Execute a batch after all with lower numbers, and reply to this replica's clients.
+        """Execute a batch after all lower-numbered batches, and reply to this replica's clients.
 
-        `NO_OP` in place of a batch fills a number that nobody uses.
+        `NO_OP` in place of a batch fills an unused number.
         """
         if self._sessions.pending:
             self.out.tracer.mark(DECIDED, batch)
@@ -136,7 +136,7 @@ class BasicReplica(BackwardCompatible):
         """Do nothing, because no leader is ever replaced."""
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:  # noqa: ARG002
-        """Handle a message of a client actor. A protocol handles those of replicas."""
+        """Handle a message from a client actor. The protocol handles replica messages."""
         if type(message) is not Requests:
             raise RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
         self._sessions.on_requests(sender, message)
@@ -156,7 +156,7 @@ class BasicReplica(BackwardCompatible):
         return self.out.drain()
 
     def attach_tracer(self, tracer: Tracer) -> None:
-        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        """Report request milestones to `tracer`, for the latency breakdown."""
         self.out.tracer = tracer
 
     def status(self) -> Status:
@@ -164,7 +164,7 @@ class BasicReplica(BackwardCompatible):
         return Status(self.__leader, is_leader=self.__leader == self.me, decided=self.__next_number)
 
     def show_slot(self, instance: int) -> Slot:
-        """Return for the playground the batch that `execute` has got for this number, if any."""
+        """Return the batch passed to `execute` for this number, if any, for the playground."""
         age = self.__next_number - instance
         if age <= 0:
             return Slot(self._waiting.get(instance), is_learned=instance in self._waiting)

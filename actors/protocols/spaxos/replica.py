@@ -63,7 +63,7 @@ class SPaxosReplica(OrderingLayer):
         self._broadcasts_at_last_drain = 0
 
     def on_message(self, sender: NodeId, message: Message, now: float) -> None:
-        """Handle a message of a replica or a coordinator, or reads of clients."""
+        """Handle a message from a replica or a coordinator, or client reads."""
         self._now = now
         if type(message) is Reads:
             super().on_message(sender, message, now)
@@ -154,7 +154,7 @@ class SPaxosReplica(OrderingLayer):
         return self._payloads.has(*batch)
 
     def attach_tracer(self, tracer: Tracer) -> None:
-        """Report the milestones of requests to `tracer`, for the latency breakdown."""
+        """Report request milestones to `tracer`, for the latency breakdown."""
         self._out.tracer = tracer
 
     def gauges(self) -> dict[str, float]:

@@ -87,8 +87,8 @@ class History(NamedTuple):
 class HistoryVerdict(NamedTuple):
     """Whether a history of operations is linearizable, and the proof if it is not.
 
-    `paxoscope.judge` returns this. It counts as true only if the history is certainly linearizable,
-    so an undecided verdict is false.
+    `paxoscope.judge` returns this. It is truthy only if the history is certainly linearizable, so
+    an undecided verdict is falsy.
     """
 
     decision: Literal["linearizable", "not linearizable", "undecided"]
@@ -101,9 +101,9 @@ class HistoryVerdict(NamedTuple):
     reason: str = ""
     """What the violation is, why the verdict is undecided, or what a file contains."""
     proof: tuple[str, ...] = ()
-    """A sentence for each operation that proves the violation, in the order of sending."""
+    """A sentence for each operation that proves the violation, in invocation order."""
     history: Operations | None = None
-    """If it is not linearizable: the operations, at least those on the key of the violation."""
+    """If it is not linearizable: the operations, covering at least the violating key."""
 
     @property
     def safety(self) -> str:

@@ -59,7 +59,7 @@ class UsageRow(msgspec.Struct, frozen=True):
 
 
 class Calibration(msgspec.Struct, frozen=True):
-    """A model of hosts that was fitted to a measured system, with its errors and its predictions.
+    """A host model fitted to a measured system, with its errors and predictions.
 
     `paxoscope.calibrate` returns this. Print it to see the main finding. To simulate further runs
     on the fitted hosts, pass its `profile` as the setting of that name.
@@ -78,7 +78,7 @@ class Calibration(msgspec.Struct, frozen=True):
     costs: dict[str, Cost]
     """The fitted settings by name, each with the range of values that fit equally well."""
     usage: list[UsageRow]
-    """The bytes and the CPU time that a request cost a host, as measured and in the model."""
+    """A host's bytes and CPU time per request, measured and modelled."""
     notes: list[str]
     """Sentences about what the measured runs could not determine."""
     has_syncs: bool = False
@@ -93,7 +93,7 @@ class Calibration(msgspec.Struct, frozen=True):
     def error_percent(self) -> int | None:
         """The largest error at a measured peak; None without any peak.
 
-        The error with which a fit to only the other peaks predicts a peak counts, too.
+        This includes leave-one-out errors, where a peak is predicted from a fit to the other peaks.
         """
         peaks = [point for point in self.points if point.is_peak]
         if not peaks:
@@ -105,7 +105,7 @@ class Calibration(msgspec.Struct, frozen=True):
 
     @property
     def sentence(self) -> str:
-        """The measured peak, its limit, and the peak with the first way to offload the leader."""
+        """The measured peak, its bottleneck, and the peak with the first offloading variant."""
         real, *variants = self._main_points
         name = self.name_of(real)
         measured = f"{real.measured_rps:,.0f} requests/s"
@@ -131,7 +131,7 @@ class Calibration(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """The conditions of `sentence`, the other variants, and what the error rests on."""
+        """The conditions of `sentence`, the other variants, and what the error is based on."""
         # `sentence` covers the first two points: the system itself and its first variant.
         other_variants = [
             f"With {_offloading_name(variant)} it would reach "
