@@ -27,7 +27,7 @@ def page() -> Iterator[str]:
     yield "# Model errors"
     yield (
         "This page summarizes `paxoscope reproduce validation`. A positive error means that "
-        "the model is too high.\n"
+        "the model overestimates.\n"
         "Fitted points and post hoc peaks are excluded. See [the "
         "method](../internals/scorecard.md#the-scorecard-of-the-model) and "
         "[disclosures](../internals/scorecard.md#disclosures)."
@@ -35,7 +35,7 @@ def page() -> Iterator[str]:
     yield "## Peak throughput"
     yield f"**{scorecard.sentence}**"
     yield table(
-        ["measured on", "where", f"within {CLOSE_SHARE:.0%}", "errors"],
+        ["measured on", "conditions", f"within {CLOSE_SHARE:.0%}", "errors"],
         (
             [origin.value, where.in_words, *_cells(errors)]
             for origin in scorecard.origins
@@ -48,7 +48,7 @@ def page() -> Iterator[str]:
     p99_errors = scorecard.latency_errors(Statistic.P99)
     yield table(
         [
-            "where",
+            "conditions",
             f"mean within {CLOSE_SHARE:.0%}",
             "errors",
             f"99th percentile within {CLOSE_P99_SHARE:.0%}",
@@ -70,18 +70,18 @@ def page() -> Iterator[str]:
 
 def _faults(scorecard: Validation) -> Iterator[str]:
     yield "## Faults"
-    yield "All faults were measured on our own protocols."
+    yield "All faults were measured on our own protocols. *Longest wait* is the downtime."
     yield table(
-        ["measure", "counts as right", "right", "errors"],
+        ["measure", "tolerance", "within tolerance", "errors"],
         (
             [measure.value, f"within {measure.close_share:.0%}", *_cells(errors)]
             for measure, errors in scorecard.fault_errors().items()
         ),
     )
     yield (
-        "Each cell has the measured value, in requests/s or in seconds, and the error of the "
-        "model. Misses are bold.\n[The scorecard](../internals/scorecard.md#faults-on-real-links) "
-        "discusses them."
+        "Each cell shows the measured value, in requests/s or in seconds, and the error of the "
+        "model. Errors outside the tolerance are bold.\n"
+        "[The scorecard](../internals/scorecard.md#faults-on-real-links) discusses them."
     )
     yield table(
         ["fault", *(measure.name.lower() for measure in FaultMeasure)],
