@@ -15,13 +15,13 @@ from experiments.results.storage import store
 _COLUMNS = """\
 `paxoscope list columns` prints these descriptions. A name ends in its unit: `_s`, `_ms`, `_us`,
 `_bytes`, `_rps` (requests per second), `_mbit_s` (10^6 bits per second) or `_cores` (CPU seconds
-per second). Results of an earlier release have nan, or an empty text, in columns that it lacked."""
+per second). In results from earlier releases, columns added since are nan or an empty string."""
 
 _WARNINGS = """\
 Warnings appear in the terminal, the reports and the dashboard. An *error* means that the numbers do
 not count, a *warning* that they may mislead, and a *note* that they may be incomplete. In a sweep,
 each warning names the *affected points* by their settings. A point is one combination of settings,
-with all its repeats. Below, dots stand for the values of the runs."""
+with all its repeats. Below, dots stand for run-specific values."""
 
 
 def columns_page() -> Iterator[str]:

@@ -71,7 +71,7 @@ _ALL_MEASURES = (
             "Requests/s", "req/s"),
     Measure("latency_ms_mean", "mean latency", "ms",
             "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
-            "percentiles without the requests that still wait when the window ends. It is marked "
+            "percentiles it excludes requests still pending when the window ends. It is marked "
             "as a lower bound if Little's law shows that it omits a fifth of a closed loop's time"),
     _latency_measure("50", "median latency"),
     _latency_measure("95", "95th percentile latency"),
@@ -100,15 +100,15 @@ _ALL_MEASURES = (
         for phase in PHASES
     ),
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
-    Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lateness of the latest actor"),
+    Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lag of the slowest actor"),
     Measure("leaderless_s", "election time", "s",
             "longest time from a fault that stopped or isolated the leader until another replica "
             "led; nan if that never happened", "Election (s)", "election s"),
     Measure("retry_wait_s", "client retry time", "s",
             "the part of the downtime from the election of a new leader until the client last "
-            "retransmitted its request; nan if no leader was replaced, if the wait is a lower "
+            "retransmitted its request; nan if no leader was replaced, if the downtime is a lower "
             "bound, with several groups, and for external systems", "Client retry (s)", "retry s"),
-    Measure("unavailability_s", "downtime", "s", "longest wait of a client for a reply",
+    Measure("unavailability_s", "downtime", "s", "longest time a client waited for a reply",
             "Downtime (s)", "downtime s"),
     *(
         Measure(f"{kind}_unavailability_s", f"{kind} downtime", "s",

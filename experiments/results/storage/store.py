@@ -1,16 +1,16 @@
 """A result folder: one row for each run, and the measurements of each run over time.
 
-    suite.toml                   the suite as it was run last, overrides included
+    suite.toml                   the suite as last run, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
     notes.json                   the user's title and note, and the sweep that this one reruns
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
-    service/<run_id>.parquet     the same from when requests were sent, of open-loop clients
+    service/<run_id>.parquet     the same for service times (since sending), open-loop clients only
     counters/<run_id>.parquet    counters by actor and bin
     events/<run_id>.parquet      faults that took effect, and their consequences
     phases/<run_id>.parquet      latency breakdown by serving host; older runs have no such file
-    unsafe/<run_id>/             of an unsafe run: its history, and the logs of real hosts
+    unsafe/<run_id>/             an unsafe run's history and the logs of real hosts
     replaced/<run_id>/           the row and tables of a misplaced run that was repeated
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
@@ -381,7 +381,7 @@ def _check_columns(table: pd.DataFrame, columns: Iterable[str], where: Path) -> 
 
 
 def read_suite(folder: str | Path) -> dict[str, Any]:
-    """Return the suite of a folder as it was run last, or raise ResultsError.
+    """Return the suite of a folder as last run, or raise ResultsError.
 
     It is a TOML document, without the settings that have their default.
     """
