@@ -69,6 +69,11 @@ def _errors_of(study: Study) -> list[float]:
     return [value.error for value in compared]
 
 
+def test_all_clients_of_the_wan_study_are_in_the_leaders_region() -> None:
+    study = STUDIES["Multi-Paxos in the ChainPaxos paper, between regions"]
+    assert config_with(fitted_settings(study)).client_actors == 1
+
+
 def test_the_profile_java17_is_the_fit_to_the_stored_measurements() -> None:
     fitted = config_with(fitted_settings(of_java.study()))
     for key in (*OVERHEADS, *CPU_COSTS, "egress_mbit_s", "network_delay_ms"):
