@@ -12,8 +12,10 @@ from itertools import combinations
 from actors.checker.scenarios import Case, set_up
 from actors.protocols import messages
 from actors.protocols.groups.nodes import replicas_by_group
+from actors.protocols.log.replica import LogReplica
 from actors.protocols.messages import Message, kind_of
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.spaxos.steps import OrderingLayer
 from actors.protocols.status import log_of
 from actors.protocols.types import NodeId
 from actors.simulation.network import Pair as Link
@@ -82,6 +84,16 @@ def observe(case: Case) -> tuple[set[Pair], list[str]]:
     return {Pair(pair) for each in probe.intervals for pair in combinations(each, 2)}, problems
 
 
+def _is_held_back(leader: LogReplica) -> bool:
+    """Return whether flow control leaves a leader no room for another batch."""
+    log = log_of(leader)
+    if not log._flow_control.is_on:
+        return False
+    if isinstance(leader, OrderingLayer) and (proposed := leader._proposed_or_ordered):
+        return sum(each.size for each in proposed.values()) >= log.batches_max
+    return not log._flow_control.has_room(log._consensus.next_instance - log.executed)
+
+
 class _Probe:
     """Watches all messages, and samples the state at the end of each interval."""
 
@@ -148,7 +160,7 @@ class _Probe:
                     yield from self._of_queue(replica.gauges())
                     if log.open_instances >= self._config.window:
                         yield Feature.FULL_WINDOW
-                    if log._flow_control.must_wait:
+                    if _is_held_back(replica):
                         yield Feature.WAIT
 
     def _of_queue(self, gauges: dict[str, float]) -> Iterator[Feature]:

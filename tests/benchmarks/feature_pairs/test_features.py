@@ -17,8 +17,8 @@ CASES_MIN = 3
 
 
 @pytest.mark.long
-def test_every_valid_pair_takes_effect_in_several_default_cases() -> None:
-    protocol = "jpaxos"
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_every_valid_pair_takes_effect_in_several_default_cases(protocol: str) -> None:
     missing = Counter(dict.fromkeys(valid_pairs(protocol), CASES_MIN))
     default = cases([protocol], (), DEFAULT_SEEDS, "all")
     # These cases have the most pairs, so the loop ends sooner.
