@@ -84,7 +84,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
     with open_site(browser, tmp_path) as site:
         page = open_page(site, figure="throughput_by_clients", rows="replicas")
         expect(page.locator("#runs-count")).to_have_text("72 rows")
-        choose(page, "Window shown", "window 5")
+        choose(page, "Ordering window shown", "ordering window 5")
         page.wait_for_url("**where=window%3D5*")
         choose(page, "Horizontal axis", "Hosts")  # The rows give it up.
         page.wait_for_url(lambda url: "x_axis=replicas" in url and "rows=" not in url)
@@ -141,7 +141,7 @@ def test_the_table_is_exported_for_spreadsheets_and_papers(site: Site, tmp_path:
         with page.expect_download() as download:
             page.get_by_role("button", name=name, exact=True).click()
         download.value.save_as(tmp_path / name)
-        text = (tmp_path / name).read_text()
+        text = (tmp_path / name).read_text(encoding="utf-8-sig")
         assert text.startswith(start)
         assert "S-Paxos" in text
 
@@ -203,7 +203,8 @@ def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> No
 def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     """A shell must not execute the text of a setting."""
     name = "x; touch here"
-    write_results(tmp_path / "one", sweep_of(clients=[10, 100, 1000], case=[name, "b"], nodes=[1]))
+    local = sweep_of(clients=[10, 100, 1000], case=[name, "b"], nodes=[1], machines=[1.0])
+    write_results(tmp_path / "one", local)
     write_results(tmp_path / "two", runs_of(clients=(10, 100, 1000)))
     results = ResultIndex(tmp_path)
     points = results.points(["one", "two"])
