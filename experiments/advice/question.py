@@ -260,7 +260,7 @@ def describe(question: Question) -> str:
     if config.egress_mbit_s:
         resources.append(format_link(config.egress_mbit_s))
     if config.models_cpu:
-        costs = f"{format_rounded(config.cpu_us_per_client_request)} µs a request"
+        costs = f"{format_rounded(config.cpu_us_per_client_request)} µs per request"
         if question.execution_us is not None:
             costs += f", {format_rounded(question.execution_us)} µs to execute it"
         resources.append(f"{counted(config.modelled_cores, 'core')} ({costs})")
