@@ -15,7 +15,8 @@ from experiments.analysis.fixes import Fix
 from experiments.overview.headline import Headline, headline
 from experiments.overview.study import Study
 from experiments.overview.tags import Tone
-from experiments.overview.text_table import NOT_SATURATED, TextRow, TextTable, text_table
+from experiments.overview.text_table import TextRow, TextTable, text_table
+from experiments.results.bottlenecks.limit_words import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
 
 ROWS_MAX = 100

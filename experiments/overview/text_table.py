@@ -15,7 +15,7 @@ from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names, RatioOf
 from experiments.overview.study import Study
 from experiments.results.bottlenecks.limit_detection import better_options
-from experiments.results.bottlenecks.limit_words import short_name
+from experiments.results.bottlenecks.limit_words import NOT_SATURATED, short_name
 from experiments.results.bottlenecks.limits import Cause, Kind, busiest_resource, is_peak
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
@@ -28,8 +28,6 @@ from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import KINDS
 
 Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
-
-NOT_SATURATED = "none (not saturated)"
 
 _AFTER_FAULTS = (*WAIT_PARTS, "recovery_s", "catch_up_s")
 

@@ -15,6 +15,8 @@ from experiments.results.bottlenecks.limits import (
 )
 from experiments.results.rows import RunOrPoint, cell
 
+NOT_SATURATED = "none (not saturated)"
+
 
 def limit_name(row: RunOrPoint) -> str:
     """Return the stored name of a run's or a point's limit, such as "uplink of the leader"."""
@@ -99,8 +101,8 @@ def short_name(limit: Limit) -> str:
     """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if limit.is_untuned:
         return f"{short_name(limit.once_tuned)} ({_waste(limit)})"
-    if limit.cause is Cause.CLIENTS:
-        return "none (not saturated)"
+    if limit.cause in (Cause.CLIENTS, Cause.OFFERED_RATE):
+        return NOT_SATURATED
     match limit.place:
         case Place.LEADER:
             name = f"leader's {limit.cause}"

@@ -135,3 +135,7 @@ def test_a_burst_begins_at_the_same_throughput_everywhere(
 def test_the_best_point_of_a_curve_is_its_highest_credible_one(curve: list, best: float) -> None:
     points = [_point(rps, cause, capacity_rps=1000.0) for rps, cause in curve]
     assert best_of(points)["throughput_rps"] == best
+
+
+def test_unsaturated_open_and_closed_loops_have_the_same_label() -> None:
+    assert short_name(Limit(Cause.OFFERED_RATE)) == short_name(Limit(Cause.CLIENTS))
