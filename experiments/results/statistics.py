@@ -20,7 +20,8 @@ from experiments.results.estimates.points import (
     varying,
     varying_settings,
 )
-from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE, student_t_975
+from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
+from experiments.results.estimates.student_t import student_t_975
 from experiments.results.measures import has_own_latencies
 from experiments.results.metrics.failover import (
     RECOVERED_SHARE,

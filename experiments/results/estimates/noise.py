@@ -20,7 +20,8 @@ import pandas as pd
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.traits import Trait
-from experiments.results.estimates.precision import outside, student_t_975
+from experiments.results.estimates.precision import outside
+from experiments.results.estimates.student_t import student_t_975
 from experiments.results.estimates.variants import Variant
 from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.results.metrics.p99_interval import BLOCKS

@@ -35,6 +35,7 @@ from numpy.typing import ArrayLike, NDArray
 from actors.plugins.spelling import counted
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.results.estimates.student_t import student_t_975
 from experiments.results.metrics import offered_load
 from experiments.results.metrics.window_latency import is_lower_bound
 from experiments.results.rows import Run, cell
@@ -56,19 +57,6 @@ alone needs a factor of 1.25.
 
 MEASURES: Mapping[str, str] = {"throughput_rps": "throughput", "latency_ms_p99": "p99"}
 """The measures that must be exact, with their names."""
-
-
-_DEGREES_OF_FREEDOM = np.array([math.inf, 30, 15, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1.5, 1])
-_T_975 = (
-    *(1.960, 2.042, 2.131, 2.228, 2.262, 2.306, 2.365),
-    *(2.447, 2.571, 2.776, 3.182, 4.303, 6.017, 12.706),
-)
-"""Student's t at 97.5%, by degrees of freedom; between these, linear in their reciprocal."""
-
-
-def student_t_975(freedom: ArrayLike) -> Floats:
-    """Return the 97.5% quantile of Student's t with at least 1 degree of freedom."""
-    return np.interp(1 / np.asarray(freedom), 1 / _DEGREES_OF_FREEDOM, _T_975)
 
 
 def intervals_per_deviation(repeats: ArrayLike) -> Floats:

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH, BUCKETS, Counts, percentile_s
-from experiments.results.estimates.precision import student_t_975
+from experiments.results.estimates.student_t import student_t_975
 from experiments.suite.run_config import BIN_S
 
 P99_INTERVAL_SHARE_MAX = 0.1
