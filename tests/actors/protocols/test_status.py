@@ -2,7 +2,7 @@
 
 import pytest
 
-from actors.checker.scenarios import SCENARIOS, Case, run_case
+from actors.checker.scenarios import SCENARIOS, Case, run_case, set_up
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.unreplicated import StandaloneServer
@@ -48,8 +48,9 @@ def test_each_scenario_judges_a_replica_that_inherits_nothing(
     load(monkeypatch, "loner", FROM_SCRATCH)
     for module in ("general", "extra"):  # It has nothing to wait for.
         monkeypatch.setattr(f"actors.checker.nemesis.{module}.PHASE_S", 0.1)
-    # Odd seeds may have regions, in which all clients use one host, so that nobody disagrees.
-    problems = run_case(Case(2, "loner", 3, scenario)).problems
+    # With regions, all clients may use one host, so that nobody disagrees.
+    cases = (Case(seed, "loner", 3, scenario) for seed in range(2, 20))
+    problems = run_case(next(case for case in cases if not set_up(case)[0].config.regions)).problems
     checkers = {problem.partition(":")[0] for problem in problems}
     assert "agreement" in checkers
     assert "error" not in checkers

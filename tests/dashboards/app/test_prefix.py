@@ -4,12 +4,11 @@ import json
 import re
 import shutil
 from collections.abc import Iterator
-from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urljoin, urlsplit
 
 import pytest
-from playwright.sync_api import Browser, Error, Page, expect
+from playwright.sync_api import Browser, Page, expect
 from plotly.io.json import to_json_plotly
 
 from dashboards.app import server
@@ -17,7 +16,7 @@ from dashboards.app.access import Access
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import ArgumentError
 from experiments.results.storage import progress_file, store
-from tests.dashboards.app.browsing import VIEWPORT
+from tests.dashboards.app.browsing import VIEWPORT, click_a_point
 from tests.dashboards.app.pages.test_paper import write_reproduction
 from tests.dashboards.app.test_server import Command
 from tests.experiments.results.storage.test_progress_file import PROGRESS
@@ -26,12 +25,6 @@ from tests.support.reverse_proxy import HOST_NAME, proxy_to
 pytestmark = pytest.mark.slow
 
 PREFIX = "/user/anna%40lab/proxy/8050"
-
-CLICK_UNTIL_RUNS_OPEN = """() =>
-location.pathname.endsWith("/runs") || void dash_clientside.set_props(
-    { graph: "latency" }, { clickData: { points: [{ customdata: "any" }], at: Date.now() } }
-)"""
-"""Clicks on a point are lost while its figure is drawn."""
 
 
 @pytest.fixture(scope="module")
@@ -72,9 +65,9 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
         page.locator("sweep-list a[href*='folder=after']").click()
         page.wait_for_url(f"{proxy.address}/?folder=after*")
         expect(page.locator("a[href$='/runs?folders=after']")).to_be_visible()
-        while not page.evaluate(CLICK_UNTIL_RUNS_OPEN):
-            with suppress(Error):
-                page.wait_for_url("**/runs?*", timeout=5000)
+        panel = page.get_by_role("dialog")
+        click_a_point(page, panel)
+        panel.get_by_role("link", name="show among all runs").click()
         page.wait_for_url(f"{proxy.address}/runs?folders=after*")
         expect(page.locator(".ag-row").first).to_be_visible()
 

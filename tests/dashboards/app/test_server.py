@@ -16,6 +16,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import msgspec
 import pandas as pd
 import pytest
 from flask.testing import FlaskClient
@@ -27,6 +28,7 @@ from dashboards.app import security, server
 from dashboards.app.access import Access
 from dashboards.app.components import report_link
 from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_list import SweepList
 from experiments.cli.app import app
 from experiments.results.storage import progress_file, store
 from tests.dashboards.app.browsing import TRACES, Site, open_site
@@ -185,7 +187,10 @@ def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
     shown = {path: page.layout(results, "") for path, page in server.PAGES.items()}
     for page in shown.values():
         assert to_json_plotly(page).encode()  # As Dash does.
-    assert "its name is not UTF-8" in texts(shown["/runs"])
+    sweeps, bad = SweepList(results), os.fsdecode(b"bad\xff/suite")
+    sweeps.summarize(bad)
+    rows = msgspec.json.encode(sweeps.rows(sweeps.names()))
+    assert rows.count(b"its name is not UTF-8") == 1
     assert "No verdicts yet" in texts(shown["/paper"])
     with open_site(browser, tmp_path) as site:
         expect(site.open("/runs").locator(".ag-floating-top .ag-row")).to_be_visible()

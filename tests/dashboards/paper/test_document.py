@@ -122,4 +122,4 @@ def test_a_sweep_of_another_setting_is_drawn_along_it_as_in_the_report(tmp_path:
     document.write(tmp_path, tmp_path / "paper", 8.4)
     drawn = {path.stem for path in (tmp_path / "paper").glob("*.pdf")}
     assert drawn == {"throughput", "latency", "usage_of_hosts", "latency_cdf"}
-    assert "Throughput vs. window" in (tmp_path / "paper" / "results.md").read_text()
+    assert "Throughput vs. ordering window" in (tmp_path / "paper" / "results.md").read_text()

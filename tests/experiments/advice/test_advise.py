@@ -58,7 +58,7 @@ def test_the_recommendation_gives_up_only_what_the_user_does_not_need(
     advice = computed(**needs)
     assert (advice.recommended and advice.recommended.name) == recommended
     assert (advice.table["excluded"] != "").sum() == excluded
-    assert (recommended or "7 hosts") in advice.sentence
+    assert (recommended or "7 hosts").removeprefix("one ") in advice.sentence
 
 
 def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None:

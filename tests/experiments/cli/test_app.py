@@ -275,7 +275,7 @@ def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
 def test_the_terminal_and_the_report_have_the_same_answer(bench: Bench) -> None:
     """Runs with other settings than the last ones may be needed for a comparison."""
     for protocols in ("[jpaxos, spaxos]", "raft"):
-        options = "--out", str(bench.out), "--set", f"protocol={protocols}"
+        options = "--out", str(bench.out), "--set=repeats=3", "--set", f"protocol={protocols}"
         result = _invoke("run", str(bench.suite), *options)
         sentence = result.stdout.splitlines()[-2]
         assert "JPaxos" in sentence
@@ -521,7 +521,6 @@ def test_the_version_is_shown() -> None:
     assert (shown.exit_code, shown.stdout) == (0, f"paxoscope {__version__}\n")
 
 
-@pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("argument", ["--help", "list"])
 def test_help_and_list_do_not_import_slow_modules(argument: str) -> None:
     program = (
