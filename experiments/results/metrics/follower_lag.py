@@ -20,10 +20,11 @@ def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.Data
         return _by_traffic(config, hosts, float(samples["written_bytes"].sum()))
     has_own_nodes = "own_node" in counters and counters["own_node"].min() > 0
     may_be_unequal = config.slow_hosts or (has_own_nodes and not config.is_limited)
-    is_comparable = "batches_executed" in counters and config.group_size == config.replicas
-    if not (may_be_unequal and is_comparable):
+    if not (may_be_unequal and "batches_executed" in counters):
         return math.nan
     replicas = counters[counters["role"] == "replica"]
+    if config.group_size < config.replicas:  # The hosts execute different groups.
+        return _by_acknowledgements(config, replicas)
     # A replica acknowledges only what it has executed, so both are lower bounds on the same lag.
     # Execution is the sharper one in short runs, and the only one without the shared log.
     return float(np.fmax(_by_acknowledgements(config, replicas), _by_execution(config, replicas)))

@@ -116,3 +116,12 @@ def test_a_follower_lags_if_it_executes_everything_but_its_disk_falls_behind() -
     run = row(point(**RUN | disks | {"warmup_s": 0.5}, slow_hosts="follower disk 25%"))
     assert limit_name(run) == "lagging follower, host 1"
     assert run["follower_lag_share"] == pytest.approx(0.75, abs=0.25)
+
+
+@pytest.mark.parametrize(("slow_hosts", "lags"), [("4 disk 10%", True), ("4 disk 90%", False)])
+def test_a_lagging_disk_is_found_in_groups_of_three(slow_hosts: str, lags: bool) -> None:
+    """Host 4 follows in one group of three, so it needs a third of host 2's disk bandwidth."""
+    disks = {"crash_model": "full", "disk_mb_s": 0.5, "disk_sync_ms": 0.1}
+    groups = {"replicas": 5, "groups": 3, "group_replicas": 3, "duration_s": 10}
+    run = row(point(**RUN | disks | groups, slow_hosts=slow_hosts))
+    assert (limit_name(run) == "lagging follower, host 4") == lags
