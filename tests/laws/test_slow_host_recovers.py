@@ -1,10 +1,12 @@
 """A slow host stays within the documented lag, and its repair restores the throughput."""
 
+from collections.abc import Iterator
+
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from tests.laws.drawn import Draw, Settings
-from tests.support.watched_system import WatchedSystem
+from tests.support.watched_system import Watched, WatchedSystem
 
 CAPACITY_RPS = 50
 """What each of `RESOURCES` can carry."""
@@ -55,6 +57,10 @@ def lag_bound_batches(settings: Settings) -> float:
     return settings["execution_backlog_max"] // 2 + 3 * open_batches
 
 
+def periods(system: WatchedSystem) -> Iterator[Watched]:
+    return (system.watch(PERIOD_S) for _ in range(RECOVERY_PERIODS_MAX))
+
+
 def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> None:
     resource, host, share = draw.choice([*RESOURCES]), draw.randrange(3), draw.choice((0.3, 0.5))
     settings = drawn_settings(draw) | RESOURCES[resource]
@@ -68,6 +74,8 @@ def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> N
     system.world.set_speeds(replace(system.config, slow_hosts=slow_hosts).host_speeds())
     slow = system.watch(2 * PERIOD_S)
     assert slow.lag_batches <= bound, case
+    if is_awaited := settings["lagging_replicas"] == "wait":
+        assert slow.stall_s < settings["suspect_timeout_ms"] / 1e3, f"worse than a crash: {case}"
     # Executors run ahead of a slow disk, so also compare the replies with what the host can carry.
     excess = (slow.throughput_rps - share * CAPACITY_RPS) * 2 * PERIOD_S
     assert excess <= settings["groups"] * bound + settings["clients"], case
@@ -77,12 +85,13 @@ def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> N
         system.world.run(down_s)
         system.restart(host)
         system.world.run(PERIOD_S)
+        if is_awaited:  # Then it rejoins even while it is slow.
+            assert any(system.has_recovered(host) for _ in periods(system)), case
     system.world.set_speeds({})
-    periods = (system.watch(PERIOD_S) for _ in range(RECOVERY_PERIODS_MAX))
     assert any(
         period.throughput_rps >= 0.9 * healthy.throughput_rps
         and period.lag_batches <= bound
         and system.has_recovered(host)
-        for period in periods
+        for period in periods(system)
     ), case
     assert system.verdict() == "ok", case

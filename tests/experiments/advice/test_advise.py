@@ -58,7 +58,8 @@ def test_the_recommendation_gives_up_only_what_the_user_does_not_need(
     advice = computed(**needs)
     assert (advice.recommended and advice.recommended.name) == recommended
     assert (advice.table["excluded"] != "").sum() == excluded
-    assert (recommended or "7 hosts").removeprefix("one ") in advice.sentence
+    in_words = {None: "7 hosts", "one leader": "your single leader"}
+    assert in_words.get(recommended, recommended) in advice.sentence
 
 
 def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None:
