@@ -132,7 +132,8 @@ def compare(
             counts as worse.
 
     Returns:
-        A `Comparison`. It is falsy if a point is worse in `b`, or all its runs failed there.
+        A `Comparison`. It is falsy if a point is worse in `b`, or has valid runs in `a` but
+        only failed runs in `b`.
 
     Raises:
         InputError: The two have no point in common, or a folder cannot be read.
