@@ -30,8 +30,8 @@ class Screen(NamedTuple):
 
 SCREENS = {
     "dashboard.png": Screen("", ".barlayer .point", 796),
-    "form.png": Screen("start", "#form-size:has-text('runs')", 770),
-    "design.png": Screen("design", ".scatterlayer .trace", 730),
+    "form.png": Screen("start", "#form-size:has-text('runs')", 784),
+    "design.png": Screen("design", ".scatterlayer .trace", 716),
     "playground.png": Screen("playground?lesson=2&t=30", ".stage", 840),
 }
 
