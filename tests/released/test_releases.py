@@ -1,7 +1,7 @@
 """What users wrote against a release, and stored with it, keeps working.
 
-The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad and 26fc354e. `program`
-holds the programs of their users and `check.sh`, which runs these on the stored results beside it.
+The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad, 26fc354e and 165bd412.
+`program` holds their users' programs and `check.sh`, which runs these on the results beside it.
 `modules.txt` lists the public modules of the second to the fourth.
 """
 
@@ -78,6 +78,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("need", "4be58d1c"),
         ("views", "72beb8ad"),
         ("table", "26fc354e"),
+        ("breakdown", "165bd412"),
     ],
 )
 @pytest.mark.sampled(every=5, first=2)
