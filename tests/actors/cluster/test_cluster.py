@@ -164,12 +164,15 @@ def test_a_modelled_uplink_carries_nothing_for_a_paused_or_a_dead_host(live: Ray
 
 
 @pytest.mark.long
+@pytest.mark.alone  # A run whose actors are late is invalid, and `run` does not repeat it.
 def test_a_modelled_leader_gives_the_others_what_a_slow_host_cannot_take(live: RayBackend) -> None:
     links = {"egress_mbit_s": 8.0, "ingress_mbit_s": 8.0, "slow_hosts": "1 link 25%"}
     load = {"request_bytes": 4000, "clients": 16, "batch_bytes_max": 8192, "window": 4}
     times = {"warmup_s": 1.0, "duration_s": 2.0, "client_timeout_ms": 30_000.0, "dilation": 3.0}
     config = RunConfig(**links, **load, **times)
-    run = limit_of(config, live.run(config))
+    result = live.run(config)
+    assert result.outcome == "ok"
+    run = limit_of(config, result)
     assert run["throughput_rps"] == pytest.approx(0.75 * 250, rel=0.1)
     assert limit_name(run) == "lagging follower, host 1"
 
