@@ -7,7 +7,7 @@ import pandas as pd
 
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.results.model.capacity import open_batches
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import BIN_S, RunConfig
 
 
 def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.DataFrame) -> float:
@@ -34,7 +34,8 @@ def _by_acknowledgements(config: RunConfig, replicas: pd.DataFrame) -> float:
     """Return the growth of the unacknowledged instances, as a share of the decided ones.
 
     Acknowledgements arrive in bursts. So the growth counts from the highest lag in the window's
-    first quarter to the lowest lag in its last quarter, and only beyond the open batches.
+    first quarter to the lowest lag in its last quarter. It counts only beyond the open batches and
+    one heartbeat interval of decisions, because even a prompt follower's report can be that old.
     """
     if "unacknowledged_instances" not in replicas:
         return math.nan
@@ -45,7 +46,10 @@ def _by_acknowledgements(config: RunConfig, replicas: pd.DataFrame) -> float:
     )
     growth = last["unacknowledged_instances"].min() - first["unacknowledged_instances"].max()
     decided = middle["instances_decided"].sum()
-    shares = (growth - _batches_under_way(config)) / decided[decided > 0]
+    bins = math.ceil(config.heartbeat_interval_ms / 1e3 / BIN_S)
+    per_heartbeat = replicas.groupby("host")["instances_decided"].rolling(bins, min_periods=1).sum()
+    unreported = per_heartbeat.groupby(level="host").max()
+    shares = (growth - unreported - _batches_under_way(config)) / decided[decided > 0]
     return float(shares.clip(0, 1).max())
 
 

@@ -122,6 +122,13 @@ def test_a_follower_lags_if_it_executes_everything_but_its_disk_falls_behind() -
 def test_a_lagging_disk_is_found_in_groups_of_three(slow_hosts: str, lags: bool) -> None:
     """Host 4 follows in one group of three, so it needs a third of host 2's disk bandwidth."""
     disks = {"crash_model": "full", "disk_mb_s": 0.5, "disk_sync_ms": 0.1}
-    groups = {"replicas": 5, "groups": 3, "group_replicas": 3, "duration_s": 10}
+    groups = {"replicas": 5, "groups": 3, "group_replicas": 3, "duration_s": 20}
     run = row(point(**RUN | disks | groups, slow_hosts=slow_hosts))
     assert (limit_name(run) == "lagging follower, host 4") == lags
+
+
+def test_rare_heartbeats_are_not_mistaken_for_a_growing_lag() -> None:
+    """Followers report once per second, so the lag that others see jumps by a second's work."""
+    times = {"heartbeat_interval_ms": 1000, "warmup_s": 1, "duration_s": 3, "request_bytes": 16_000}
+    run = row(point(**RUN | times, slow_hosts="follower link 90%"))
+    assert run["follower_lag_share"] == 0
