@@ -92,6 +92,22 @@ def sync_url(app: Dash, store: str, path: str) -> None:
     )
 
 
+def through_store(app: Dash, store: str, wildcard: Output) -> Output:
+    """Return an output to a store, whose list the browser passes on to an `ALL` output.
+
+    Dash drops the response to a superseded request, but not if its callback has an `ALL` output.
+    A late response would then overwrite a newer one.
+    """
+    app.clientside_callback(
+        "values => { if (values?.length === dash_clientside.callback_context.outputs_list.length)"
+        " return values; throw dash_clientside.PreventUpdate; }",
+        wildcard,
+        Input(store, "data"),
+        prevent_initial_call=True,
+    )
+    return Output(store, "data")
+
+
 def open_chosen_folder(app: Dash, select: str, path: str) -> None:
     """Open the page at `path` for the folder chosen in the select with this id.
 

@@ -21,7 +21,15 @@ from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.background import Task
 from dashboards.app.command_controls import copyable_command, running_notice
-from dashboards.app.components import error_alert, graph, help_button, note, report_link, sync_url
+from dashboards.app.components import (
+    error_alert,
+    graph,
+    help_button,
+    note,
+    report_link,
+    sync_url,
+    through_store,
+)
 from dashboards.app.following import Change
 from dashboards.app.pages import design_form
 from dashboards.app.pages.design_answer import answer_components
@@ -73,6 +81,7 @@ def layout(_results: ResultIndex, query: str) -> Any:
             dmc.Paper(dmc.Stack(form, gap="xs"), withBorder=True, p="md"),
             dmc.Stack(answer, gap="sm", miw=0),
             dcc.Store(id="design-query"),
+            dcc.Store(id="design-errors"),
             # A hidden button that the browser clicks whenever new runs were written.
             following.trigger("design-runs", Change.RUNS),
         ],
@@ -103,7 +112,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         Output("design-status", "children"),
         Output("design-query", "data"),
         Output("design-simulate", "disabled"),
-        Output(FORM, "error"),
+        through_store(app, "design-errors", Output(FORM, "error")),
         Input(FORM, "value"),
         Input("design-simulate", "n_clicks"),
         Input("design-runs", "n_clicks"),
@@ -120,7 +129,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
             wrong_key, reason = design_form.describe_error(error)
             alert = error_alert("Invalid input", reason)
             errors = [key == wrong_key for key in design_form.FIELDS]
-            return "design", alert, [], no_update, True, errors
+            # Writing the query supersedes a figure that is still being drawn for an earlier form.
+            return "design", alert, [], known_query, True, errors
         is_too_long = computed.expected_s > SIMULATION_S_MAX
         status = []
         if "design-simulate.n_clicks" in ctx.triggered_prop_ids and not is_too_long:

@@ -12,7 +12,7 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, Patch, State, dcc
 
 from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
-from dashboards.app.components import error_alert, note, select, sync_url
+from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
 from dashboards.app.form_links import PATH, FormQuery
 from dashboards.app.pages import start_fields
@@ -102,6 +102,8 @@ def layout(results: ResultIndex, query_text: str) -> Any:
             dcc.Store(id="form-edited"),
             dcc.Store(id="form-query"),
             dcc.Store(id="form-found"),
+            dcc.Store(id="form-errors"),
+            dcc.Store(id="form-readings"),
             dcc.Download(id="form-file"),
             following.trigger("form-commands", Change.COMMANDS),
         ],
@@ -210,8 +212,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 def _connect_review(app: Dash, results: ResultIndex) -> None:
     @app.callback(
-        Output(_ENTRIES, "error"),
-        Output({"reading": ALL}, "children"),
+        through_store(app, "form-errors", Output(_ENTRIES, "error")),
+        through_store(app, "form-readings", Output({"reading": ALL}, "children")),
         Output("form-size", "children"),
         Output("form-toml", "children"),
         Output("form-download", "disabled"),
@@ -224,9 +226,8 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         try:
             form = _Form(results, *state)
         except InputError as error:  # Its folder has vanished.
-            unchanged = [no_update] * len(state[1])
             alert = error_alert("The form cannot be read", str(error))
-            return unchanged, unchanged, alert, "", True, no_update
+            return no_update, no_update, alert, "", True, no_update
         suite = form.review.suite
         return (
             [form.review.errors.get(key) for key in form.entries],

@@ -386,3 +386,12 @@ def refused(reason: str, *arguments: str) -> None:
     ended = CliRunner().invoke(app, ["dashboard", *arguments])
     assert (ended.exit_code, ended.stderr.count("\n")) == (2, 1)
     assert reason in ended.stderr
+
+
+def test_no_server_callback_has_a_wildcard_output(tmp_path: Path) -> None:
+    """Dash would apply its responses in any order. Use `components.through_store` instead."""
+    client = server.create(ResultIndex(tmp_path)).server.test_client()
+    callbacks = client.get("/_dash-dependencies").json
+    outputs = [each["output"] for each in callbacks if not each["clientside_function"]]
+    assert outputs
+    assert [output for output in outputs if '["ALL"]' in output] == []

@@ -101,6 +101,25 @@ def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_pa
 
 
 @pytest.mark.long
+def test_a_late_answer_does_not_replace_a_newer_one(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    may_compute = Event()
+    compute = design._computed
+    monkeypatch.setattr(design, "_computed", lambda text: may_compute.wait() and compute(text))
+    with open_site(browser, tmp_path) as site:
+        try:
+            with site.page.expect_request(lambda each: "design-answer" in (each.post_data or "")):
+                page = site.open("/design")
+            page.get_by_label("Request (bytes)").fill("2 kg")
+            expect(page.get_by_role("alert")).to_be_visible()
+            # Dash applies the responses of the callbacks that it still watches.
+            page.wait_for_function("() => !dash_stores[0].getState().callbacks.watched.length")
+        finally:
+            may_compute.set()
+
+
+@pytest.mark.long
 def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_path: Path) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/design", replicas="5", load_rps="9000000")
