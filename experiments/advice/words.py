@@ -87,7 +87,7 @@ def describe_quantity(quantity: Quantity, value: float) -> str:
         Quantity.REQUEST: f"requests of {value:,.0f} bytes",
         Quantity.CPU: f"{number} µs of CPU to serve a request",
         Quantity.EXECUTION: f"{number} µs to execute a request",
-        Quantity.CORES: f"{counted(round(value), 'core')} a host",
+        Quantity.CORES: f"{counted(round(value), 'core')} per host",
         Quantity.DELAY: f"a one-way delay of {number} ms",
         Quantity.DISK: f"disks that are {number} times as fast",
         Quantity.HOSTS: f"{number} hosts",
