@@ -26,7 +26,8 @@ _PROSE = """() => {
         range.selectNode(text);
         const box = range.getBoundingClientRect();
         const isOnScreen = box.width > 0 && box.top < innerHeight && parent.checkVisibility();
-        if (isOnScreen && !parent.closest(others)) shown.push(text.data);
+        const isFolded = parent.matches("details:not([open])"); // Only its summary is shown.
+        if (isOnScreen && !isFolded && !parent.closest(others)) shown.push(text.data);
     }
     return shown.join(" ");
 }"""
