@@ -12,7 +12,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
@@ -114,18 +114,20 @@ def test_a_figure_shows_a_text_unchanged(name: str) -> None:
 
 @given(names)
 def test_latex_prints_a_text_unchanged(name: str) -> None:
-    table = to_latex(pd.DataFrame({name: [name], "x": [0.5]}))
+    table = to_latex(pd.DataFrame({name: [name], "no name": [0.5]}))
     head, body = re.findall(r"^(.*) & .* \\\\$", table, flags=re.MULTILINE)
     assert typeset(head) == typeset(body) == visible(name)
 
 
 @given(names)
+@example("\N{RIGHT-TO-LEFT MARK}")
+@example("x")
 def test_markdown_shows_a_text_unchanged(name: str) -> None:
-    table = to_markdown(pd.DataFrame({name: [name], "x": [0.5]}))
-    page = Words(MarkdownIt("gfm-like", {"linkify": False}).render(table))
-    words = "".join(page.words).split("\n")
-    assert words.count(visible(name)) == 2
-    assert {*page.tags} == {"table", "thead", "tbody", "tr", "th", "td"}
+    table = to_markdown(pd.DataFrame({name: [name], "no name": [0.5]}))
+    page = MarkdownIt("gfm-like", {"linkify": False}).render(table)
+    head, _, body, _ = re.findall(r"<t[hd]\b.*", page)
+    assert "".join(Words(head).words) == "".join(Words(body).words) == visible(name)
+    assert {*Words(page).tags} == {"table", "thead", "tbody", "tr", "th", "td"}
 
 
 def test_a_long_text_keeps_both_ends() -> None:
