@@ -15,8 +15,8 @@ from experiments.overview.marks import ColumnMarks, Marking
 from experiments.overview.names import Names, RatioOf
 from experiments.overview.study import Study
 from experiments.results.bottlenecks.limit_detection import better_options
-from experiments.results.bottlenecks.limit_words import NOT_SATURATED, short_name
-from experiments.results.bottlenecks.limits import Cause, Kind, busiest_resource, is_peak
+from experiments.results.bottlenecks.limit_words import LOAD_CAUSES, NOT_SATURATED, short_name
+from experiments.results.bottlenecks.limits import Kind, busiest_resource, is_peak
 from experiments.results.comparison.question import MEDIAN
 from experiments.results.comparison.table import REGION, ComparisonTable, Row, is_latency
 from experiments.results.estimates.bounds import Bound
@@ -240,7 +240,7 @@ def _limit(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
     cause, share = row.limit.cause, row.highest["busiest_share"]
     busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
-    if cause in (Cause.CLIENTS, Cause.OFFERED_RATE):
+    if cause in LOAD_CAUSES:
         return Text(NOT_SATURATED, busiest)
     is_setting = cause.kind is Kind.SETTING and cause in KINDS
     name = setting_words.noun(cause) if is_setting else short_name(row.limit)

@@ -16,6 +16,8 @@ from experiments.results.bottlenecks.limits import (
 from experiments.results.rows import RunOrPoint, cell
 
 NOT_SATURATED = "none (not saturated)"
+LOAD_CAUSES = Cause.CLIENTS, Cause.OFFERED_RATE
+"""With these causes, the load was too low to saturate anything."""
 
 
 def limit_name(row: RunOrPoint) -> str:
@@ -101,7 +103,7 @@ def short_name(limit: Limit) -> str:
     """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if limit.is_untuned:
         return f"{short_name(limit.once_tuned)} ({_waste(limit)})"
-    if limit.cause in (Cause.CLIENTS, Cause.OFFERED_RATE):
+    if limit.cause in LOAD_CAUSES:
         return NOT_SATURATED
     match limit.place:
         case Place.LEADER:
