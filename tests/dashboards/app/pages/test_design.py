@@ -1,6 +1,8 @@
 """The page Design in a browser: its form, its address, and its simulation."""
 
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from threading import Event
 
@@ -12,6 +14,18 @@ from dashboards.app.pages import design
 from tests.dashboards.app.browsing import open_site
 
 SMALL = {"replicas": "3", "link_mbit_s": "100", "request_bytes": "8000", "load_rps": "1000"}
+
+
+@contextmanager
+def _answers_held(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """Keep the server from computing any answer until the block ends."""
+    may_compute = Event()
+    compute = design._computed
+    monkeypatch.setattr(design, "_computed", lambda text: may_compute.wait() and compute(text))
+    try:
+        yield
+    finally:
+        may_compute.set()
 
 
 def _simulations() -> list[psutil.Process]:
@@ -51,21 +65,16 @@ def test_a_dashboard_without_results_answers_and_its_address_holds_the_form(
 def test_no_answer_is_shown_for_an_earlier_form_and_a_computed_one_is_preliminary(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    may_compute = Event()
-    compute = design._computed
     with open_site(browser, tmp_path) as site:
         page = site.open("/design")
         headline, figure = page.locator("#design-answer h1"), page.locator("#design-figure .legend")
         expect(figure).to_be_visible()
         expect(page.locator("#design-answer .preliminary")).to_be_visible()
-        monkeypatch.setattr(design, "_computed", lambda text: may_compute.wait() and compute(text))
-        try:
+        with _answers_held(monkeypatch):
             page.get_by_label("Load (req/s)").fill("9000000")
             expect(page.locator("#design-wait")).to_be_visible()
             expect(headline).to_be_hidden()
             expect(figure).to_be_hidden()
-        finally:
-            may_compute.set()
         expect(page.get_by_role("heading", level=1)).to_contain_text("9,000,000")
         expect(page.locator("#design-wait")).to_be_hidden()
         for load, has_figure in (("much", False), ("9000000", True)):
@@ -104,19 +113,13 @@ def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_pa
 def test_a_late_answer_does_not_replace_a_newer_one(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    may_compute = Event()
-    compute = design._computed
-    monkeypatch.setattr(design, "_computed", lambda text: may_compute.wait() and compute(text))
-    with open_site(browser, tmp_path) as site:
-        try:
-            with site.page.expect_request(lambda each: "design-answer" in (each.post_data or "")):
-                page = site.open("/design")
-            page.get_by_label("Request (bytes)").fill("2 kg")
-            expect(page.get_by_role("alert")).to_be_visible()
-            # Dash applies the responses of the callbacks that it still watches.
-            page.wait_for_function("() => !dash_stores[0].getState().callbacks.watched.length")
-        finally:
-            may_compute.set()
+    with open_site(browser, tmp_path) as site, _answers_held(monkeypatch):
+        with site.page.expect_request(lambda each: "design-answer" in (each.post_data or "")):
+            page = site.open("/design")
+        page.get_by_label("Request (bytes)").fill("2 kg")
+        expect(page.get_by_role("alert")).to_be_visible()
+        # Dash applies the responses of the callbacks that it still watches.
+        page.wait_for_function("() => !dash_stores[0].getState().callbacks.watched.length")
 
 
 @pytest.mark.long
