@@ -7,7 +7,7 @@ import pandas as pd
 
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.results.model.capacity import open_batches
-from experiments.suite.run_config import BIN_S, RunConfig
+from experiments.suite.run_config import RunConfig
 
 
 def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.DataFrame) -> float:
@@ -37,19 +37,17 @@ def _by_acknowledgements(config: RunConfig, replicas: pd.DataFrame) -> float:
     first quarter to the lowest lag in its last quarter. It counts only beyond the open batches and
     one heartbeat interval of decisions, because even a prompt follower's report can be that old.
     """
-    if "unacknowledged_instances" not in replicas:
-        return math.nan
     quarter_s = config.duration_s / 4
+    unreported_share = config.heartbeat_interval_ms / 1e3 / (2 * quarter_s)
+    if "unacknowledged_instances" not in replicas or unreported_share >= 1:
+        return math.nan
     first, middle, last = (
         in_window(replicas, config.warmup_s + start * quarter_s, length * quarter_s).groupby("host")
         for start, length in ((0, 1), (1, 2), (3, 1))
     )
     growth = last["unacknowledged_instances"].min() - first["unacknowledged_instances"].max()
     decided = middle["instances_decided"].sum()
-    bins = math.ceil(config.heartbeat_interval_ms / 1e3 / BIN_S)
-    per_heartbeat = replicas.groupby("host")["instances_decided"].rolling(bins, min_periods=1).sum()
-    unreported = per_heartbeat.groupby(level="host").max()
-    shares = (growth - unreported - _batches_under_way(config)) / decided[decided > 0]
+    shares = (growth - _batches_under_way(config)) / decided[decided > 0] - unreported_share
     return float(shares.clip(0, 1).max())
 
 

@@ -128,7 +128,7 @@ def test_a_lagging_disk_is_found_in_groups_of_three(slow_hosts: str, lags: bool)
 
 
 def test_rare_heartbeats_are_not_mistaken_for_a_growing_lag() -> None:
-    """Followers report once per second, so the lag that others see jumps by a second's work."""
+    """Followers report once per second, so their last report can be a second's work behind."""
     times = {"heartbeat_interval_ms": 1000, "warmup_s": 1, "duration_s": 3, "request_bytes": 16_000}
     run = row(point(**RUN | times, slow_hosts="follower link 90%"))
     assert run["follower_lag_share"] == 0
