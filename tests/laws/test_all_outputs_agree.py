@@ -44,7 +44,7 @@ def shown(results: Results) -> dict[str, str]:
         "paper": _cell(latex_with_notes(study, table), "Latency p99|99th percentile latency"),
         "compare": compare(runs, runs)[f"{P99}_b_text"][0],
     }
-    return {name: _plain(text) for name, text in texts.items()}
+    return {name: _plain(text, csv["p99 (ms)"]) for name, text in texts.items()}
 
 
 def _cell(latex: str, title: str) -> str:
@@ -55,10 +55,15 @@ def _cell(latex: str, title: str) -> str:
     return next((cell for head, cell in cells if re.fullmatch(title, head.strip(" {}\\"))), "")
 
 
-def _plain(text: str) -> str:
+def _plain(text: str, unrounded_ms: float) -> str:
+    """Return a cell's mark and number, with the three digits of the first screen."""
     median = re.sub(r"[\s,]", "", text.partition("(")[0]).replace(r"\geq", AT_LEAST)
-    number = re.search(r"\d[\d.]*", median)  # The first screen has only three digits.
-    return AT_LEAST * (AT_LEAST in median) + rounded(float(number[0])) if number else MISSING_VALUE
+    if not (number := re.search(r"\d[\d.]*", median)):
+        return MISSING_VALUE
+    digits = format_significant(float(number[0]))
+    if digits == format_significant(unrounded_ms):
+        digits = rounded(unrounded_ms)  # Rounding the text again would turn 1,165.2 into 1,160.
+    return AT_LEAST * (AT_LEAST in median) + digits
 
 
 @pytest.mark.slow
