@@ -113,13 +113,19 @@ def test_a_wrong_value_stays_in_its_field_and_is_marked(browser: Browser, tmp_pa
 def test_a_late_answer_does_not_replace_a_newer_one(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    with open_site(browser, tmp_path) as site, _answers_held(monkeypatch):
-        with site.page.expect_request(lambda each: "design-answer" in (each.post_data or "")):
-            page = site.open("/design")
-        page.get_by_label("Request (bytes)").fill("2 kg")
+    with open_site(browser, tmp_path) as site:
+        with _answers_held(monkeypatch):
+            with site.page.expect_request(
+                lambda each: "design-answer" in (each.post_data or "")
+            ) as late:
+                page = site.open("/design")
+            page.get_by_label("Request (bytes)").fill("2 kg")
+            expect(page.get_by_role("alert")).to_be_visible()
+            # Dash applies the responses of the callbacks that it still watches.
+            page.wait_for_function("() => !dash_stores[0].getState().callbacks.watched.length")
+        assert "design-bars" in late.value.response().text()
         expect(page.get_by_role("alert")).to_be_visible()
-        # Dash applies the responses of the callbacks that it still watches.
-        page.wait_for_function("() => !dash_stores[0].getState().callbacks.watched.length")
+        expect(page.get_by_role("button", name="Simulate")).to_be_disabled()
 
 
 @pytest.mark.long
