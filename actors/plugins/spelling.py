@@ -140,7 +140,7 @@ def _size_of(written: str, unit: str) -> Decimal:
     sizes = {"".join(name.split()).casefold(): size for name, size in UNITS[unit].items()}
     size = sizes.get(_lookup_key(symbol))
     if size is None:
-        raise ValueError(f"{written} must be a unit such as {' or '.join(UNITS[unit])}")
+        raise ValueError(f"{written} must be one of the units {', '.join(UNITS[unit])}")
     if re.fullmatch("[KMG]i?b", symbol) and (symbol, unit) != ("Gb", "megabytes"):  # Released.
         raise ValueError(f"{written} may mean bits or bytes; write {symbol[:-1]}B for bytes")
     if symbol in ("m", "mrequests/s"):

@@ -51,7 +51,7 @@ def _operation_measure(kind: str, percent: str) -> Measure:
         f"{percent}% completed within this time of being sent; nan unless replies can be checked"
     )
     column = f"{kind}_ms_p{percent.replace('.', '')}"
-    return Measure(column, f"latency of {kind}s, p{percent}", "ms", meaning, heading)
+    return Measure(column, f"{kind} latency, p{percent}", "ms", meaning, heading)
 
 
 _BY_OPERATION = [
@@ -59,7 +59,7 @@ _BY_OPERATION = [
     for kind in ("read", "write")
     for percent in ("50", "95", "99", "99.9")
 ]
-_HOSTS = {"leader_host": "the leader's host", "other_hosts": "another host"}
+_HOSTS = {"leader_host": "the leader's host", "other_hosts": "a non-leader host"}
 _USAGE = (
     ("cpu_cores", "CPU of", "cores", "busy cores"),
     ("network_mbit_s_out", "network out,", "Mbit/s", "sent to other hosts and to clients"),

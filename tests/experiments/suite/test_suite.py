@@ -318,7 +318,7 @@ OVERRIDE_ERRORS = {
         "did you mean spaxos?; to run several values, write [jpaxos,spaxos]"
     ),
     "duration_s=5 parsecs": (
-        "duration_s = '5 parsecs': parsecs must be a unit such as ns or us or ms or s or min or h"
+        "duration_s = '5 parsecs': parsecs must be one of the units ns, us, ms, s, min, h"
     ),
     "clients=two words": "clients = 'two words': must be a whole number from 1 to 4,194,304",
     "faults=2 kill hots 1": (
