@@ -8,7 +8,7 @@ from experiments.results.bottlenecks.limit_detection import is_at_capacity
 from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.results.bottlenecks.limits import SATURATED_SHARE, Cause
 from experiments.results.model.capacity import batch_settings
-from tests.laws.drawn import Draw, Settings, loaded, rate, row, steady
+from tests.laws.drawn import PATIENT, REGIONS, Draw, Settings, loaded, rate, row, steady
 from tests.support.simulated import point
 
 pytestmark = pytest.mark.slow
@@ -93,3 +93,14 @@ def test_an_experiment_measures_the_workload_and_not_the_loading_of_its_store() 
     hosts = {"protocol": "raft", "profile": "tcp-10mbit", "network_delay_ms": 5, "window": 1}
     load = {"reads_from": "any_replica", "request_bytes": 2000, "clients": 4, "duration_s": 2}
     assert row(point(**store, **hosts, **load), with_cause=True)["limited_by"] == "clients"
+
+
+@pytest.mark.long
+def test_clients_that_only_join_the_backlog_of_the_slowest_group_are_not_the_limit() -> None:
+    """In a minute, twice the clients gain 3%. Until they have queued up, they gain 80%."""
+    hosts = {"protocol": "multipaxos", "replicas": 5, "groups": 0, "group_replicas": 3}
+    links = {"regions": REGIONS, "egress_mbit_s": 75.52, "ingress_mbit_s": 75.52}
+    links |= {"network_delay_ms": 0.32, "packet_header_bytes": 66}
+    load = {"request_bytes": 5900, "clients": 95, "client_actors": 3}
+    config = point(**hosts, **links, **load, **PATIENT, window=1, warmup_s=3.3, duration_s=11)
+    assert row(config, with_cause=True)["limited_by"] == "window"

@@ -59,7 +59,7 @@ def cause(config: RunConfig, run: Run) -> Cause:
 
     *suspected_settings, busiest_resource = suspects
     gains = {}
-    for limit in suspected_settings:
+    for limit in _in_test_order(suspected_settings, run):
         gains[limit] = gain(limit)
         if gains[limit] >= GAIN_ENOUGH:
             break
@@ -77,6 +77,16 @@ def cause(config: RunConfig, run: Run) -> Cause:
     if gain(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
         return Cause.CLIENTS
     return busiest_resource
+
+
+def _in_test_order(suspects: list[Cause], run: Run) -> list[Cause]:
+    """Put the client count last if full batches are already waiting.
+
+    With groups, added clients seem to help until they have all joined the slowest group's backlog.
+    That can outlast a pilot.
+    """
+    has_backlog = run["backlog_share"] > limit_detection.BACKLOG_SHARE_MAX
+    return sorted(suspects, key=lambda limit: has_backlog and limit is Cause.CLIENTS)
 
 
 def relax(config: RunConfig, limit: Cause, latency_s: float) -> RunConfig:
