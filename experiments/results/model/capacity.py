@@ -140,7 +140,9 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     """Yield what each slow host allows if no replica falls behind, and what all allow together.
 
     The clients of a slow host send less, so at best the others do all that any host could do.
+    A slow disk can trail the quorum and sync its whole backlog at once, so syncs do not bound it.
     """
+    config = replace(config, disk_sync_ms=0.0)
     by_host = _usage_of_all_hosts(config)
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))

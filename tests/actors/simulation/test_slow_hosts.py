@@ -132,3 +132,11 @@ def test_rare_heartbeats_are_not_mistaken_for_a_growing_lag() -> None:
     times = {"heartbeat_interval_ms": 1000, "warmup_s": 1, "duration_s": 3, "request_bytes": 16_000}
     run = row(point(**RUN | times, slow_hosts="follower link 90%"))
     assert run["follower_lag_share"] == 0
+
+
+def test_a_slow_disk_that_trails_the_quorum_is_bound_by_its_bandwidth_and_not_its_syncs() -> None:
+    """It writes 0.5 MB/s, or 200 requests/s. One 15 ms sync per request would allow only 50."""
+    disks = {"crash_model": "full", "disk_mb_s": 2, "disk_sync_ms": 3.8}
+    unbatched = {"protocol": "multipaxos", "window": 1, "request_bytes": 2500}
+    run = row(point(**RUN | WAIT | disks | unbatched, slow_hosts="2 disk 25%"))
+    assert 100 < run["throughput_rps"] <= run["capacity_rps"] <= 200
