@@ -11,7 +11,7 @@ from dashboards.figure_choice.questions import BY_CLIENTS, of_report
 from dashboards.plots import headline
 from dashboards.plots.breakdown import has_breakdown, latency_breakdown
 from dashboards.plots.catalogue import entry_of
-from dashboards.plots.curves import has_curves_by_clients
+from dashboards.plots.curves import has_curves_by_clients, has_latency
 from dashboards.plots.failures import Failure, attempt
 from dashboards.plots.host_usage import usage_of_hosts
 from dashboards.plots.latency import latency_by_region, latency_by_throughput
@@ -84,7 +84,7 @@ def card_figures(
     """Yield the `CARDS` that apply to a study. `percentile` defaults to its suite's."""
     if study.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
-    if any(row.loads for row in table.folded):
+    if has_latency(study.points) and any(row.loads for row in table.folded):
         yield Illustration(latency_by_throughput, {"percentile": percentile or study.percentile})
     if has_breakdown(study.points):
         yield Illustration(latency_breakdown)

@@ -175,6 +175,11 @@ def has_closed_loads(points: pd.DataFrame) -> bool:
     return bool((points["arrival_rate_rps"] == 0).all()) and varies(points["clients"])
 
 
+def has_latency(points: pd.DataFrame) -> bool:
+    """Return whether any point has a latency. An overloaded point has none."""
+    return bool(points["latency_ms_p50"].notna().any())
+
+
 def has_curves_by_clients(points: pd.DataFrame) -> bool:
     """Return whether something was measured with several numbers of clients."""
     return any(len(curve.records) > 1 for curve in split_into_curves(points, "clients"))

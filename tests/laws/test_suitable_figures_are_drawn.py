@@ -104,3 +104,11 @@ def test_reads_are_drawn_if_the_fewest_clients_are_a_load_below_the_peak(tmp_pat
     )
     assert "reads_and_writes" in figures.names(tmp_path / "laws")
     assert_all_are_drawn(tmp_path / "laws")
+
+
+@pytest.mark.long
+def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(tmp_path: Path) -> None:
+    base = SLOW_HOSTS | {"arrival_rate_rps": 1000, "warmup_s": 0.2, "duration_s": 1.0}
+    simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
+    assert "throughput_by_clients" in figures.names(tmp_path / "laws")
+    assert_all_are_drawn(tmp_path / "laws")
