@@ -185,7 +185,7 @@ def _got_offered_rate(run: Run, config: RunConfig) -> bool:
 
 def _has_left_a_follower(run: Run) -> bool:
     if run["slow_hosts"] and math.isnan(run["follower_lag_share"]):
-        # Hosts in different groups cannot be compared. But none keeps up beyond the capacity.
+        # The lag was not measured, but no host keeps up beyond the capacity.
         _, window_s = measured_window(run)
         sustained_rps = run["throughput_rps"] - run["in_flight"] / window_s
         return sustained_rps > (1 + FOLLOWER_LAG_SHARE_MAX) * run["capacity_rps"]

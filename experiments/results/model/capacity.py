@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import cache
+from statistics import median_low
 from typing import NamedTuple
 
 import numpy as np
@@ -140,14 +141,17 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     """Yield what each slow host allows if no replica falls behind, and what all allow together.
 
     The clients of a slow host send less, so at best the others do all that any host could do.
-    A slow disk can trail the quorum and sync its whole backlog at once, so syncs do not bound it.
     """
+    slow_hosts = config.host_speeds()
+    speeds = [slow_hosts.get(host, FULL_SPEEDS) for host in range(config.replicas)]
+    awaited = _awaited_disks(config, [each.disk for each in speeds])
+    with_syncs = _usage_of_all_hosts(config, serves_clients=False)
+    # Any other disk trails the quorum and syncs many batches at once, so only its bandwidth counts.
     config = replace(config, disk_sync_ms=0.0)
     by_host = _usage_of_all_hosts(config)
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
+    unavoidable[awaited] = with_syncs[awaited]
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
-    slow_hosts = config.host_speeds()
-    speeds = [slow_hosts.get(host, FULL_SPEEDS) for host in range(config.replicas)]
     for resource, name in SPEED_OF_RESOURCE.items():
         shares = [getattr(each, name) for each in speeds]
         for host, share in enumerate(shares):
@@ -159,6 +163,18 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
                 yield Capacity(share * rates_rps[resource], limit)
         if min(shares) < 1:
             yield Capacity(sum(shares) * total[resource], Limit(resource, Place.EVERY_HOST))
+
+
+def _awaited_disks(config: WorkloadConfig, speeds: Sequence[float]) -> list[ReplicaId]:
+    """Return the hosts whose syncs hold up a group: its fastest majority, and a serving leader."""
+    leader_serves = find_protocol(config.protocol).clients_go_to != "nearest"
+    awaited = []
+    for group in groups_of(config):
+        majority_speed = median_low(speeds[host] for host in group.hosts)
+        awaited += [host for host in group.hosts if speeds[host] >= majority_speed]
+        if leader_serves:
+            awaited.append(group.hosts[0])
+    return awaited
 
 
 def _usage_of_all_hosts(config: WorkloadConfig, *, serves_clients: bool = True) -> UsageByHost:

@@ -140,3 +140,11 @@ def test_a_slow_disk_that_trails_the_quorum_is_bound_by_its_bandwidth_and_not_it
     unbatched = {"protocol": "multipaxos", "window": 1, "request_bytes": 2500}
     run = row(point(**RUN | WAIT | disks | unbatched, slow_hosts="2 disk 25%"))
     assert 100 < run["throughput_rps"] <= run["capacity_rps"] <= 200
+
+
+@pytest.mark.parametrize("slow_hosts", ["leader disk 25%", "1 disk 25%; 2 disk 25%"])
+def test_a_slow_disk_that_every_decision_needs_is_bound_by_its_syncs(slow_hosts: str) -> None:
+    unbatched = {"protocol": "multipaxos", "window": 1, "request_bytes": 100}
+    run = row(point(**RUN | unbatched, crash_model="full", disk_sync_ms=4, slow_hosts=slow_hosts))
+    assert run["capacity_rps"] == pytest.approx(1 / 0.016)
+    assert run["throughput_rps"] == pytest.approx(1 / 0.016, rel=0.05)
