@@ -108,7 +108,10 @@ class SweepList:
     def _summary(self, name: str, folder: Path) -> Summary | None:
         stamp = stamp_of(folder)
         known = self._summaries.get(name)
-        return known if known and known.stamp == stamp else load_summary(folder, stamp)
+        if known and known.stamp == stamp:
+            return known
+        # No page can open a name that is not UTF-8, whatever was stored before it got that name.
+        return load_summary(folder, stamp) if printable(name) == name else None
 
     def _row(self, name: str, commands: _Commands) -> ListedSweep:
         folder = self._results.root / name

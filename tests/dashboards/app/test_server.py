@@ -30,6 +30,7 @@ from dashboards.app.components import report_link
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_list import SweepList
 from experiments.cli.app import app
+from experiments.overview.summary import Summary, save_summary, stamp_of
 from experiments.results.storage import progress_file, store
 from tests.dashboards.app.browsing import TRACES, Site, open_site
 from tests.dashboards.app.pages.test_paper import write_reproduction
@@ -181,6 +182,7 @@ def test_a_folder_name_that_is_not_utf_8_breaks_no_page(
     for name in (b"good", b"bad\xff"):
         folder = tmp_path / os.fsdecode(name)
         shutil.copytree(root / "before", folder / "suite")
+        save_summary(folder / "suite", Summary(stamp_of(folder / "suite")))  # As after a rename.
         (folder / "scorecard.json").write_text("[]")
         progress_file.write(folder, PROGRESS)
     results = ResultIndex(tmp_path)
