@@ -25,8 +25,8 @@ _OVERHANG = 4
 _SAMPLES = np.linspace(0, 1, 24)[:, None, None]
 """The places along each segment of a line at which a text could cross it."""
 
-_BARS_SHARE = 0.85
-"""The share of its place that a group of bars fills, and a little more for rounding."""
+_DEFAULT_BAR_GAP = 0.2
+"""The share of a group's width that Plotly leaves empty, unless the figure sets `bargap`."""
 _MARKS = re.compile("[\u2265\u2264\u2020*]")
 """The marks that say of a number that it is a bound, or that a warning concerns it."""
 
@@ -93,7 +93,10 @@ def drop_crowded_numbers(traces: Sequence[Any], group_width: float) -> None:
     numbers = [trace for trace in traces if letter_of_numbers(trace) == "y"]
     bars_per_group = len({trace.offsetgroup for trace in numbers})
     widths = [width_of(text, SMALL_TEXT) for trace in numbers for text in trace.text]
-    if widths and max(widths) > _BARS_SHARE * group_width / bars_per_group:
+    if not widths:
+        return
+    gap = numbers[0].figure.layout.bargap or _DEFAULT_BAR_GAP
+    if max(widths) > (1 - gap) * group_width / bars_per_group:
         for trace in numbers:
             trace.text = ["".join(_MARKS.findall(text)) for text in trace.text]
 
