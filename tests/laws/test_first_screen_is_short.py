@@ -20,12 +20,14 @@ WORDS_MAX = 40
 
 _PROSE = """() => {
     const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT), shown = [];
-    const others = "header, nav, .pair, .comparison, #comparison-card, #further-figures, .further";
+    const figures = ".pair, #further-figures, .further, label"; // With their selectors' labels.
+    const others = `header, nav, .comparison, #comparison-card, ${figures}`;
     for (let text; text = texts.nextNode();) {
         const range = document.createRange(), parent = text.parentElement;
         range.selectNode(text);
         const box = range.getBoundingClientRect();
-        const isOnScreen = box.width > 0 && box.top < innerHeight && parent.checkVisibility();
+        const isInViewport = box.bottom > 0 && box.top < innerHeight;
+        const isOnScreen = box.width > 0 && isInViewport && parent.checkVisibility();
         const isFolded = parent.matches("details:not([open])"); // Only its summary is shown.
         if (isOnScreen && !isFolded && !parent.closest(others)) shown.push(text.data);
     }
