@@ -6,6 +6,7 @@ The hosts are slow, so that a run has few requests and takes a fraction of a sec
 import math
 import random
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -141,6 +142,12 @@ def brief(draw: Draw) -> Settings:
 def is_possible(settings: Settings) -> bool:
     """Return whether these settings do not conflict."""
     return not any(conflicts(point(**settings)))
+
+
+def is_possible_sweep(base: Settings, axes: Settings) -> bool:
+    """Return whether no point of a sweep has conflicting settings. `parse` does not check that."""
+    points = (dict(zip(axes, values, strict=True)) for values in product(*axes.values()))
+    return all(is_possible(base | each) for each in points)
 
 
 def other_value(settings: Settings, key: str) -> Value | None:

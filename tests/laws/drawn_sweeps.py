@@ -7,7 +7,7 @@ from pathlib import Path
 
 from dashboards.report.results import Results
 from experiments.errors import InputError
-from tests.laws.drawn import FAULTS, Draw, Settings, brief, stored
+from tests.laws.drawn import FAULTS, Draw, Settings, brief, is_possible_sweep, stored
 
 AXES: Settings = {
     "protocol": ["jpaxos", "spaxos", "raft"],
@@ -43,6 +43,7 @@ def _simulate(draw: Draw, folder: Path) -> Results:
         repeats = draw.choice((1, 1, 2))
         base = brief(draw) | (STORE if {"reads_from", "workload"} & set(keys) else {})
         base = {key: value for key, value in base.items() if key not in axes}
-        if repeats * max(len(cases), 1) * math.prod(map(len, axes.values())) <= RUNS_MAX:
-            with suppress(InputError):  # Its settings conflict.
+        runs = repeats * max(len(cases), 1) * math.prod(map(len, axes.values()))
+        with suppress(InputError):
+            if runs <= RUNS_MAX and is_possible_sweep(base, axes):
                 return stored(folder, base, repeats, axes=axes, cases=cases)[1]
