@@ -6,10 +6,11 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figure_choice.illustrations import card_figures, first_figures
-from dashboards.figure_choice.questions import of_report
+from dashboards.figure_choice.questions import LATENCY_CURVES, of_report
 from dashboards.plots import headline
 from dashboards.plots.catalogue import CATALOGUE, current_name, entry_of
 from dashboards.plots.compared_pair import largest_gain
+from dashboards.plots.curves import has_latency
 from dashboards.plots.view import View
 from dashboards.style import theme
 from experiments.errors import InputError
@@ -93,10 +94,13 @@ def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
     if name in BY_NAME_ONLY:
         return name
-    if name in CATALOGUE and CATALOGUE[name].suits(aggregate_repeats(runs)):
+    points = aggregate_repeats(runs)
+    if name in CATALOGUE and CATALOGUE[name].suits(points):
         return name  # This saves the comparison table.
     suitable = names(folder, runs)
     name = current_name(name, suitable) or suitable[0]  # It may be of an earlier release.
-    if name not in suitable:
+    # Empty figures are not offered, but a program that names one still gets it.
+    is_empty = not has_latency(points) and name in (plot.__name__ for plot in LATENCY_CURVES)
+    if name not in suitable and not is_empty:
         raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
     return name

@@ -84,9 +84,10 @@ QUESTIONS = (
 )
 """The questions, from the most specific to the most general."""
 
-_LATENCY_CURVES = (latency.latency_by_clients, latency.latency_by_throughput)
+LATENCY_CURVES = (latency.latency_by_clients, latency.latency_by_throughput)
+"""The figures that are empty if every point is overloaded."""
 
-BY_CLIENTS = (throughput.throughput_by_clients, *_LATENCY_CURVES)
+BY_CLIENTS = (throughput.throughput_by_clients, *LATENCY_CURVES)
 """The figures whose lines lead from few clients to many."""
 
 GENERAL = (*BY_CLIENTS, usage_of_hosts)
@@ -124,7 +125,7 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
         main.append(tuning.best_settings)
 
     if not main or _has_curves_beside_faults(points):
-        yield from (plot for plot in GENERAL if has_latency(points) or plot not in _LATENCY_CURVES)
+        yield from (plot for plot in GENERAL if has_latency(points) or plot not in LATENCY_CURVES)
     elif _has_loads_below_peak(points) and not tuning.has_many_settings(points):
         yield latency.latency_by_throughput
 
@@ -137,7 +138,7 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
     instead of the clients, figures along those settings replace the figures along the clients.
     """
     plots = list(of_report(points, p99_ms_max))
-    has_general_figures = all(plot in plots for plot in GENERAL if plot not in _LATENCY_CURVES)
+    has_general_figures = all(plot in plots for plot in GENERAL if plot not in LATENCY_CURVES)
     if not has_general_figures:
         return plots
     plots += _suitable_plots(points, [latency_breakdown, latency_cdf])
