@@ -47,6 +47,9 @@ _LINE_LENGTH = 100
 
 _BAR_PIXELS = 26
 
+_NO_POINTS: Json = {"type": "scatter", "mode": "markers", "x": [], "y": [], "showlegend": False}
+"""The trace of an empty panel. Plotly lays out only the panels that have a trace."""
+
 
 class Subplot(NamedTuple):
     """The traces of a panel, and its axes as Plotly takes them."""
@@ -112,6 +115,7 @@ def draw_grid(
             annotations.append(_text_above(heading) | place)
         if not subplot.traces:
             annotations.append(_placeholder(subplot, suffix))
+            traces += [_NO_POINTS | on_axes] if len(subplots) > 1 else []
         panels.append(_facts(subplot) | on_axes)
     if note_lines:
         place = {"x": 0, "y": 1, "xanchor": "left", "yshift": heading_height + 6, "align": "left"}
@@ -140,15 +144,20 @@ def height_for_bars(subplots: Sequence[Subplot], bar_pixels: int = _BAR_PIXELS) 
     return bar_pixels * (most_bars + 1)
 
 
-def with_printed_values(figure: go.Figure, note: str) -> go.Figure:
-    """Print the values of some settings, as plain text, in a figure that is not a grid."""
+def with_printed_values(figure: go.Figure, note: str, heading_pixels: float = 0) -> go.Figure:
+    """Print the values of some settings, as plain text, in a figure that is not a grid.
+
+    They stay above any heading that takes `heading_pixels` of the top margin.
+    """
     if not note:
         return figure
     margin = figure.layout.margin.t or figure.layout.template.layout.margin.t
     lines = textwrap.wrap(note, _LINE_LENGTH // 2)
-    place = {"x": 0, "y": 1, "xanchor": "left", "yshift": margin - theme.TITLE_PIXELS - 20}
+    below_title = margin - theme.TITLE_PIXELS - 20
+    lift = max(0, heading_pixels - below_title)
+    place = {"x": 0, "y": 1, "xanchor": "left", "yshift": below_title + lift}
     figure.add_annotation(_text_above(lines) | place | {"name": NOTES, "align": "left"})
-    added = _LINE * len(lines)
+    added = lift + _LINE * len(lines)
     facts = {**facts_of(figure), "notes": [note, *facts_of(figure).get("notes", ())]}
     return figure.update_layout(
         height=figure.layout.height + added, margin_t=margin + added, meta=facts

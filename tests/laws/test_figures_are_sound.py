@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from playwright.sync_api import Browser
 
 from tests.dashboards.conftest import browser as browser  # noqa: PLC0414 # A fixture.
@@ -25,3 +26,11 @@ def test_figures_are_sound_on_a_screen_and_on_paper(
             for fault in faults_on_screen_and_paper(page, figure)
         ]
     assert faults == []
+
+
+@pytest.mark.long
+def test_printed_values_stay_above_stacked_fault_labels(browser: Browser, tmp_path: Path) -> None:
+    figure = drawn_results(Draw(810008), tmp_path / "laws").figure("runs_with_faults")
+    assert figure.layout.meta["notes"]
+    with drawing_page(browser) as page:
+        assert faults_on_screen_and_paper(page, figure) == []

@@ -1,5 +1,6 @@
 """Every figure that claims to suit a suite is drawn, also with peaks, faults and failed runs."""
 
+from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
@@ -18,7 +19,7 @@ from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import RunResult, drive
 from experiments.suite import Suite, parse
 from experiments.suite.run_config import RunConfig
-from tests.laws.drawn import FAULTS, Draw, Settings, brief
+from tests.laws.drawn import FAULTS, Draw, Settings, brief, is_possible_sweep
 from tests.support.fake_backend import FakeBackend
 from tests.support.page_content import texts
 
@@ -53,10 +54,9 @@ def drawn_suite(draw: Draw) -> Suite:
             base |= STORE
         axes = {key: draw.sample(AXES[key], 2) for key in keys}
         base = {key: value for key, value in base.items() if key not in axes}
-        try:
-            return suite_of(base, axes, has_peaks=has_peaks)
-        except InputError:
-            continue  # Its settings conflict.
+        with suppress(InputError):
+            if is_possible_sweep(base, axes):
+                return suite_of(base, axes, has_peaks=has_peaks)
 
 
 def suite_of(base: Settings, axes: Settings, *, has_peaks: bool) -> Suite:
@@ -81,7 +81,8 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
 def assert_all_are_drawn(folder: Path) -> None:
     runs = store.runs(folder)
     for name in figures.names(folder, runs):
-        assert figures.figure(folder, name, runs).data, name
+        traces = figures.figure(folder, name, runs).data
+        assert any(trace.x is None or len(trace.x) for trace in traces), name
     index = ResultIndex(folder.parent)
     assert "cannot be drawn" not in texts(
         [results.layout(index, ""), *below_table(index, Choices(folder.name))]
@@ -112,3 +113,11 @@ def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(tmp_pat
     simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
     assert "throughput_by_clients" in figures.names(tmp_path / "laws")
     assert_all_are_drawn(tmp_path / "laws")
+
+
+@pytest.mark.long
+def test_every_empty_panel_has_a_trace_so_that_plotly_lays_it_out(tmp_path: Path) -> None:
+    base = SLOW_HOSTS | {"arrival_rate_rps": 1000, "warmup_s": 0.2, "duration_s": 1.0}
+    simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
+    figure = figures.figure(tmp_path / "laws", "latency_by_clients")
+    assert [trace.xaxis for trace in figure.data] == ["x", "x2", "x3", "x4"]

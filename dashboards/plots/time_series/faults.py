@@ -111,7 +111,7 @@ def runs_with_faults(
     figure.update_layout(legend=theme.LEGEND_BELOW, height=figure.layout.height + _LEGEND_PIXELS)
     # Added together, because Plotly takes quadratic time to add them one by one.
     figure.update_layout(shapes=shapes, annotations=headings)
-    figure = with_printed_values(figure, layout.note)
+    figure = with_printed_values(figure, layout.note, headings[0]["yshift"] + LABEL_PIXELS)
     marks = [_LASTING] if _has_lasting(all_events) else []
     return figure.update_layout(meta={**facts_of(figure), **layout.facts, "marks": marks})
 
