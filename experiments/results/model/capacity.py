@@ -150,14 +150,14 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     config = replace(config, disk_sync_ms=0.0)
     by_host = _usage_of_all_hosts(config)
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
-    unavoidable[awaited] = with_syncs[awaited]
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
     for resource, name in SPEED_OF_RESOURCE.items():
         shares = [getattr(each, name) for each in speeds]
         for host, share in enumerate(shares):
             if share < 1:
+                own_work = with_syncs if host in awaited else unavoidable
                 # A host receives each request, whether from its own client or from another host.
-                usage = by_host if resource is Cause.DOWNLINK else unavoidable
+                usage = by_host if resource is Cause.DOWNLINK else own_work
                 rates_rps = _rates_rps(config, UsagePerRequest(*usage[host].tolist()))
                 limit = Limit(resource, Place.SLOW_HOST, host=host)
                 yield Capacity(share * rates_rps[resource], limit)
