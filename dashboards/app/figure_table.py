@@ -6,6 +6,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from dashboards.plots.grid import PLACEHOLDER
 from dashboards.style.markup import plain_text, plain_values
 
 Json = Mapping[str, Any]
@@ -19,7 +20,7 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
     `<title>, high` if there are error bars. Entries of the legend and numbers written on bars are
     left out.
     """
-    traces = [trace for trace in figure["data"] if trace.get("mode") != "text"]
+    traces = [trace for trace in figure["data"] if not _is_decoration(trace)]
     panels = list(dict.fromkeys(map(_axes_of, traces)))  # A panel is a pair of axes.
     tables = []
     for trace in traces:
@@ -46,6 +47,11 @@ def to_csv(table: pd.DataFrame) -> str:
 def _escape_formula(cell: object) -> object:
     is_formula = isinstance(cell, str) and cell.startswith(("=", "+", "-", "@", "\t", "\r"))
     return f"'{cell}" if is_formula else cell
+
+
+def _is_decoration(trace: Json) -> bool:
+    """Return whether a trace has only the numbers on bars, or only fills an empty panel."""
+    return trace.get("mode") == "text" or trace.get("meta") == PLACEHOLDER
 
 
 def _trace_points(trace: Json, layout: Json) -> pd.DataFrame:

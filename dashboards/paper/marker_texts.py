@@ -95,8 +95,9 @@ def drop_crowded_numbers(traces: Sequence[Any], group_width: float) -> None:
     widths = [width_of(text, SMALL_TEXT) for trace in numbers for text in trace.text]
     if not widths:
         return
-    gap = numbers[0].figure.layout.bargap or _DEFAULT_BAR_GAP
-    if max(widths) > (1 - gap) * group_width / bars_per_group:
+    gap = numbers[0].figure.layout.bargap
+    bars_share = 1 - (_DEFAULT_BAR_GAP if gap is None else gap)
+    if max(widths) > bars_share * group_width / bars_per_group:
         for trace in numbers:
             trace.text = ["".join(_MARKS.findall(text)) for text in trace.text]
 

@@ -86,7 +86,7 @@ def _subplot(figure: go.Figure, x: Any) -> Subplot:
     name = _short_name(x)
     y = figure.layout[(x.anchor or "y").replace("y", "yaxis")]
     traces = [trace for trace in figure.data if (trace.xaxis or "x") == name]
-    with_points = [trace for trace in traces if list(trace.x) not in ([], [None])]
+    with_points = [trace for trace in traces if list(trace.x) != [None]]
     notes = [note for note in figure.layout.annotations if (note.xref or "x").split()[0] == name]
     return Subplot(x, y, with_points, notes)
 

@@ -29,6 +29,9 @@ from dashboards.style.markup import figure_text, plain_text
 NOTES = "notes"
 """The name of the annotation with the printed values."""
 
+PLACEHOLDER = "placeholder"
+"""The `meta` of the trace in an empty panel."""
+
 Json = dict[str, Any]
 
 # All sizes are in pixels.
@@ -47,7 +50,15 @@ _LINE_LENGTH = 100
 
 _BAR_PIXELS = 26
 
-_NO_POINTS: Json = {"type": "scatter", "mode": "markers", "x": [], "y": [], "showlegend": False}
+_NO_POINTS: Json = {
+    "type": "scatter",
+    "mode": "markers",
+    "x": [None],
+    "y": [None],
+    "showlegend": False,
+    "hoverinfo": "skip",
+    "meta": PLACEHOLDER,
+}
 """The trace of an empty panel. Plotly lays out only the panels that have a trace."""
 
 

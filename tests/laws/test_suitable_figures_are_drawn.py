@@ -6,11 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from dashboards.app.figure_table import figure_to_table
 from dashboards.app.pages import results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.figure_choice import figures
+from dashboards.plots.grid import PLACEHOLDER
 from experiments.errors import InputError
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
@@ -19,6 +21,7 @@ from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import RunResult, drive
 from experiments.suite import Suite, parse
 from experiments.suite.run_config import RunConfig
+from tests.dashboards.result_set import with_data
 from tests.laws.drawn import FAULTS, Draw, Settings, brief, is_possible_sweep
 from tests.support.fake_backend import FakeBackend
 from tests.support.page_content import texts
@@ -82,7 +85,7 @@ def assert_all_are_drawn(folder: Path) -> None:
     runs = store.runs(folder)
     for name in figures.names(folder, runs):
         traces = figures.figure(folder, name, runs).data
-        assert any(trace.x is None or len(trace.x) for trace in traces), name
+        assert any(trace.meta != PLACEHOLDER for trace in traces), name
     index = ResultIndex(folder.parent)
     assert "cannot be drawn" not in texts(
         [results.layout(index, ""), *below_table(index, Choices(folder.name))]
@@ -121,3 +124,5 @@ def test_every_empty_panel_has_a_trace_so_that_plotly_lays_it_out(tmp_path: Path
     simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
     figure = figures.figure(tmp_path / "laws", "latency_by_clients")
     assert [trace.xaxis for trace in figure.data] == ["x", "x2", "x3", "x4"]
+    assert with_data(figure) == []
+    assert "panel" not in figure_to_table(figure.to_dict())

@@ -10,6 +10,7 @@ import pytest
 
 from dashboards.figure_choice import figures
 from dashboards.plots import headline
+from dashboards.plots.grid import PLACEHOLDER
 from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import suite_report
 from experiments.errors import InputError
@@ -78,7 +79,7 @@ def test_every_listed_figure_can_be_drawn(
     runs, tables = results()
     write_results(tmp_path, runs, **tables)
     for name in figures.names(tmp_path):
-        assert figures.figure(tmp_path, name).data, name
+        assert any(each.meta != PLACEHOLDER for each in figures.figure(tmp_path, name).data), name
 
 
 @pytest.mark.long
