@@ -110,19 +110,23 @@ def test_reads_are_drawn_if_the_fewest_clients_are_a_load_below_the_peak(tmp_pat
     assert_all_are_drawn(tmp_path / "laws")
 
 
-@pytest.mark.long
-def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(tmp_path: Path) -> None:
+@pytest.fixture
+def overloaded(tmp_path: Path) -> Path:
+    """Return the folder of a sweep in which every point is overloaded."""
     base = SLOW_HOSTS | {"arrival_rate_rps": 1000, "warmup_s": 0.2, "duration_s": 1.0}
     simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
-    assert "throughput_by_clients" in figures.names(tmp_path / "laws")
-    assert_all_are_drawn(tmp_path / "laws")
+    return tmp_path / "laws"
 
 
 @pytest.mark.long
-def test_every_empty_panel_has_a_trace_so_that_plotly_lays_it_out(tmp_path: Path) -> None:
-    base = SLOW_HOSTS | {"arrival_rate_rps": 1000, "warmup_s": 0.2, "duration_s": 1.0}
-    simulate_into(tmp_path / "laws", suite_of(base, {"clients": [3, 12]}, has_peaks=False))
-    figure = figures.figure(tmp_path / "laws", "latency_by_clients")
+def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(overloaded: Path) -> None:
+    assert "throughput_by_clients" in figures.names(overloaded)
+    assert_all_are_drawn(overloaded)
+
+
+@pytest.mark.long
+def test_every_empty_panel_has_a_trace_so_that_plotly_lays_it_out(overloaded: Path) -> None:
+    figure = figures.figure(overloaded, "latency_by_clients")
     assert [trace.xaxis for trace in figure.data] == ["x", "x2", "x3", "x4"]
     assert with_data(figure) == []
     assert "panel" not in figure_to_table(figure.to_dict())
