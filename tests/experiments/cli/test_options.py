@@ -144,7 +144,7 @@ def test_an_option_takes_its_number_with_a_unit(
 @pytest.mark.parametrize(
     ("line", "hint"),
     [
-        ("tune tuning --p99-ms 5kB", " ms"),
+        ("tune tuning --p99-ms 5kB", " ms,"),
         ("bench --seconds long", " in s"),
         ("compare a b --threshold 5s", "%"),
         ("testbed up --rate-mbit-s fast", "Mbit/s"),
