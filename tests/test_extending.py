@@ -22,21 +22,14 @@ from experiments.errors import InputError
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 from experiments.teaching.playground import play, read_script
+from tests.docs.pages import ROOT
+from tests.support.own_protocols import example
 from tests.support.safety import assert_safe
 
 if TYPE_CHECKING:
     from experiments.runner.on_ray.ray_backend import RayBackend
 
-ROOT = Path(__file__).parents[1]
 NAME = "primary_backup"
-
-
-def example() -> str:
-    """Return the example protocol."""
-    page = (ROOT / "docs" / "guides" / "protocol.md").read_text()
-    found = re.search(r"^```python\n(.*?)^```", page, re.DOTALL | re.MULTILINE)
-    assert found
-    return found[1]
 
 
 @pytest.fixture

@@ -20,9 +20,9 @@ import paxoscope
 import paxoscope.protocol
 from experiments import errors
 from experiments.errors import EXIT_INTERRUPTED, EXIT_USAGE
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
-from tests.test_extending import example
+from tests.support.own_protocols import example
+from tests.support.results.folders import write_results
 
 COMMAND = f"{sysconfig.get_path('scripts')}/paxoscope"
 

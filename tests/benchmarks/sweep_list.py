@@ -24,7 +24,7 @@ from experiments.overview.study import Study
 from experiments.overview.summary import SUMMARY_FILE, save_summary, stamp_of, summarize
 from experiments.results.storage import store
 from tests.dashboards.app.browsing import chromium, open_site
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
 from tests.support.sweeps import gain_by_hosts, sweep_of
 
 # Returns the milliseconds until the list is painted, and until a search result is.

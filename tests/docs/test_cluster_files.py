@@ -14,7 +14,7 @@ from packaging.version import Version
 from ray.autoscaler._private.local.config import get_state_path
 from ray.autoscaler._private.util import prepare_config, validate_config
 
-from tests.docs.test_commands import parse
+from tests.support.command_parser import parse
 
 ROOT = Path(__file__).parents[2]
 FILES = sorted(ROOT.glob("docs/cluster/*.yaml"))

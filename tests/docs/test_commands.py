@@ -14,16 +14,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import typer
 
 from docs.generator.examples import fences, follow
-from experiments.cli.app import app
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import load_suite, shipped_suites
 from tests.docs.pages import PAGES, ROOT, USERS_PAGES, blocks, name_of, read
 from tests.support.command import Command
-
-ROOT_COMMAND: Any = typer.main.get_command(app)
+from tests.support.command_parser import ROOT_COMMAND, parse
 
 NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
@@ -87,15 +84,6 @@ def commands_of(page: str) -> Iterator[list[str]]:
         if "paxoscope " in line:
             words = shlex.split(line, comments=True)
             yield from (words[at + 1 :] for at, word in enumerate(words) if word == "paxoscope")
-
-
-def parse(arguments: list[str]) -> dict[str, Any]:
-    """Return the parameters of a command, without running it."""
-    command = ROOT_COMMAND
-    while hasattr(command, "commands"):
-        name, *arguments = arguments
-        command = command.commands[name]
-    return command.make_context(name, arguments).params
 
 
 @pytest.fixture

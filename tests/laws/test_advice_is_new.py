@@ -7,8 +7,8 @@ from experiments.analysis import result_checks
 from experiments.analysis.result_checks import RULES, at_percentile, check_results, group_by_rule
 from experiments.form.fields import FIELDS
 from experiments.suite import load_suite
-from tests.experiments.analysis.test_result_checks import FAULTLESS
 from tests.laws.drawn import Draw, brief, row
+from tests.support.results.diagnosed import FAULTLESS
 from tests.support.simulated import point
 from tests.support.sweeps import sweep_of
 

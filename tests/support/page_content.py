@@ -1,5 +1,6 @@
 """Reads texts, links and figures from the components of a page, without a browser."""
 
+import json
 import re
 from collections.abc import Iterator
 from html import unescape
@@ -82,3 +83,9 @@ def _texts(shown: Any) -> Iterator[str]:
         yield from (unescape(each.strip()) for each in between_tags if each.strip())
     elif shown is not None:
         yield str(shown)
+
+
+def traces(figures: dict[str, go.Figure]) -> dict[str, Any]:
+    """Return what figures draw, without the names of rows. These differ in a page's code."""
+    drawn = {name: each.update_traces(customdata=None) for name, each in figures.items()}
+    return {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}

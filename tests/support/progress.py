@@ -1,6 +1,13 @@
 """Sample data for the progress file of a running sweep."""
 
-from experiments.results.storage.progress_file import CurrentRun, HostUsage, ProgressSample
+import msgspec
+
+from experiments.results.storage.progress_file import (
+    CurrentRun,
+    HostUsage,
+    Progress,
+    ProgressSample,
+)
 from experiments.suite.run_config import RunConfig
 
 
@@ -23,3 +30,14 @@ RUN = CurrentRun(
     config=RunConfig(protocol="spaxos", clients=1000, warmup_s=1.0, duration_s=5.0, cooldown_s=0.5),
 )
 """A run that has just started and has no samples."""
+
+
+PROGRESS = Progress(
+    suite="demo",
+    runs=4,
+    ended=1,
+    failed=0,
+    updated_at_s=110.0,
+    remaining_s=30.0,
+    run=msgspec.structs.replace(RUN, moments=(moment(1.5),), events=((2.0, "kill", "host-0", ""),)),
+)

@@ -14,7 +14,7 @@ from actors.protocols.messages import Message, ReadIndex
 from actors.protocols.quorums import Majority
 from actors.protocols.raft.entries import encode_entry
 from actors.protocols.types import Instance, ReplicaId, View
-from tests.actors.checker.test_specification import facts
+from tests.support.protocols.violation_facts import facts
 
 Step = tuple[ReplicaId, AnyRecord | Message]
 

@@ -25,7 +25,7 @@ from actors.protocols.messages import (
 from actors.protocols.quorums import Grid, Majority, Quorums
 from actors.protocols.spaxos.messages import BatchAck, BatchStatus
 from actors.protocols.types import Instance, ReplicaId, View
-from tests.support.mentions import mentions
+from tests.support.protocols.violation_facts import facts
 
 Step = tuple[ReplicaId, AnyRecord | Message]
 
@@ -44,11 +44,6 @@ def broken(steps: Sequence[Step], replicas: int = 3, quorums: Quorums | None = N
     found = [log.broken_by(*step) for step in steps]
     assert not any(found[:-1]), found
     return found[-1]
-
-
-def facts(violation: str) -> set[str]:
-    """Return the step that a violation names, which is its first word, its views and instances."""
-    return {violation.split(maxsplit=1)[0], *mentions(violation)}
 
 
 def test_a_new_leader_may_repeat_a_value_that_may_be_decided() -> None:

@@ -12,13 +12,8 @@ from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import Fact, Violation, checker_of, proof_of, worst_first
 from actors.protocols.paxos.replicated_log import ReplicatedLog
 from actors.simulation.system import System
-from tests.actors.checker.test_checkers import (
-    BAD,
-    correct_history,
-    with_logs,
-    with_wrong_decision,
-)
 from tests.support.mentions import mentions
+from tests.support.protocols.histories import BAD, correct_history, with_logs, with_wrong_decision
 
 
 def test_safety_comes_before_errors_liveness_and_memory() -> None:

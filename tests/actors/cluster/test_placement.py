@@ -2,30 +2,21 @@
 
 import asyncio
 from types import SimpleNamespace
-from typing import Any, NamedTuple
 
 import pytest
 
 from actors.cluster import placement as place_module
 from actors.cluster import ray_nodes as nodes_module
 from actors.cluster.cluster import Cluster
-from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig, PlacementGroups
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from experiments.runner.on_ray.ray_backend import RayBackend
+from tests.support.fake_scheduler import FakeNode, Scheduler
 from tests.support.on_ray import assert_nothing_is_left, in_event_loop
-from tests.support.virtual_clock import TIME_OF_LOOP, run_in_virtual_time
-
-
-class FakeNode(NamedTuple):
-    """A Ray node with these CPUs and this value of the label `is`."""
-
-    cpus: int
-    label: str = "any"
-
+from tests.support.virtual_clock import run_in_virtual_time
 
 ON_A = PlacementConfig("spread", host_selectors=parse_for_hosts("is=a"))
 STRICTLY = PlacementConfig("strict_spread")
@@ -70,59 +61,6 @@ def test_a_cluster_that_is_too_small_for_hosts_is_refused_at_once(
             ).reserve_bundles()
         )
     assert str(raised.value) == reason
-
-
-class Scheduler:
-    """Replaces Ray's scheduler: places hosts on `hosts`, and client actors in turn.
-
-    Code that waits for it runs in virtual time.
-    """
-
-    def __init__(
-        self, monkeypatch: pytest.MonkeyPatch, nodes: list[FakeNode], hosts: list[str]
-    ) -> None:
-        self.nodes = nodes
-        self.hosts = hosts
-        self.requests: list[dict[str, Any]] = []
-        self.full: set[str] = set()
-        """Nodes without free CPUs."""
-        self.removed: list[Group] = []
-        monkeypatch.setattr(nodes_module, "reachable_nodes", self._reachable)
-        monkeypatch.setattr(place_module, "time", TIME_OF_LOOP)
-        monkeypatch.setattr(place_module.ray, "available_resources", lambda: {"CPU": 5.0})
-        monkeypatch.setattr(place_module, "placement_group", self._make)
-        monkeypatch.setattr(place_module, "remove_placement_group", self.removed.append)
-        monkeypatch.setattr(
-            place_module.ray.util, "placement_group_table", lambda group: group.table
-        )
-
-    async def _reachable(self) -> dict[str, RayNode]:
-        return {
-            f"n{number}": RayNode({"is": node.label}, node.cpus)
-            for number, node in enumerate(self.nodes)
-            if node.cpus
-        }
-
-    def _make(self, bundles: list[object], **options: Any) -> "Group":
-        self.requests.append(options)
-        allowed = [
-            each["ray.io/node-id"].removeprefix("in(").removesuffix(")").split(",")
-            for each in options["bundle_label_selector"]
-        ]
-        if len(bundles) == len(self.hosts):
-            return Group([] if self.full.intersection(self.hosts) else self.hosts)
-        free = [node for node in allowed[0] if node not in self.full]
-        return Group([free[turn % len(free)] for turn in range(len(bundles))] if free else [])
-
-
-class Group:
-    """A placement group with its bundles on these nodes. Without nodes it is pending."""
-
-    def __init__(self, where: list[str]) -> None:
-        self.table = {
-            "state": "CREATED" if where else "PENDING",
-            "bundles_to_node_id": dict(enumerate(where)),
-        }
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ from actors.faults.schedule import (
 )
 from actors.protocols.speeds import RESOURCES, Slowdown
 from actors.protocols.types import NodeId
-from tests.actors.faults.test_validation import problems
+from tests.support.fault_schedules import problems
 
 PAGE = (Path(__file__).parents[3] / "docs" / "reference" / "faults.md").read_text()
 WINDOW_S = 10.0

@@ -5,33 +5,9 @@ from typing import get_args
 
 import pytest
 
-from actors.faults import validation
-from actors.faults.schedule import parse
 from actors.protocols.config import CrashModel
+from tests.support.fault_schedules import problems
 from tests.support.mentions import numbers
-
-WINDOW_S = 10.0
-
-
-def problems(
-    words: str,
-    replicas: int = 3,
-    has_coordinators: bool = True,
-    crash_model: CrashModel = "full",
-    window_s: float = WINDOW_S,
-) -> list[str]:
-    return list(
-        validation.check(
-            parse(words),
-            replicas=replicas,
-            client_actors=2,
-            has_coordinators=has_coordinators,
-            crashes_tolerated=replicas // 2,
-            crash_model=crash_model,
-            window_s=window_s,
-        )
-    )
-
 
 IMPOSSIBLE = {
     "2 kill host 3": "host 3 must be from 0 to 2",

@@ -15,8 +15,8 @@ from actors.protocols.types import BatchId
 from actors.transport.codec import encode
 from experiments.results.model.capacity import capacity, usage_per_host
 from experiments.suite.run_config import RunConfig, identity
-from tests.actors.host_limits.test_limited_runner import PEER, Rig
 from tests.actors.protocols.manual_network import columns
+from tests.support.limited_node import PEER, Rig
 from tests.support.simulated import measure, point
 
 HEADERS = HostLimits(packet_header_bytes=66)

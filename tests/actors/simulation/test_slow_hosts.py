@@ -9,15 +9,9 @@ from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.results.metrics.measurement_window import replies_by_bin
 from experiments.results.metrics.served_clients import service_by_host
 from experiments.runner.simulated.simulated_backend import simulate
-from tests.laws.drawn import PATIENT, row
+from tests.laws.drawn import row
 from tests.support.simulated import point
-
-LINKS = {"egress_mbit_s": 32.2, "ingress_mbit_s": 32.2, "network_delay_ms": 0.1}
-LOAD = {"request_bytes": 4000, "clients": 48, "window": 4, "dissemination_window": 2}
-LOAD |= {"batch_bytes_max": 16_500, "dissemination_batch_bytes_max": 16_500}
-RUN = LINKS | LOAD | PATIENT | {"warmup_s": 1.5, "duration_s": 2, "execution_backlog_max": 16}
-SLOW = {"slow_hosts": "follower link 25%"}
-WAIT = {"lagging_replicas": "wait"}
+from tests.support.slow_hosts import RUN, SLOW, WAIT
 
 
 @pytest.mark.sampled(every=2, first=1)

@@ -8,8 +8,7 @@ from dashboards.app import activity, server
 from dashboards.app.access import Access
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import ArgumentError
-
-PUBLIC = Access("0.0.0.0")  # noqa: S104 - Nothing listens on it.
+from tests.support.pages.dashboard_server import PUBLIC
 
 
 @pytest.mark.parametrize("name", ["hub.example", "Hub.Example:443", "https://hub.example/user/"])

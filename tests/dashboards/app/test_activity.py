@@ -34,8 +34,8 @@ from experiments.results.storage.store import SUITE_FILE, ResultsWriter
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
 from experiments.suite import load_suite, shipped_suites
-from tests.dashboards.app.test_access import PUBLIC
 from tests.support.page_content import links, texts
+from tests.support.pages.dashboard_server import PUBLIC
 from tests.support.progress import RUN, moment
 
 PROGRESS = Progress(suite="mine", runs=4, ended=1, failed=0, updated_at_s=0.0, remaining_s=200.0)

@@ -21,8 +21,8 @@ from dashboards.plots.tuning import ablation, throughput_by_batch_and_window
 from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.result_set import counters_of, runs_of
+from tests.support.results.grids import grid_runs
 
 CODE = "print('drawn')"
 

@@ -10,7 +10,7 @@ from experiments.results.storage.atomic_files import replace_file
 from experiments.results.storage.store import RUNS_FILE
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
 from tests.support.sweeps import sweep_of
 
 pytestmark = pytest.mark.slow

@@ -17,9 +17,9 @@ from dashboards.app.result_index import ResultIndex
 from experiments.errors import ArgumentError
 from experiments.results.storage import progress_file, store
 from tests.dashboards.app.browsing import VIEWPORT, click_a_point
-from tests.dashboards.app.pages.test_paper import write_reproduction
-from tests.dashboards.app.test_server import Command
-from tests.experiments.results.storage.test_progress_file import PROGRESS
+from tests.support.pages.dashboard_server import Command
+from tests.support.progress import PROGRESS
+from tests.support.results.folders import write_reproduction
 from tests.support.reverse_proxy import HOST_NAME, proxy_to
 
 pytestmark = pytest.mark.slow

@@ -23,10 +23,10 @@ from experiments.results.storage import progress_file, store
 from experiments.results.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.results.storage.store import ResultsError
 from experiments.suite.run_config import RunConfig
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import runs_of
-from tests.experiments.results.storage.test_progress_file import PROGRESS
 from tests.support.page_content import texts
+from tests.support.progress import PROGRESS
+from tests.support.results.folders import write_results
 
 pytestmark = pytest.mark.slow
 

@@ -6,11 +6,9 @@ import re
 import shutil
 import signal
 import socket
-import subprocess
-import sys
 import threading
 import urllib.request
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack
 from http.client import HTTPConnection
 from pathlib import Path
@@ -33,14 +31,13 @@ from experiments.cli.app import app
 from experiments.overview.summary import Summary, save_summary, stamp_of
 from experiments.results.storage import progress_file, store
 from tests.dashboards.app.browsing import TRACES, Site, open_site
-from tests.dashboards.app.pages.test_paper import write_reproduction
-from tests.dashboards.app.test_access import PUBLIC
-from tests.experiments.results.storage.test_progress_file import PROGRESS
 from tests.support.page_content import texts
+from tests.support.pages.dashboard_server import PUBLIC, TIMEOUT_S, Command
+from tests.support.progress import PROGRESS
+from tests.support.results.folders import write_reproduction
 
 pytestmark = pytest.mark.slow
 
-TIMEOUT_S = 120.0
 UNREACHABLE = "192.0.2.1"
 """Reserved for documentation by RFC 5737, so no machine has this address."""
 
@@ -248,8 +245,6 @@ def report_of_the_root(root: Path) -> str:
 # --- Start and end ------------------------------------------------------------------------------
 
 
-DASHBOARD = ("-m", "experiments", "dashboard")
-
 WITH_20_CONNECTIONS = """
 from dashboards.app import server
 from experiments.__main__ import main
@@ -257,39 +252,6 @@ from experiments.__main__ import main
 server._LIMITS |= {"connection_limit": 20, "channel_timeout": 1, "cleanup_interval": 1}
 main()
 """
-
-
-class Command:
-    """A process that runs `paxoscope dashboard`, or another Python `program`."""
-
-    def __init__(self, *arguments: str, program: Sequence[str] = DASHBOARD) -> None:
-        self._process = subprocess.Popen(
-            [sys.executable, *program, *arguments],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            start_new_session=True,
-        )
-
-    def address(self) -> str:
-        """Wait until the server listens and return its address."""
-        assert self._process.stdout is not None
-        line = self._process.stdout.readline()
-        assert line.startswith("dashboard: http://"), self.ended()
-        return line.split()[-1]
-
-    def signal(self, number: int) -> None:
-        os.killpg(self._process.pid, number)
-
-    def ended(self) -> tuple[int, str]:
-        """Wait until the process ends. Return its exit code and error output."""
-        _, err = self._process.communicate(timeout=TIMEOUT_S)
-        return self._process.returncode, err
-
-    def kill(self) -> None:
-        if self._process.poll() is None:
-            self._process.kill()
-            self._process.communicate()
 
 
 @pytest.fixture

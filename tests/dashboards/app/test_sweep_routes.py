@@ -15,8 +15,8 @@ from experiments.overview.headline import headline
 from experiments.results.storage import progress_file, store, trash
 from experiments.results.storage.journal import Journal
 from experiments.results.storage.notes import LENGTHS_MAX, NOTES_FILE
-from tests.dashboards.app.test_access import PUBLIC
 from tests.support.page_content import graphs, texts
+from tests.support.pages.dashboard_server import PUBLIC
 
 
 @pytest.fixture

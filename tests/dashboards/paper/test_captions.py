@@ -19,8 +19,8 @@ from dashboards.style import theme
 from dashboards.style.markup import latex_text
 from experiments.results.estimates.estimate import AT_LEAST
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.paper.test_grid_layout import grid_runs
 from tests.dashboards.result_set import results_with_faults, runs_of
+from tests.support.results.grids import grid_runs
 
 
 def caption(plot: theme.Plot[...], runs: pd.DataFrame) -> str:

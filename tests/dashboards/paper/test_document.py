@@ -10,8 +10,8 @@ import pytest
 from actors.services.workloads import WORKLOADS
 from dashboards.paper import document, images
 from experiments.suite import Suite
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import counters_of, results_in_regions, runs_of
+from tests.support.results.folders import write_results
 
 READS_ARE_SLOWER = {"read_ms_p50": 2.0, "write_ms_p50": 1.0}
 

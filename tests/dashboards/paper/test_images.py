@@ -25,11 +25,6 @@ from dashboards.plots.tuning import ablation
 from dashboards.style import theme
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.paper.test_grid_layout import grids
-from tests.dashboards.plots.test_designs import PEAKS, PRICES
-from tests.dashboards.plots.test_latency import REGIONS
-from tests.dashboards.plots.test_relief import relieved_runs
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     SCENARIOS,
     counters_of,
@@ -38,6 +33,9 @@ from tests.dashboards.result_set import (
     runs_of,
 )
 from tests.support.figure_faults import draw_figure, drawing_page, figure_faults
+from tests.support.results.designs import PEAKS, PRICES, REGIONS, relieved_runs
+from tests.support.results.folders import write_results
+from tests.support.results.grids import grids
 
 
 @pytest.fixture(scope="module")

@@ -9,8 +9,8 @@ import pytest
 from dashboards.paper import images
 from dashboards.paper.recipe import Recipe, folder_names, parse_runs, parse_where
 from experiments.errors import InputError
-from tests.dashboards.paper.test_grid_layout import grid_runs
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
+from tests.support.results.grids import grid_runs
 
 
 @pytest.fixture(scope="module")

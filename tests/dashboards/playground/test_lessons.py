@@ -1,9 +1,7 @@
 """Each lesson of the playground shows what it promises, in virtual time."""
 
 import re
-from collections.abc import Mapping
 from functools import cache
-from typing import Any
 
 import pytest
 
@@ -12,8 +10,7 @@ from dashboards.playground.lessons import LESSONS, Lesson
 from experiments.teaching.playground import play, read_script
 from tests.support.captions import caption, claims, false_claims, told
 from tests.support.mentions import mentions
-
-Play = Mapping[str, Any]
+from tests.support.pages.playground import Play, terms
 
 WITH_ONE_LOG = [each for each in LESSONS if "groups" not in each.script]
 """The lessons whose captions `false_claims` can check. `test_groups` checks the others."""
@@ -32,16 +29,6 @@ def lesson(key: str, protocol: str = "jpaxos", hosts: str = "") -> Play:
 
 def protocols(each: Lesson) -> list[str]:
     return str(each.script.get("protocols", "jpaxos,spaxos")).split(",")
-
-
-def terms(a_play: Play, at_ms: float) -> list[list[int]]:
-    """Return the terms of the entries of each host, from index 1 on, also of crashed hosts."""
-    logs: list[dict[int, int]] = [{} for _ in range(a_play["hosts"])]
-    for at, host, state in a_play["states"]:
-        if at <= at_ms and state:
-            kept = {index: term for index, term in logs[host].items() if index < state[2]}
-            logs[host] = kept | {each[0]: each[1] for each in (*state.learned, *state.accepted)}
-    return [[log[index] for index in sorted(log) if index > 0] for log in logs]
 
 
 def states(a_play: Play, at_ms: float) -> dict[int, ReplicaState]:

@@ -14,7 +14,7 @@ from dashboards.playground.lessons import LESSONS
 from experiments.teaching.play_requests import answer_plays
 from experiments.teaching.playground import play, read_script
 from tests.dashboards.playground.released_links import TO_LESSONS
-from tests.dashboards.playground.test_lessons import terms
+from tests.support.pages.playground import terms
 from tests.support.static_site import served
 
 OPEN = """

@@ -13,16 +13,13 @@ from dashboards.playground.lessons import LESSONS, Lesson
 from tests.dashboards.app.browsing import Site
 from tests.support.captions import claims
 from tests.support.mentions import numbers
+from tests.support.pages.playground import OUT_OF_SIGHT, PICTURE_SHARE
 from tests.support.static_site import served
 
-OUT_OF_SIGHT = Path(__file__).with_name("out_of_sight.js").read_text()
 EVERY_CAPTION = Path(__file__).with_name("every_caption.js").read_text()
 
 LAPTOP: ViewportSize = {"width": 1280, "height": 800}
 PHONE: ViewportSize = {"width": 390, "height": 844}
-
-PICTURE_SHARE = 0.35
-"""How much of the height of the window the picture has at least."""
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ from dashboards.plots.latency import latency_by_throughput
 from dashboards.plots.view import View
 from experiments.overview.study import Study
 from tests.dashboards.result_set import legend_of, with_data
-from tests.experiments.overview.test_sweep_pair import halved, pair_of, sweep
+from tests.support.results.sweep_pairs import halved, pair_of, sweep
 
 throughput = partial(headline.throughput, None)
 

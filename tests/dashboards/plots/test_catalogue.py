@@ -12,8 +12,8 @@ from dashboards.plots.view import View
 from dashboards.style.theme import Plot
 from experiments.errors import InputError
 from experiments.reproduction.figures import FIGURES
-from tests.dashboards.plots.test_relief import relieved_runs
 from tests.dashboards.result_set import results_with_faults, runs_of
+from tests.support.results.designs import relieved_runs
 
 IN_LINKS = {
     "throughput": "throughput_by_clients",

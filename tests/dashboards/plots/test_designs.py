@@ -8,38 +8,7 @@ import pytest
 from dashboards.figure_choice import figures
 from dashboards.plots.designs import designs, has_designs
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.result_set import at_peak, runs_of
-
-GAINS = {("raft", 0): 4, ("mencius", 1): 3, ("raft", 1): 1, ("pigraft", 1): 2}
-
-
-def runs_with(replicas: tuple[int, ...] = (5,), **settings: object) -> pd.DataFrame:
-    """Return a run of each design. Its throughput, latency and wait are multiples of its gain."""
-    plain = runs_of(("jpaxos",), replicas, clients=(1000,), repeats=1)
-    tables = [
-        plain.assign(
-            protocol=protocol,
-            groups=groups,
-            throughput_rps=1000.0 * gain,
-            latency_ms_mean=0.5 * gain,
-            unavailability_s=0.1 * gain,
-            run_id=plain["run_id"] + f"{protocol}{groups}{settings}",
-            **{"tuned": "clients", "peak_role": "at", **settings},
-        )
-        for (protocol, groups), gain in GAINS.items()
-    ]
-    return at_peak(pd.concat(tables, ignore_index=True))
-
-
-PEAKS = runs_with((3, 5))
-PRICES = pd.concat(
-    [
-        runs_with(faults="1 pause host 0"),
-        runs_with(kv_conflict_fraction=1.0),
-        runs_with(arrival_rate_rps=200.0),
-    ],
-    ignore_index=True,
-)
+from tests.support.results.designs import GAINS, PEAKS, PRICES, runs_with
 
 
 def test_peaks_are_lines_against_hosts_from_one_leader_to_groups() -> None:

@@ -3,8 +3,8 @@
 import pytest
 
 from dashboards.report.results import Results
-from tests.actors.simulation.test_slow_hosts import RUN, SLOW, WAIT
 from tests.laws.drawn import stored
+from tests.support.slow_hosts import RUN, SLOW, WAIT
 
 
 @pytest.fixture(scope="module")

@@ -30,6 +30,7 @@ from tests.dashboards.result_set import (
     runs_of,
     with_data,
 )
+from tests.support.results.designs import REGIONS
 
 pytestmark = pytest.mark.slow
 
@@ -249,17 +250,6 @@ def test_without_a_knee_the_legend_has_no_entry_for_it() -> None:
     assert legend_of(figure) == ["JPaxos", "S-Paxos", "p50", "p99"]
 
 
-REGIONS = pd.DataFrame(
-    [
-        ("oregon", "spaxos", 3, True, 75.2),
-        ("oregon", "jpaxos", 3, True, 99.0),
-        ("tokyo", "jpaxos", 3, False, 152.4),
-        ("tokyo", "spaxos", 3, False, 180.0),
-        ("tokyo", "jpaxos", 1, False, 1.0),
-    ],
-    columns=["region", "protocol", "replicas", "has_host", "latency_ms_p50"],
-).assign(repeats=3, run="one/run", latency_ms_p99=200.0)
-"""Latencies by region, all with intervals from 4 below to 2 above."""
 for measure in ("latency_ms_p50", "latency_ms_p99"):
     REGIONS[f"{measure}_low"] = REGIONS[measure] - 4
     REGIONS[f"{measure}_high"] = REGIONS[measure] + 2

@@ -1,9 +1,7 @@
 """What the figure says about leaders that other hosts relieve."""
 
-import itertools
 import math
 
-import numpy as np
 import pandas as pd
 import pytest
 
@@ -13,30 +11,10 @@ from dashboards.figure_choice.questions import of_report
 from dashboards.plots.relief import GAIN, gains, has_relief, relief
 from experiments.results.estimates.peaks import AT
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.result_set import at_peak, runs_of
+from tests.dashboards.result_set import at_peak
+from tests.support.results.designs import relieved_runs
 
 TIMES = "\N{MULTIPLICATION SIGN}"
-
-
-def relieved_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
-    """Return runs of Raft with and without relays. Only with 4,000 bytes and 1 Gbit/s they help."""
-    names = {"jpaxos": "raft", "spaxos": "pigraft"}
-    tables = []
-    for size, mbit_s in itertools.product((100, 4000), (1000.0, 10_000.0)):
-        runs = runs_of(replicas=(3, 5), clients=(1, 1000), repeats=1)
-        gain = gain_of_large if (size, mbit_s) == (4000, 1000.0) else 1.0
-        has_relays = runs["protocol"] == "spaxos"
-        tables.append(
-            runs.assign(
-                protocol=runs["protocol"].map(names),
-                request_bytes=size,
-                egress_mbit_s=mbit_s,
-                throughput_rps=np.where(has_relays, 1000 * gain, 1000),
-                latency_ms_p50=np.where(has_relays, 0.6, 0.4),
-                run_id=runs["run_id"] + f"-{size}-{mbit_s:.0f}",
-            )
-        )
-    return at_peak(pd.concat(tables, ignore_index=True), "CPU of the leader")
 
 
 @pytest.fixture

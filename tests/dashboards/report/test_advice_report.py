@@ -9,7 +9,7 @@ import pytest
 from dashboards.report import folder_report
 from experiments.advice.answer import ADVICE_FILE, of_designs_alone
 from experiments.advice.question import Question
-from tests.dashboards.report.test_suite_report import SMALL, write_results
+from tests.support.results.folders import SMALL, write_results
 
 
 def test_the_report_has_the_recommendation_and_its_tables(tmp_path: Path) -> None:

@@ -9,9 +9,9 @@ from dashboards.report.claim_figures import draw_cost
 from experiments.reproduction.claims import points_of
 from experiments.reproduction.figures import DEFAULT, suites_of
 from experiments.reproduction.selection import wanted_figures
-from tests.dashboards.report.test_reproduction_report import write_suite
 from tests.dashboards.result_set import runs_of
 from tests.experiments.reproduction.made_up_points import score
+from tests.support.results.folders import write_suite
 
 pytestmark = pytest.mark.slow
 

@@ -15,13 +15,13 @@ from dashboards.plots.throughput import throughput_by_clients
 from dashboards.report import suite_report
 from experiments.errors import InputError
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     failed,
     results_in_regions,
     results_with_faults,
     runs_of,
 )
+from tests.support.results.folders import write_results
 
 OVER_TIME = ("timeline", "latency", "events")
 

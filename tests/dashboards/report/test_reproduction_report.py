@@ -19,9 +19,9 @@ from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.results.storage.reproduction_files import Verdict, write_scores
 from experiments.results.storage.store import ResultsError
-from experiments.suite import Suite
-from tests.dashboards.report.test_suite_report import WARNINGS_HEADING, Page, write_results
 from tests.dashboards.result_set import failed, results_with_faults, runs_of
+from tests.support.pages.report_page import WARNINGS_HEADING, Page
+from tests.support.results.folders import write_suite
 
 pytestmark = pytest.mark.slow
 
@@ -40,11 +40,6 @@ PROVENANCE = [
     *("Fitted and assumed values", "Excluded runs", WARNINGS_HEADING),
     *("Running time", "Environment", "Repeating the runs"),
 ]
-
-
-def write_suite(folder: Path, name: str, runs: pd.DataFrame, **tables: pd.DataFrame) -> None:
-    """Write the results of a suite like a reproduction."""
-    write_results(folder / name, runs.assign(suite=name), Suite(name=name), **tables)
 
 
 @pytest.fixture

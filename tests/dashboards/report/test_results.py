@@ -6,8 +6,8 @@ import pytest
 
 from dashboards.report.results import Results
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import failed, runs_of
+from tests.support.results.folders import write_results
 
 
 @pytest.fixture

@@ -1,26 +1,20 @@
 import errno
 import os
 import re
-from html.parser import HTMLParser
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import pandas as pd
-import pyarrow.compute as pc
 import pytest
 
 from dashboards.plots.open_loop import latency_at_equal_load
 from dashboards.plots.transport_cost import transport_costs
 from dashboards.report import folder_report, plotly_script, suite_report
 from dashboards.style import theme
-from experiments.results.storage.atomic_files import replace_files
 from experiments.results.storage.store import (
     RUNS_FILE,
-    TABLES,
     ResultsError,
     ResultsWriter,
-    arrow,
-    encode,
 )
 from experiments.suite import Suite
 from tests.dashboards.result_set import (
@@ -31,56 +25,10 @@ from tests.dashboards.result_set import (
     results_with_faults,
     runs_of,
 )
+from tests.support.pages.report_page import WARNINGS_HEADING, Page
+from tests.support.results.folders import SMALL, write_results
 
 pytestmark = pytest.mark.slow
-
-
-WARNINGS_HEADING = "Run warnings"
-SYNTHETIC = Suite(name="synthetic")
-
-
-class Page(HTMLParser):
-    """Collects the tags with their attributes and the headings of a page."""
-
-    def __init__(self, html: str) -> None:
-        super().__init__()
-        self.tags: list[tuple[str, dict[str, str | None]]] = []
-        self.headings: list[str] = []
-        self._open = ""
-        self.feed(html)
-
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        self.tags.append((tag, dict(attrs)))
-        self._open = tag
-
-    def handle_data(self, data: str) -> None:
-        if self._open == "h2" and data.strip():
-            self.headings.append(data.strip())
-
-    def count(self, tag: str) -> int:
-        return sum(each == tag for each, _ in self.tags)
-
-
-def write_results(
-    folder: Path,
-    runs: pd.DataFrame,
-    suite: Suite = SYNTHETIC,
-    **tables: pd.DataFrame,
-) -> None:
-    """Write the results of a sweep, all runs at once. By default, only counters have rows."""
-    if "counters" not in tables and (runs["outcome"] == "ok").any():
-        tables["counters"] = counters_of(runs)
-    files = {folder / RUNS_FILE: arrow(runs)}
-    for name, columns in TABLES.items():
-        first = {"run_id": str, **columns}
-        table = tables.get(name, pd.DataFrame(columns=[*first]))
-        rest = [key for key in table.columns if key not in first]
-        rows = arrow(table[[*first, *rest]].astype(first))
-        for run_id in runs["run_id"]:
-            of_run = rows.filter(pc.equal(rows["run_id"], run_id))
-            files[folder / name / f"{run_id}.parquet"] = of_run
-    with ResultsWriter(folder, suite):
-        replace_files({path: encode(table) for path, table in files.items()}, folder)
 
 
 def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
@@ -99,9 +47,6 @@ RECORDS = [
     "Environment",
     "Repeating the runs",
 ]
-
-
-SMALL = runs_of(clients=(1, 100), repeats=1)
 
 
 @pytest.fixture(scope="module")

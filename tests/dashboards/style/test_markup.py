@@ -26,8 +26,8 @@ from dashboards.plots.tuning import ablation
 from dashboards.report import html, suite_report
 from dashboards.style.markup import figure_text, plain_text, shorten, shorten_apart
 from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import results_with_faults, runs_of
+from tests.support.results.folders import write_results
 
 AWKWARD = (
     *("x [/]", "load [low]", "load [high]", "[low] first", "* star", "<b>", "</script>", "a<br>b"),

@@ -25,17 +25,8 @@ from experiments.runner.sweep import row_of
 from experiments.suite import expand, load_suite, parse
 from tests.dashboards.result_set import failed, runs_of
 from tests.support.facts import numbers
+from tests.support.results.diagnosed import FAULTLESS
 
-FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(
-    duration_s=5.0,
-    limited_by="CPU",
-    busiest_resource="CPU of the leader",
-    busiest_share=0.95,
-    batch_loss_share=0.0,
-    backlog_share=0.0,
-    machine_share=0.5,
-)
-"""Valid results: warmed up, long and repeated, with enough clients to saturate the leader."""
 TOP = FAULTLESS[FAULTLESS["clients"] == 16_000]
 SINGLE = FAULTLESS.iloc[:1]
 OPEN = SINGLE.assign(arrival_rate_rps=10_000.0, throughput_rps=10_000.0)

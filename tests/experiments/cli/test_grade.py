@@ -17,7 +17,7 @@ from experiments.cli.app import app
 from experiments.teaching.exercises.catalogue import find_exercise
 from experiments.teaching.exercises.judge import judge_for
 from tests.experiments.teaching.exercises.solutions import solution
-from tests.experiments.teaching.exercises.test_hand_ins import zipped
+from tests.support.zip_files import zipped
 
 TICK = '"""Do something every 50 milliseconds."""'
 

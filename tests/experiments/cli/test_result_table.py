@@ -1,24 +1,16 @@
 """The terminal shows the comparison table, as wide as it can."""
 
-import io
 import re
 
 import pandas as pd
 import pytest
 
-from experiments.cli.result_table import print_result
 from experiments.overview.headline import headline
 from experiments.overview.study import Study
-from experiments.terminal import Terminal
+from tests.support.results.table_texts import printed
 from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
 
 WAITS = dict.fromkeys(("unavailability_s", "leaderless_s", "recovery_s", "catch_up_s"), 0.7)
-
-
-def printed(runs: pd.DataFrame, width: int) -> str:
-    screen = io.StringIO()
-    print_result(Terminal(file=screen, width=width), Study(without_noise(runs)))
-    return screen.getvalue()
 
 
 def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() -> None:

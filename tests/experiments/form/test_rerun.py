@@ -16,7 +16,7 @@ from experiments.results.storage.notes import read_notes
 from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
 from tests.support.sweeps import sweep_of
 
 SUITE = Suite(name="synthetic", base={"backend": "ray"}, axes={"replicas": [3, 5]})

@@ -5,7 +5,6 @@ import platform
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from functools import partial
 from importlib import metadata
 from pathlib import Path
@@ -13,99 +12,30 @@ from typing import Any
 
 import msgspec
 import pytest
-from ray.job_submission import JobDetails, JobStatus
-from typer.testing import CliRunner, Result
+from ray.job_submission import JobStatus
+from typer.testing import Result
 
-from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
-from experiments.jobs.job_client import RayJobClient
 from experiments.results.storage import environment, progress_file, store
 from experiments.results.storage.store import ResultsError, ResultsWriter
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand
-from tests.experiments.results.storage.test_progress_file import PROGRESS
-from tests.experiments.results.storage.test_store import row_of, tables
 from tests.support.fake_backend import FakeBackend
+from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
+from tests.support.progress import PROGRESS
+from tests.support.results.single_run import row_of, tables
 
-ADDRESS = "http://head:8265"
-JOB = "paxoscope-0123456789ab"
 PYTHON = f"python=={platform.python_version()}"
-SUITE = 'name = "tiny"\n[base]\nreplicas = 1\nprotocol = "unreplicated"\n'
-
-
-class FakeClient(RayJobClient):
-    """The client of a cluster with one job, which has succeeded. Its results are in `folder`."""
-
-    def __init__(self) -> None:
-        self.folder: Path | None = None
-        self.address = ADDRESS
-        self.version = "2.60.0"
-        self.metadata = {"paxoscope_suite": SUITE}
-        self.versions = ""
-        self.submitted: dict[str, dict[str, Any]] = {}
-        self.on_read: Callable[[], bytes | None] = lambda: None
-        self.on_log: Callable[[], object] = lambda: None
-
-    def ray_version(self) -> str:
-        return self.version
-
-    def submit(
-        self,
-        job_id: str,
-        entrypoint: str,
-        runtime_env: dict[str, Any] | None = None,
-        metadata: dict[str, str] | None = None,
-    ) -> None:
-        self.submitted[job_id] = runtime_env or {}
-        self.metadata = metadata or {}
-
-    def job(self, job_id: str) -> JobDetails:
-        return JobDetails(
-            type="SUBMISSION",
-            submission_id=job_id,
-            status=JobStatus.SUCCEEDED,
-            entrypoint="",
-            metadata=self.metadata,
-        )
-
-    def log(self, job_id: str) -> str:
-        self.on_log()
-        return self.versions
-
-    def read_result_file(self, job: JobDetails, name: str) -> bytes | None:
-        if self.folder is None:
-            return self.on_read()
-        path = self.folder / name
-        return path.read_bytes() if path.is_file() else None
-
-    def list_result_files(self, job: JobDetails) -> list[str]:
-        assert self.folder is not None
-        paths = [*self.folder.glob("*"), *self.folder.glob("*/*")]
-        return [str(path.relative_to(self.folder)) for path in paths if path.is_file()]
-
-
-@pytest.fixture
-def client(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeClient:
-    """Return the client that the commands use."""
-    monkeypatch.chdir(tmp_path)
-    fake = FakeClient()
-    for module in (submit, fetch):
-        monkeypatch.setattr(module, "RayJobClient", lambda _: fake)
-    return fake
 
 
 def _raise(error: BaseException) -> None:
     raise error
 
 
-def _invoke(*arguments: str) -> Result:
-    return CliRunner().invoke(app, [*arguments, "--address", ADDRESS])
-
-
 def _submit(*options: str) -> Result:
     Path("tiny.toml").write_text(SUITE)
-    return _invoke("submit", "tiny.toml", *options)
+    return invoke("submit", "tiny.toml", *options)
 
 
 # --- Submitting ---------------------------------------------------------------------------------
@@ -235,7 +165,7 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
     submit._copy_previous(suites[0], Path("results/s"), (), package)
     assert len(store.all_runs(package)) == 4
     client.folder, client.metadata["paxoscope_suite"] = Path("results/s"), suites[0].to_toml()
-    assert "(4 runs fetched" in _invoke("fetch", JOB, "--out", "home").stdout
+    assert "(4 runs fetched" in invoke("fetch", JOB, "--out", "home").stdout
 
 
 def test_a_job_repeats_a_damaged_run_whose_regions_were_typed_in_another_way(
@@ -254,7 +184,7 @@ def test_a_job_repeats_a_damaged_run_whose_regions_were_typed_in_another_way(
 
     monkeypatch.setattr(client, "submit", send)
     Path("far.toml").write_text(suite.to_toml())
-    result = _invoke("submit", "far.toml", "--dependencies=cluster")
+    result = invoke("submit", "far.toml", "--dependencies=cluster")
     assert "far: 1 run, submitted as " in result.stdout
     assert sent == [False]
 
@@ -266,9 +196,9 @@ def test_finished_results_of_another_version_are_named(
     Path("tiny.toml").write_text(suite.to_toml())
     with ResultsWriter("results/tiny", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
-    assert _invoke("submit", "tiny.toml").stdout == "tiny: all runs are finished\n"
+    assert invoke("submit", "tiny.toml").stdout == "tiny: all runs are finished\n"
     monkeypatch.setattr(environment, "commit", lambda: "later")
-    assert "another version" in _invoke("submit", "tiny.toml").stdout
+    assert "another version" in invoke("submit", "tiny.toml").stdout
 
 
 def test_ctrl_c_while_submitting_prints_how_to_find_the_job(
@@ -286,7 +216,7 @@ def test_ctrl_c_while_submitting_prints_how_to_find_the_job(
 
 
 def test_a_job_that_succeeded_without_results_has_failed(client: FakeClient) -> None:
-    result = _invoke("attach", JOB)
+    result = invoke("attach", JOB)
     assert result.exit_code == 1
     assert f"{JOB}: no run has finished" in result.stdout
 
@@ -305,7 +235,7 @@ def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
         for run_id in ("a", "b", "c", "d"):
             there.save_run(row_of(run_id, commit="there"), tables())
     (client.folder / "events" / "d.parquet").unlink()
-    result = _invoke("fetch", JOB, "--out", str(home))
+    result = invoke("fetch", JOB, "--out", str(home))
     assert "(2 runs fetched" in result.stdout, result.output
     assert store.runs(home).set_index("run_id")["commit"].to_dict() == {
         "a": "here",
@@ -324,7 +254,7 @@ def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Pa
     with ResultsWriter(client.folder, suite) as there:
         there.save_run(row_of("a", **elsewhere), tables())
     for command in ("fetch", "attach"):
-        result = _invoke(command, JOB)
+        result = invoke(command, JOB)
         assert (result.exit_code, result.stderr) == (0, ""), result.output
         assert store.runs(Path("results/s"))["protocol"].to_list() == ["their_own"]
         assert Path("results/s/report.html").is_file()
@@ -342,7 +272,7 @@ def test_a_long_suite_is_read_from_the_results_of_its_job(
     whole = Suite(name="tiny", description="the whole suite")
     with ResultsWriter(client.folder, whole) as there:
         there.save_run(row_of("a", suite="tiny"), tables())
-    assert _invoke("fetch", JOB).exit_code == 0
+    assert invoke("fetch", JOB).exit_code == 0
     assert Suite.from_toml(Path("results/tiny/suite.toml").read_text()) == whole
     assert _submit("--dependencies=cluster", "--set=clients=7").exit_code == 0
     assert "clients = 7" in client.metadata["paxoscope_suite"]
@@ -354,7 +284,7 @@ def test_a_job_can_be_followed_twice_into_one_folder(client: FakeClient, tmp_pat
     with ResultsWriter(client.folder, suite) as there:
         there.save_run(row_of("a", suite="tiny"), tables())
     with ResultsWriter(Path("results/tiny"), suite):
-        result = _invoke("attach", JOB)
+        result = invoke("attach", JOB)
     assert (result.exit_code, result.stderr) == (0, "")
     *_, place, command = result.stdout.splitlines()
     assert place.startswith("results: results/tiny, where another command is writing.")
@@ -363,12 +293,12 @@ def test_a_job_can_be_followed_twice_into_one_folder(client: FakeClient, tmp_pat
 
 def test_the_log_of_a_job_cannot_control_the_terminal(client: FakeClient) -> None:
     client.versions = "\x1b]0;title\x07[1/2] done\n"
-    assert _invoke("attach", JOB).stdout.startswith("]0;title[1/2] done\n")
+    assert invoke("attach", JOB).stdout.startswith("]0;title[1/2] done\n")
 
 
 def test_a_job_of_another_program_is_refused(client: FakeClient) -> None:
     client.metadata = {}
-    result = _invoke("fetch", JOB)
+    result = invoke("fetch", JOB)
     assert result.exit_code == 2
     assert result.stderr == f"paxoscope: {JOB}: was not submitted by `paxoscope submit`\n"
 
@@ -400,7 +330,7 @@ def test_interrupted_following_prints_how_to_continue(
     client: FakeClient, error: BaseException, code: int, line: str
 ) -> None:
     client.on_log = lambda: _raise(error)
-    result = _invoke("attach", JOB)
+    result = invoke("attach", JOB)
     assert result.exit_code == code
     first, follow, *_ = result.stderr.splitlines()
     assert first == line

@@ -12,11 +12,8 @@ from experiments.reproduction import figures
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
 from experiments.suite import Suite, shipped_suites
-from tests.experiments.jobs import test_submit
-from tests.experiments.jobs.test_submit import JOB, FakeClient, _invoke
-from tests.experiments.results.storage.test_store import row_of, tables
-
-client = test_submit.client
+from tests.support.fake_job_client import JOB, FakeClient, invoke
+from tests.support.results.single_run import row_of, tables
 
 HERE = Path("results/reproduction-quick")
 
@@ -57,7 +54,7 @@ def test_a_job_gets_the_previous_runs_and_no_other_files(
         assert " reproduce spaxos --claim=latency --quick " in entrypoint
 
     monkeypatch.setattr(client, "submit", send)
-    result = _invoke(
+    result = invoke(
         "submit", "reproduction", "--quick", "--claim=latency", "--dependencies=cluster"
     )
     assert result.exit_code == 0, result.output
@@ -71,7 +68,7 @@ def test_an_unfinished_reproduction_is_fetched_without_a_report(there: Path) -> 
     (there / "messages").mkdir()
     (there / "messages/counts.parquet").write_text("counts")
     (there / "report.html").write_text("of the cluster")
-    result = _invoke("fetch", JOB)
+    result = invoke("fetch", JOB)
     assert "(1 runs fetched" in result.stdout, result.output
     assert set(store.runs(HERE / "s")["run_id"]) == {"a", "b"}
     assert (HERE / "messages/counts.parquet").read_text() == "counts"
@@ -84,7 +81,7 @@ def test_an_unfinished_reproduction_is_fetched_without_a_report(there: Path) -> 
 )
 def test_quick_and_full_runs_are_not_mixed(client: FakeClient, command: tuple[str, ...]) -> None:
     _store(Path("full"), "c", quick=False)
-    result = _invoke(*command, "--out=full")
+    result = invoke(*command, "--out=full")
     assert (result.exit_code, client.submitted) == (2, {})
     assert list(store.runs("full/s")["run_id"]) == ["c"]
 
@@ -94,10 +91,10 @@ def test_a_job_cannot_name_files_outside_of_its_folder(
 ) -> None:
     (there.parent / "outside").write_text("text")
     monkeypatch.setattr(client, "list_result_files", lambda _: ["kind.json", "../outside"])
-    assert _invoke("fetch", JOB).exit_code == 0
+    assert invoke("fetch", JOB).exit_code == 0
     assert not Path("results/outside").exists()
     client.metadata[REPRODUCTION_KEY] = "../x"
-    assert _invoke("fetch", JOB).exit_code == 2
+    assert invoke("fetch", JOB).exit_code == 2
 
 
 @pytest.mark.parametrize(
@@ -106,6 +103,6 @@ def test_a_job_cannot_name_files_outside_of_its_folder(
 def test_options_of_the_other_kind_of_job_are_refused(
     client: FakeClient, name: str, option: str
 ) -> None:
-    result = _invoke("submit", name, option)
+    result = invoke("submit", name, option)
     assert (result.exit_code, client.submitted) == (2, {})
     assert option.partition("=")[0] in result.stderr

@@ -19,10 +19,9 @@ from experiments.results.comparison.cells import WARNED
 from experiments.results.comparison.frame import as_frame
 from experiments.results.estimates.estimate import AT_LEAST
 from experiments.suite.overrides import from_texts
-from tests.dashboards.report.test_suite_report import write_results
-from tests.experiments.cli.test_result_table import printed
-from tests.experiments.overview.test_text_table import texts_of
 from tests.support.facts import numbers
+from tests.support.results.folders import write_results
+from tests.support.results.table_texts import printed, texts_of
 from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 PAIR = without_noise(sweep_of(gain_by_hosts)).assign(in_flight=1.0)

@@ -9,8 +9,8 @@ import pytest
 from experiments.errors import InputError
 from experiments.overview.study import Study
 from experiments.suite import Suite
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import results_in_regions
+from tests.support.results.folders import write_results
 from tests.support.sweeps import sweep_of
 
 BOTH = ["jpaxos", "spaxos"]

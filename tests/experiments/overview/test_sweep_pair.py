@@ -2,28 +2,13 @@
 
 from typing import Any
 
-import pandas as pd
 import pytest
 
 from experiments.analysis import comparison
 from experiments.errors import InputError
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import Side, SweepPair
 from experiments.results.comparison.frame import as_frame
 from experiments.suite.run_config import IMPLIED
-from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
-
-
-def sweep(**axes: Any) -> pd.DataFrame:
-    return without_noise(sweep_of(gain_by_hosts, **axes))
-
-
-def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
-    return runs.assign(throughput_rps=runs["throughput_rps"] / 2, **changes)
-
-
-def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
-    return SweepPair(Side("old", Study(baseline)), Side("new", Study(current)))
+from tests.support.results.sweep_pairs import halved, pair_of, sweep
 
 
 @pytest.mark.parametrize(

@@ -6,19 +6,13 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.overview.study import Study
-from experiments.overview.text_table import TextTable, text_table
 from experiments.results.comparison.cells import OPEN, TIE, WARNED
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST
 from tests.support.facts import numbers
+from tests.support.results.table_texts import texts_of
 from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 BY_HOSTS = without_noise(sweep_of(gain_by_hosts, replicas=[3, 5]))
-
-
-def texts_of(runs: pd.DataFrame, rows_max: int = 10) -> TextTable:
-    study = Study(runs)
-    return text_table(study, study.table(), rows_max)
 
 
 def remarks_on_protocols(runs: pd.DataFrame) -> list[str]:

@@ -16,8 +16,7 @@ from tests.experiments.reproduction.made_up_points import (
     with_too_few_clients,
 )
 from tests.experiments.reproduction.real_hosts.made_up import all_points
-from tests.experiments.reproduction.test_of_model import on_ray
-from tests.experiments.reproduction.test_of_notes import with_curves
+from tests.support.results.claim_points import on_ray, with_curves
 
 FAMILY = {
     "family": table(

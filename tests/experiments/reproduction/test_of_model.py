@@ -1,7 +1,7 @@
-import pandas as pd
 import pytest
 
 from tests.experiments.reproduction.made_up_points import by_replicas, saturating, score, table
+from tests.support.results.claim_points import on_ray
 
 
 @pytest.mark.parametrize(
@@ -30,12 +30,6 @@ def test_the_model_is_judged_by_its_worst_point(
     points = {"ethernet_100mbit": rows.assign(capacity_rps=100.0)}
     assert score("model-simulation", points)["verdict"] == "reproduced"
     assert score("model-ray", points)["verdict"] == verdict
-
-
-def on_ray(spaxos_rps: float) -> dict[str, pd.DataFrame]:
-    backends = ("simulation", "ray")
-    rows = table("backend", backends, jpaxos=[70e3, 70e3], spaxos=[378e3, spaxos_rps])
-    return {"srds12_on_ray": rows}
 
 
 @pytest.mark.parametrize(

@@ -1,15 +1,7 @@
-import pandas as pd
 import pytest
 
-from tests.experiments.reproduction.made_up_points import by_replicas, saturating, score, table
-
-
-def with_curves(spaxos_ms: list[float]) -> dict[str, pd.DataFrame]:
-    """Return peaks whose ratio is 5.4, and curves on which JPaxos has 60,000 at 10 ms."""
-    rows = table("clients", (250, 1000), jpaxos=[55e3, 65e3], spaxos=[100e3, 340e3])
-    latencies_ms = pd.Series([5.0, 15.0, *spaxos_ms])
-    rows = rows.assign(replicas=11, latency_ms_p50=latencies_ms, latency_ms_p99=latencies_ms + 1)
-    return by_replicas() | {"srds12_equal_latency": rows}
+from tests.experiments.reproduction.made_up_points import saturating, score
+from tests.support.results.claim_points import with_curves
 
 
 @pytest.mark.parametrize(

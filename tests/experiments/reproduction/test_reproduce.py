@@ -7,9 +7,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
-from typer.testing import CliRunner, Result
 
-from experiments.cli.app import app
 from experiments.errors import RunFailed
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.figures import SUITES
@@ -24,9 +22,10 @@ from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
 from experiments.runner.sweep import pending_runs
-from experiments.suite import RunSpec, load_suite
+from experiments.suite import load_suite
 from experiments.suite.run_config import RunConfig
-from tests.support.fake_backend import FakeBackend, measured
+from tests.support.fake_backend import measured
+from tests.support.fake_reproduction import Stage, invoke
 
 pytestmark = pytest.mark.slow
 
@@ -36,41 +35,6 @@ def fail_one(config: RunConfig) -> RunResult:
     if config.protocol == "spaxos" and config.clients == 3:
         raise RunFailed("no quorum")
     return measured(config)
-
-
-class Stage:
-    """A folder for a reproduction, and backends that need no cluster."""
-
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.behave = measured
-        self.backends: list[FakeBackend] = []
-        self.addresses: list[str | None] = []
-
-    def backends_for(
-        self, runs: list[RunSpec], address: str | None, *_: object
-    ) -> list[tuple[FakeBackend, list[RunSpec]]]:
-        self.addresses.append(address)
-        self.backends.append(FakeBackend(self.behave))
-        return [(self.backends[-1], runs)]
-
-    def run(self, *options: str) -> Result:
-        return _invoke("reproduce", "--out", str(self.folder), *options)
-
-    @property
-    def ran(self) -> list[RunConfig]:
-        return [config for backend in self.backends for config in backend.ran]
-
-
-@pytest.fixture
-def stage(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stage:
-    stage = Stage(tmp_path / "out")
-    monkeypatch.setattr(backends, "backends_for", stage.backends_for)
-    return stage
-
-
-def _invoke(*arguments: str) -> Result:
-    return CliRunner(env={"COLUMNS": "200"}).invoke(app, list(arguments))
 
 
 QUICK_CLIENTS = ("--quick", "--figure", "throughput-clients")
@@ -310,5 +274,5 @@ def test_a_damaged_file_of_commands_is_tolerated(stage: Stage) -> None:
     stage.folder.mkdir()
     (stage.folder / "commands.txt").write_bytes(b"\xff\n")
     assert stage.run("--figure", "messages").exit_code == 0
-    assert _invoke("bundle", str(stage.folder)).exit_code == 0
-    assert _invoke("bundle", str(stage.folder), "--out", "").exit_code == 2
+    assert invoke("bundle", str(stage.folder)).exit_code == 0
+    assert invoke("bundle", str(stage.folder), "--out", "").exit_code == 2

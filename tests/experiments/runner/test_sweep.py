@@ -23,11 +23,11 @@ from experiments.results.storage.store import (
 )
 from experiments.results.storage.tables import RunResult
 from experiments.runner.events import Retrying, RunEvent, Started
-from experiments.runner.observer import SweepObserver
 from experiments.runner.sweep import pending_runs, row_of, run_all
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
+from tests.support.recorded_sweep import Recorder
 
 SUITE = Suite(
     name="s",
@@ -36,22 +36,6 @@ SUITE = Suite(
     axes={"protocol": ["jpaxos", "spaxos"], "clients": [1, 10]},
 )
 ONE_RUN = msgspec.structs.replace(SUITE, repeats=1, axes={})
-
-
-class Recorder(SweepObserver):
-    """Records the reports of a sweep to its observers."""
-
-    def __init__(self) -> None:
-        self.reports: list[tuple[str, str]] = []
-
-    def started(self, run: RunSpec) -> None:
-        self.reports.append(("started", run.run_id))
-
-    def repeated(self, run: RunSpec, reason: str) -> None:
-        self.reports.append((reason, run.run_id))
-
-    def finished(self, run: RunSpec, row: Row) -> None:
-        self.reports.append((row["outcome"], run.run_id))
 
 
 def _sweep(folder: Path, backend: FakeBackend, suite: Suite = SUITE) -> Recorder:

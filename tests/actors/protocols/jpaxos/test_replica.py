@@ -1,16 +1,12 @@
 """JPaxos: the leader batches, proposes and replies. The others execute and redirect."""
 
-from itertools import permutations
-
 import pytest
 
-from actors.protocols.config import AcceptTo, WorkloadConfig
+from actors.protocols.config import AcceptTo
 from actors.protocols.execution.admission import BATCH
-from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.log.catch_up import CATCH_UP
 from actors.protocols.messages import (
     Accept,
-    Alive,
     CatchUpResponse,
     Message,
     Prepare,
@@ -20,50 +16,19 @@ from actors.protocols.messages import (
     Replies,
     Requests,
 )
-from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
 from actors.protocols.types import NodeId, RemoteProtocolError
 from tests.actors.protocols.manual_network import (
     CLIENT_ACTOR,
-    Echo,
-    ManualNetwork,
     coordinator,
     replica,
     replied,
     requests,
     rows,
 )
+from tests.support.protocols.jpaxos_cluster import JPaxosCluster
 
 R0, R1, R2 = map(replica, range(3))
-
-
-class JPaxosCluster(ManualNetwork):
-    def __init__(self, protocol: str = "jpaxos", **settings: object) -> None:
-        config = WorkloadConfig(**{"clients": 100, **settings})  # type: ignore[arg-type]
-        self.services = [Echo() for _ in range(config.replicas)]
-        self.replicas = []
-        for me, service in enumerate(self.services):
-            node = PROTOCOLS.find(protocol).replica(me, config, service, ())
-            assert isinstance(node, JPaxosReplica)
-            self.replicas.append(node)
-        super().__init__({replica(me): node for me, node in enumerate(self.replicas)})
-
-    def hear_all(self, *, but: NodeId | None = None) -> None:
-        """Give each replica a heartbeat of all others."""
-        for sender, receiver in permutations(self.nodes, 2):
-            if sender != but:
-                log = self.replicas[sender.number].ordering
-                self.give(sender, receiver, Alive(0, log.log.first_undecided, log.executed))
-
-    def ask(self, host: NodeId, *asked: tuple[int, int]) -> None:
-        self.give(CLIENT_ACTOR, host, Requests(requests(*asked)))
-
-    def ask_again(self, host: NodeId, *asked: tuple[int, int]) -> None:
-        self.give(CLIENT_ACTOR, host, Requests(requests(*asked), are_copies=True))
-
-    def promote(self, candidate: int) -> None:
-        self.replicas[candidate].suspect_leader(self.now)
-        self.drain(replica(candidate))
 
 
 @pytest.mark.parametrize("n", [1, 3, 5])

@@ -20,8 +20,8 @@ from actors.protocols.types import NodeId
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import replica
-from tests.actors.protocols.raft.test_raft import RaftCluster
 from tests.support.own_protocols import load
+from tests.support.protocols.raft_cluster import RaftCluster
 
 R0, R1, R2, R3, R4 = map(replica, range(5))
 PROTOCOLS = ["raft", "pigraft", "sraft"]

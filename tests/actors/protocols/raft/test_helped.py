@@ -6,7 +6,7 @@ from actors.protocols.log.consensus import NO_OP
 from actors.protocols.log.durable_state import AcceptRecord, decode
 from actors.protocols.messages import Alive, AppendEntries, Decide, RequestVote, VoteWithEntries
 from actors.protocols.raft.entries import encode_entry
-from tests.actors.protocols.raft.test_raft import R1, R2, R3, R4, cluster, without
+from tests.support.protocols.raft_cluster import R1, R2, R3, R4, cluster, without
 
 helped = partial(cluster, protocol_options="elections=helped")
 

@@ -22,7 +22,7 @@ from actors.protocols.raft.replicated_log import RaftLog
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import OrderedValues, replica
-from tests.actors.protocols.raft.test_raft import RaftCluster, cluster, without
+from tests.support.protocols.raft_cluster import RaftCluster, cluster, without
 
 R0, R1, R2 = map(replica, range(3))
 FULL = Config(accept_to="leader", crash_model="full", window=8)

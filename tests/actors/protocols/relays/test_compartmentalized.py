@@ -15,9 +15,9 @@ from actors.protocols.relays.compartmentalized import (
 )
 from actors.protocols.relays.pigpaxos import Relay, RelayedPropose
 from actors.protocols.types import NodeId, RemoteProtocolError
-from tests.actors.protocols.jpaxos.test_replica import JPaxosCluster
 from tests.actors.protocols.manual_network import CLIENT_ACTOR, Envelope, replica, replied, requests
 from tests.actors.protocols.restartable_system import RestartableSystem
+from tests.support.protocols.jpaxos_cluster import JPaxosCluster
 
 R0 = replica(0)
 

@@ -17,8 +17,8 @@ from actors.protocols.relays.pigpaxos import (
 from actors.protocols.types import NodeId, RemoteProtocolError
 from actors.simulation.network import Network
 from actors.simulation.system import System
-from tests.actors.protocols.jpaxos.test_replica import JPaxosCluster
 from tests.actors.protocols.manual_network import Envelope, replica, replied
+from tests.support.protocols.jpaxos_cluster import JPaxosCluster
 
 R0, R1 = replica(0), replica(1)
 PROPOSAL = Propose(0, 0, b"value", 0)

@@ -10,7 +10,7 @@ from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchQuery,
 from actors.protocols.types import BatchId, RemoteProtocolError
 from tests.actors.protocols.manual_network import coordinator, replica, replied
 from tests.actors.protocols.restartable_system import RestartableSystem
-from tests.actors.protocols.spaxos.test_replica import SPaxosCluster, command
+from tests.support.protocols.spaxos_cluster import SPaxosCluster, command
 
 R0, R1, R2 = map(replica, range(3))
 

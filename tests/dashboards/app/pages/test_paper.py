@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import permutations
 from pathlib import Path
 from typing import Any, Literal
@@ -20,41 +20,14 @@ from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
 from experiments.results.storage.reproduction_files import write_scores
 from tests.dashboards.app.browsing import Site, open_site
-from tests.dashboards.app.test_looks import LOWEST_CONTRAST
-from tests.dashboards.report.test_reproduction_report import write_suite
 from tests.dashboards.result_set import failed, runs_of
 from tests.experiments.reproduction.made_up_points import by_replicas, score
 from tests.experiments.reproduction.real_hosts.made_up import all_points, cluster
 from tests.support.page_content import drawn_by_code, graphs, texts
+from tests.support.pages.contrast import LOWEST_CONTRAST
+from tests.support.results.folders import SCORES, write_reproduction, write_suite
 
 pytestmark = pytest.mark.slow
-
-SCORES = [
-    {
-        "id": claim_id,
-        "claim": f"Claim <b>{claim_id}</b>",
-        "paper": "70",
-        "ours": "71",
-        "verdict": verdict,
-        "reason": "because",
-    }
-    for claim_id, verdict in (
-        ("littles-law", "reproduced"),
-        ("jpaxos-peak", "trend"),
-        ("spaxos-ratio", "not reproduced"),
-        ("of another time", "not measured"),
-        ("of the model", "fitted"),
-    )
-]
-
-
-def write_reproduction(root: Path, name: str = "rep", clients: Sequence[int] = (10, 100)) -> Path:
-    """Write a reproduction of some claims and one suite, with the scorecard of release 0.3.0."""
-    folder = root / name
-    folder.mkdir()
-    (folder / "scorecard.json").write_text(json.dumps(SCORES))
-    write_suite(folder, "srds12_clients", runs_of(clients=tuple(clients)))
-    return folder
 
 
 @pytest.fixture

@@ -12,9 +12,8 @@ from dashboards.app.pages.run import run_link
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis.result_checks import group_by_rule
 from tests.dashboards.app.browsing import Site, click_a_point
-from tests.dashboards.app.pages.test_results import traces
 from tests.support.figure_faults import figure_faults
-from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 
 pytestmark = pytest.mark.slow
 

@@ -24,9 +24,8 @@ from experiments.results.storage import store, trash
 from experiments.results.storage.notes import update_notes
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.app.pages.test_results import traces
-from tests.dashboards.report.test_suite_report import write_results
-from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
+from tests.support.results.folders import write_results
 from tests.support.sweeps import below_peak, sweep_of, without_noise
 
 pytestmark = pytest.mark.slow

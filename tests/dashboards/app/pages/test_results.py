@@ -1,13 +1,10 @@
 """The page "Results": its figures, its table, and what a reader can choose and export."""
 
-import json
 import os
 import shutil
 from pathlib import Path
-from typing import Any
 
 import pandas as pd
-import plotly.graph_objects as go
 import pytest
 from playwright.sync_api import Browser, expect
 
@@ -19,18 +16,12 @@ from experiments.analysis.rules import RULES
 from experiments.results.storage.store import RUNS_FILE
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import Site, open_site
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import at_peak, legend_of, results_with_faults, runs_of
-from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
+from tests.support.results.folders import write_results
 from tests.support.sweeps import gain_by_hosts, sweep_of
 
 pytestmark = pytest.mark.slow
-
-
-def traces(figures: dict[str, go.Figure]) -> dict[str, Any]:
-    """Return what figures draw, without the names of rows. These differ in a page's code."""
-    drawn = {name: each.update_traces(customdata=None) for name, each in figures.items()}
-    return {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}
 
 
 def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:

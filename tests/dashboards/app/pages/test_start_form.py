@@ -23,8 +23,8 @@ from experiments.form.review import ready_to_start, review
 from experiments.results.storage import progress_file
 from experiments.results.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import expand, load_suite, shipped_suites
-from tests.dashboards.app.test_access import PUBLIC
 from tests.support.page_content import links, texts
+from tests.support.pages.dashboard_server import PUBLIC
 
 
 @pytest.fixture

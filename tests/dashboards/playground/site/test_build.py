@@ -22,7 +22,7 @@ from dashboards.playground.site import build, downloads, modules
 from experiments.cli.app import app
 from experiments.errors import InputError
 from experiments.teaching.exercises.catalogue import TUTORIAL
-from tests.test_extending import example
+from tests.support.own_protocols import example
 
 
 @pytest.fixture

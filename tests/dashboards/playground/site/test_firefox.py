@@ -18,7 +18,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.dashboards.playground.released_links import TO_CODE
-from tests.dashboards.playground.test_screen import OUT_OF_SIGHT, PICTURE_SHARE
+from tests.support.pages.playground import OUT_OF_SIGHT, PICTURE_SHARE
 from tests.support.static_site import QuietHandler, served
 
 FIREFOX = shutil.which("firefox-esr") or shutil.which("firefox")

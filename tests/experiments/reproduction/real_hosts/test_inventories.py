@@ -18,7 +18,7 @@ from actors.protocols.types import NodeId
 from experiments.reproduction.real_hosts import hardware, suites
 from experiments.runner.on_ray.sweep_nodes import placement_of
 from experiments.suite.run_config import RunConfig
-from tests.actors.cluster.test_placement import Group, Scheduler
+from tests.support.fake_scheduler import Group, Scheduler
 from tests.support.virtual_clock import run_in_virtual_time
 
 

@@ -8,13 +8,11 @@ import pytest
 from experiments.reproduction.real_hosts import measure, suites
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.results.storage.reproduction_files import read_scores
-from tests.experiments.reproduction import test_reproduce
 from tests.experiments.reproduction.real_hosts.made_up import cluster
-from tests.experiments.reproduction.test_reproduce import Stage
+from tests.support.fake_reproduction import Stage
 
 pytestmark = pytest.mark.slow
 
-stage = test_reproduce.stage
 
 ONE_MACHINE = cluster(1, 6)
 LINKS_AND_CRASHES = "measured", "--quick", "--claim=real-leader-network", "--figure=real_crashes"

@@ -1,17 +1,12 @@
 """What limits hosts that are busy, but not saturated."""
 
-import pandas as pd
 import pytest
 
 from experiments.analysis.result_checks import check_results
-from experiments.results.bottlenecks.limit_detection import limited_by
 from experiments.results.bottlenecks.limit_words import limit_in_words
 from experiments.results.rows import runs_in
+from tests.support.results.diagnosed import with_detected_limits
 from tests.support.sweeps import gain_by_hosts, sweep_of
-
-
-def with_detected_limits(runs: pd.DataFrame) -> pd.DataFrame:
-    return runs.assign(limited_by=[limited_by(run).value for run in runs_in(runs)])
 
 
 @pytest.mark.parametrize(("busiest_share", "is_peak"), [(0.85, True), (0.7, False)])

@@ -16,7 +16,7 @@ from experiments.results.estimates.estimate import AT_MOST
 from experiments.results.estimates.gains import best_of
 from experiments.results.estimates.points import aggregate_repeats
 from experiments.results.rows import points_in, runs_in
-from tests.experiments.results.bottlenecks.test_busy_hosts import with_detected_limits
+from tests.support.results.diagnosed import with_detected_limits
 from tests.support.sweeps import study_of, sweep_of
 
 SLOW = "follower link 5%"

@@ -9,7 +9,7 @@ from experiments.errors import InputError
 from experiments.overview.study import Study
 from experiments.results.storage import store
 from experiments.suite import Suite, parse
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
 from tests.support.sweeps import study_of, sweep_of
 
 

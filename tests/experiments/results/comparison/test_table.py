@@ -14,7 +14,7 @@ from experiments.results.comparison.frame import as_frame
 from experiments.results.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.results.storage import store
 from experiments.suite import Suite
-from tests.dashboards.report.test_suite_report import write_results
+from tests.support.results.folders import write_results
 from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
 
 NAN = pytest.approx(math.nan, nan_ok=True)

@@ -7,7 +7,7 @@ import pytest
 
 from experiments.results.storage import store
 from experiments.results.storage.store import RUNS_FILE, ResultsWriter
-from tests.experiments.results.storage.test_store import SUITE, row_of, tables
+from tests.support.results.single_run import SUITE, row_of, tables
 
 
 class ForgetfulDisk:

@@ -7,18 +7,8 @@ import msgspec
 import pytest
 
 from experiments.results.storage import progress_file
-from experiments.results.storage.progress_file import PROGRESS_FILE, Progress, ProgressFile
-from tests.support.progress import RUN, moment
-
-PROGRESS = Progress(
-    suite="demo",
-    runs=4,
-    ended=1,
-    failed=0,
-    updated_at_s=110.0,
-    remaining_s=30.0,
-    run=msgspec.structs.replace(RUN, moments=(moment(1.5),), events=((2.0, "kill", "host-0", ""),)),
-)
+from experiments.results.storage.progress_file import PROGRESS_FILE, ProgressFile
+from tests.support.progress import PROGRESS
 
 
 def test_written_progress_can_be_read(tmp_path: Path) -> None:

@@ -4,8 +4,8 @@ import pandas as pd
 
 from experiments.results.storage.reproduction_files import runs_of_suite
 from experiments.suite import Suite
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import runs_of
+from tests.support.results.folders import write_results
 
 EARLIER = runs_of(clients=(10,), repeats=1).assign(suite="mixed", duration_s=0.8)
 LATER = runs_of(clients=(100,), repeats=1).assign(suite="mixed", duration_s=0.3)

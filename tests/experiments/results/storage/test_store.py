@@ -11,24 +11,19 @@ import pandas as pd
 import pyarrow.parquet as pq
 import pytest
 
-from experiments.results.bottlenecks.limit_evidence import EVIDENCE
 from experiments.results.storage import atomic_files, store
 from experiments.results.storage.store import (
     ADDED_COLUMNS,
-    RESULTS_FORMAT,
-    RUNS_COLUMNS,
     TABLES,
     ResultsError,
     ResultsWriter,
-    Row,
 )
 from experiments.results.storage.table_list import digests_of
 from experiments.suite import Suite, expand, load_suite
-from experiments.suite.run_config import ADDED_SETTINGS, RunConfig, identity
+from experiments.suite.run_config import ADDED_SETTINGS, identity
 from tests.support.fake_backend import measured
+from tests.support.results.single_run import CONFIG, SUITE, row_of, tables
 
-SUITE = Suite(name="s")
-CONFIG = RunConfig(clients=2, warmup_s=0.0, duration_s=0.1, cooldown_s=0.1, faults="0 kill host 1")
 READERS = {
     "timeline": store.timeline,
     "latency": store.latency,
@@ -39,25 +34,6 @@ READERS = {
 }
 EMPTY_TABLES = {name: pd.DataFrame(columns=list(columns)) for name, columns in TABLES.items()}
 """The tables of a run that failed."""
-
-
-def row_of(run_id: str, **values: object) -> Row:
-    row: Row = {**store.ADDED_COLUMNS, **dict.fromkeys(RUNS_COLUMNS, 1.0)}
-    del row["checksums"]  # The writer adds them.
-    row |= dict.fromkeys(("bottleneck", "started_at", "cpu_model", "os", "commit"), "x")
-    row |= dict.fromkeys(("paxoscope_version", "python_version", "ray_version"), "x")
-    row["own_digests"] = ""
-    row |= {"limited_by": "clients", "busiest_resource": "", **dict.fromkeys(EVIDENCE, 0.0)}
-    texts = {"suite": "s", "outcome": "ok", "safety": "ok", "run_id": run_id}
-    version = {"results_format": RESULTS_FORMAT}
-    return row | msgspec.structs.asdict(RunConfig()) | texts | version | values
-
-
-def tables() -> dict[str, pd.DataFrame]:
-    """Return tables none of which is empty."""
-    tables = measured(CONFIG).tables
-    phases = pd.DataFrame([{column: kind(1) for column, kind in TABLES["phases"].items()}])
-    return tables | {"service": tables["latency"], "phases": phases}
 
 
 def _record(folder: Path, *run_ids: str) -> None:

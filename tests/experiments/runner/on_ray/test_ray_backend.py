@@ -31,12 +31,12 @@ from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
-from tests.experiments.runner.test_sweep import Recorder
 from tests.support.fake_backend import measured
 from tests.support.on_ray import (
     TIMEOUT_S,
     assert_nothing_is_left,
 )
+from tests.support.recorded_sweep import Recorder
 from tests.support.safety import assert_safe
 
 pytestmark = pytest.mark.ray

@@ -21,14 +21,10 @@ from experiments.runner.simulated import simulated_backend
 from experiments.runner.simulated.local_pool import map_unordered
 from experiments.runner.simulated.simulated_backend import SimulatedBackend, simulate
 from experiments.suite import RunSpec
-from tests.experiments.runner.simulated.test_simulated_backend import (
-    SUITE,
-    assert_equal_results,
-    sweep,
-)
 from tests.support.command import Command
 from tests.support.fake_backend import FakeBackend
 from tests.support.on_ray import TIMEOUT_S, wait_until_nothing_is_left
+from tests.support.recorded_sweep import SUITE, assert_equal_results, sweep
 
 pytestmark = pytest.mark.ray
 

@@ -5,39 +5,27 @@ import os
 from pathlib import Path
 
 import pytest
-from pandas.testing import assert_frame_equal
 
 from actors.services.workloads import WORKLOADS
 from actors.simulation.run import SimulationError
 from experiments.errors import RunFailed
 from experiments.results.metrics.run_metrics import run_metrics
 from experiments.results.storage import store
-from experiments.results.storage.store import TABLES, ResultsWriter
+from experiments.results.storage.store import TABLES
 from experiments.runner.events import Ended
 from experiments.runner.simulated import simulated_backend
 from experiments.runner.simulated.local_pool import LocalWorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend, run_parallel, simulate
-from experiments.runner.sweep import Backend, pending_runs, run_all
-from experiments.suite import RunSpec, Suite
+from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
-from tests.experiments.runner.test_sweep import Recorder
 from tests.support.fake_backend import FakeBackend
+from tests.support.recorded_sweep import (
+    BASE,
+    assert_equal_results,
+    sweep,
+)
 
-BASE = {
-    "backend": "simulation",
-    "network_delay_ms": 1.0,
-    "clients": 5,
-    "window": 2,
-    "dissemination_window": 2,
-    "warmup_s": 0.1,
-    "duration_s": 0.2,
-    "cooldown_s": 0.1,
-}
 CONFIG = RunConfig(protocol="spaxos", **BASE)
-SUITE = Suite(name="s", repeats=2, base=BASE, axes={"protocol": ["jpaxos", "spaxos"]})
-
-VARYING_COLUMNS = ["started_at", "wall_s"]
-"""Columns that differ when the same run is repeated."""
 
 
 def test_a_run_makes_all_tables() -> None:
@@ -167,25 +155,6 @@ def test_a_run_that_does_not_end_has_failed(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 # --- Several runs at once -----------------------------------------------------------------------
-
-
-def sweep(folder: Path, backend: Backend, suite: Suite = SUITE) -> Recorder:
-    """Run the missing runs of a suite; return their reports."""
-    recorder = Recorder()
-    with ResultsWriter(folder, suite) as kept, backend:
-        run_all(
-            suite, pending_runs(suite, kept), backend=backend, results=kept, observers=[recorder]
-        )
-    return recorder
-
-
-def assert_equal_results(one: Path, other: Path) -> None:
-    """Check that two folders hold the same numbers of the same runs."""
-    runs = [store.runs(folder).set_index("run_id").sort_index() for folder in (one, other)]
-    assert_frame_equal(*(each.drop(columns=VARYING_COLUMNS) for each in runs))
-    for name in ("timeline", "latency", "service", "counters", "events"):
-        tables = [getattr(store, name)(folder, runs[0].index) for folder in (one, other)]
-        assert_frame_equal(*tables)
 
 
 @pytest.mark.slow

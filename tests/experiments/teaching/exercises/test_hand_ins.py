@@ -1,6 +1,5 @@
 """What students hand in is found in folders and zip files, and bad uploads fail alone."""
 
-import io
 import zipfile
 from collections.abc import Mapping
 from pathlib import Path
@@ -11,18 +10,10 @@ from experiments.errors import InputError
 from experiments.teaching.exercises import hand_ins
 from experiments.teaching.exercises.catalogue import find_exercise
 from experiments.teaching.exercises.hand_ins import FILE_BYTES_MAX, HandIn, collect
+from tests.support.zip_files import zipped
 
 QUORUM = b'PROTOCOL = Protocol("small_quorum")'
 LATE = b'PROTOCOL = Protocol("late_message")'
-
-
-def zipped(files: Mapping[str, bytes], method: int = zipfile.ZIP_DEFLATED) -> bytes:
-    """Return a zip file."""
-    content = io.BytesIO()
-    with zipfile.ZipFile(content, "w", method) as archive:
-        for name, text in files.items():
-            archive.writestr(name, text)
-    return content.getvalue()
 
 
 def from_zip(folder: Path, content: bytes, exercise: str = "") -> list[HandIn]:

@@ -5,7 +5,6 @@ import re
 import time
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import msgspec
 import pytest
@@ -20,9 +19,9 @@ from experiments.results.storage.progress_file import PROGRESS_FILE, Progress
 from tests.dashboards.app.browsing import POINTS, TRACES, open_site
 from tests.dashboards.result_set import runs_of
 from tests.support.page_content import texts
+from tests.support.pages.live_figure import evaluate_on_figure, wait_until
 from tests.support.progress import RUN, moment
 
-TIMEOUT_S = 120.0
 PERIOD_MS = 100
 """How often the pages look for changes."""
 
@@ -71,24 +70,6 @@ def page(browser: Browser, tmp_path: Path) -> Iterator[Page]:
     """Open the page of runs over an empty folder."""
     with open_site(browser, tmp_path) as site:
         yield site.open("/runs")
-
-
-def evaluate_on_figure(page: Page, expression: str) -> Any:
-    """Return the value of a JavaScript expression, in which `it` is the figure.
-
-    The first value of each line is empty.
-    """
-    figure = "document.querySelector('#current-run .js-plotly-plot')"
-    return page.evaluate(f"(it => {expression})({figure} ?? {{}})")
-
-
-def wait_until(page: Page, expression: str) -> None:
-    """Wait until an expression on the figure holds."""
-    # Playwright's own function would call `eval` in the page, which its policy forbids.
-    until_s = time.monotonic() + TIMEOUT_S
-    while not evaluate_on_figure(page, expression):
-        assert time.monotonic() < until_s, expression
-        page.wait_for_timeout(20)
 
 
 def test_the_first_run_of_a_sweep_is_shown_before_there_are_results(

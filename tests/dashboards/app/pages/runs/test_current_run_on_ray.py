@@ -8,13 +8,9 @@ from playwright.sync_api import Browser, expect
 
 from experiments.runner.on_ray.ray_backend import RayBackend
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.app.pages.runs.test_current_run import (
-    TIMEOUT_S,
-    evaluate_on_figure,
-    wait_until,
-)
 from tests.support.command import Command
 from tests.support.on_ray import wait_until_nothing_is_left
+from tests.support.pages.live_figure import TIMEOUT_S, evaluate_on_figure, wait_until
 
 SUITE = """
 [base]

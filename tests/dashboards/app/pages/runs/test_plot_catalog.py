@@ -29,15 +29,15 @@ from dashboards.plots.grid import facts_of
 from dashboards.plots.layout import place_settings
 from experiments.cli.app import app
 from experiments.errors import InputError
-from tests.dashboards.paper.test_grid_layout import grid_runs
-from tests.dashboards.plots.test_relief import relieved_runs
-from tests.dashboards.report.test_suite_report import write_results
 from tests.dashboards.result_set import (
     counters_of,
     results_in_regions,
     results_with_faults,
     runs_of,
 )
+from tests.support.results.designs import relieved_runs
+from tests.support.results.folders import write_results
+from tests.support.results.grids import grid_runs
 
 pytestmark = pytest.mark.slow
 

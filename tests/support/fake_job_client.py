@@ -1,0 +1,70 @@
+"""A fake of Ray's job API, for the commands that submit and fetch."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from ray.job_submission import JobDetails, JobStatus
+from typer.testing import CliRunner, Result
+
+from experiments.cli.app import app
+from experiments.jobs.job_client import RayJobClient
+
+ADDRESS = "http://head:8265"
+JOB = "paxoscope-0123456789ab"
+SUITE = 'name = "tiny"\n[base]\nreplicas = 1\nprotocol = "unreplicated"\n'
+
+
+class FakeClient(RayJobClient):
+    """The client of a cluster with one job, which has succeeded. Its results are in `folder`."""
+
+    def __init__(self) -> None:
+        self.folder: Path | None = None
+        self.address = ADDRESS
+        self.version = "2.60.0"
+        self.metadata = {"paxoscope_suite": SUITE}
+        self.versions = ""
+        self.submitted: dict[str, dict[str, Any]] = {}
+        self.on_read: Callable[[], bytes | None] = lambda: None
+        self.on_log: Callable[[], object] = lambda: None
+
+    def ray_version(self) -> str:
+        return self.version
+
+    def submit(
+        self,
+        job_id: str,
+        entrypoint: str,
+        runtime_env: dict[str, Any] | None = None,
+        metadata: dict[str, str] | None = None,
+    ) -> None:
+        self.submitted[job_id] = runtime_env or {}
+        self.metadata = metadata or {}
+
+    def job(self, job_id: str) -> JobDetails:
+        return JobDetails(
+            type="SUBMISSION",
+            submission_id=job_id,
+            status=JobStatus.SUCCEEDED,
+            entrypoint="",
+            metadata=self.metadata,
+        )
+
+    def log(self, job_id: str) -> str:
+        self.on_log()
+        return self.versions
+
+    def read_result_file(self, job: JobDetails, name: str) -> bytes | None:
+        if self.folder is None:
+            return self.on_read()
+        path = self.folder / name
+        return path.read_bytes() if path.is_file() else None
+
+    def list_result_files(self, job: JobDetails) -> list[str]:
+        assert self.folder is not None
+        paths = [*self.folder.glob("*"), *self.folder.glob("*/*")]
+        return [str(path.relative_to(self.folder)) for path in paths if path.is_file()]
+
+
+def invoke(*arguments: str) -> Result:
+    return CliRunner().invoke(app, [*arguments, "--address", ADDRESS])

@@ -1,0 +1,21 @@
+"""Synthetic sweeps to compare with a baseline."""
+
+from typing import Any
+
+import pandas as pd
+
+from experiments.overview.study import Study
+from experiments.overview.sweep_pair import Side, SweepPair
+from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
+
+
+def sweep(**axes: Any) -> pd.DataFrame:
+    return without_noise(sweep_of(gain_by_hosts, **axes))
+
+
+def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
+    return runs.assign(throughput_rps=runs["throughput_rps"] / 2, **changes)
+
+
+def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
+    return SweepPair(Side("old", Study(baseline)), Side("new", Study(current)))

@@ -1,0 +1,22 @@
+"""Renders the comparison table of some runs as text."""
+
+import io
+
+import pandas as pd
+
+from experiments.cli.result_table import print_result
+from experiments.overview.study import Study
+from experiments.overview.text_table import TextTable, text_table
+from experiments.terminal import Terminal
+from tests.support.sweeps import without_noise
+
+
+def printed(runs: pd.DataFrame, width: int) -> str:
+    screen = io.StringIO()
+    print_result(Terminal(file=screen, width=width), Study(without_noise(runs)))
+    return screen.getvalue()
+
+
+def texts_of(runs: pd.DataFrame, rows_max: int = 10) -> TextTable:
+    study = Study(runs)
+    return text_table(study, study.table(), rows_max)
