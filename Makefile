@@ -12,65 +12,66 @@ PYTHON_OBSTACLE = $(shell reason=$$($(PYTHON) $(CHECK_PYTHON) 2>&1) || echo "$$r
 REQUIRE_PYTHON = $(if $(PYTHON_OBSTACLE),$(error $(PYTHON_OBSTACLE)))
 # Without a fresh environment, Sphinx would report a broken link only once.
 SPHINX := $(BIN)/sphinx-build --conf-dir docs --quiet --fail-on-warning --fresh-env
-FAST_TESTS := --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser or slow)"
-# Tracing slows processes down, so that tests in real time would fail.
-COVERED_TESTS := --numprocesses=2 --hypothesis-profile=quick -m "not (ray or testbed or browser)"
+# Runs the tests that match a marker expression, and records their durations in build/tests.
+tests = pytest -m "$(1)" --junit-xml=build/tests/$(2).xml
+# We use private parts of Ray, Dash and plotly.js. These tests add a job and a page to the Ray sweep of `make test`.
+VERSION_TESTS := \
+	tests/experiments/jobs/test_submit_on_ray.py::test_a_suite_runs_on_the_cluster_and_its_results_are_fetched \
+	tests/gallery/test_first_screen_is_short.py::test_the_first_screen_is_two_figures_a_table_and_at_most_40_words[protocols-across-regions]
 # Each is a version or the path of an interpreter. uv downloads a version that this machine lacks.
 OLDEST_PYTHON ?= 3.11
 NEWEST_PYTHON ?= 3.14
 
 # Runs and tests start many processes. Without bytecode, each would compile the code again.
 export PYTHONDONTWRITEBYTECODE =
-test test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
+test-system test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
 
-.PHONY: demo test test-long test-mutants test-published before-tests test-fast test-versions test-oldest test-newest coverage
+.PHONY: demo test test-system test-long test-mutants test-published test-versions test-oldest test-newest coverage
 .PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
 
+test: .venv/ready ## All checks, the fast tests of every package, and one sweep on Ray
+	@$(MAKE) --no-print-directory --jobs=2 check bytecode
+	$(BIN)/$(call tests,not system,fast) --numprocesses=2
+
 # Three processes for two cores: tests with Ray or a browser wait for a part of their time.
-test: before-tests ## All checks, and the tests of every feature
-	$(BIN)/pytest --numprocesses=3
+test-system: packages ## Ray faults, test beds, etcd, browsers, the manual's commands and slow simulations
+	$(BIN)/$(call tests,system,system) --numprocesses=3
 
-# Runs the long tests that match a marker expression, and writes their durations to build/tests.
-long_tests = $(BIN)/pytest --long -m "$(1)" --durations=20 --junit-xml=build/tests/$(2).xml
-
-test-long: before-tests ## The same, with fresh seeds, all variants and long commands
+test-long: packages ## What the two goals above leave out: fresh seeds, all variants and long commands
 	@$(MAKE) --no-print-directory ssh
-	$(call long_tests,not alone,long) --numprocesses=3; others=$$?; \
-		$(call long_tests,alone,long-alone) && exit $$others
+	$(BIN)/$(call tests,long and not alone,long) --long --durations=20 --numprocesses=3; others=$$?; \
+		$(BIN)/$(call tests,long and alone,long-alone) --long && exit $$others
 
 test-mutants: .venv/ready ## For releases: the checker must find every deliberate bug
-	$(call long_tests,mutant_hunt,mutants) --numprocesses=auto tests/actors/checker
+	$(BIN)/$(call tests,release,mutants) --long --numprocesses=auto --dist=load tests/actors/checker
 
 # One process: these tests use all cores, or measure them.
 test-published: ssh ## For releases: recompute the scorecard, the findings and both quick reproductions
-	$(call long_tests,published,published)
+	$(BIN)/$(call tests,release,published) --long --ignore=tests/actors/checker
 
-before-tests:
-	@$(MAKE) --no-print-directory --jobs=2 check packages bytecode
-
-test-fast: .venv/ready ## For daily work: without Ray, browser and long simulations
-	$(BIN)/ruff check .
-	$(BIN)/pytest $(FAST_TESTS)
-
-test-versions: test-oldest test-newest ## The fast tests at both ends of the versions that pyproject.toml allows
+test-versions: test-oldest test-newest ## The fast tests, a job and a page at both ends of the versions that pyproject.toml allows
 
 # These environments ignore constraints.txt. They are built anew each time, because the newest versions change.
-test-oldest: .venv/ready ## The fast tests on the oldest Python, with the oldest direct dependencies
-	$(BIN)/uv venv --quiet --clear --seed --python $(OLDEST_PYTHON) .venv/oldest
-	$(BIN)/uv pip install --quiet --python .venv/oldest --resolution lowest-direct --editable '.[dev]'
-	.venv/oldest/bin/pytest $(FAST_TESTS)
+define test_with
+$(BIN)/uv venv --quiet --clear --seed --python $(2) .venv/$(1)
+$(BIN)/uv pip install --quiet --python .venv/$(1) --resolution $(3) --editable '.[dev]'
+.venv/$(1)/bin/$(call tests,not system,$(1)) --numprocesses=2
+.venv/$(1)/bin/pytest $(VERSION_TESTS)
+endef
 
-test-newest: .venv/ready ## The fast tests on the newest Python, with the newest dependencies
-	$(BIN)/uv venv --quiet --clear --seed --python $(NEWEST_PYTHON) .venv/newest
-	$(BIN)/uv pip install --quiet --python .venv/newest --resolution highest --editable '.[dev]'
-	.venv/newest/bin/pytest $(FAST_TESTS)
+test-oldest: chromium .venv/ready ## The oldest Python, with the oldest direct dependencies
+	$(call test_with,oldest,$(OLDEST_PYTHON),lowest-direct)
 
+test-newest: chromium .venv/ready ## The newest Python, with the newest dependencies
+	$(call test_with,newest,$(NEWEST_PYTHON),highest)
+
+# Tracing slows processes down, so that tests in real time would fail. Those are the ones that are retried.
 coverage: .venv/ready ## Which lines and branches the tests without Ray and browser reach
 	rm -rf build/coverage
-	$(BIN)/coverage run -m pytest $(COVERED_TESTS)
+	$(BIN)/coverage run -m $(call tests,not flaky,coverage) --numprocesses=2 --ignore=tests/test_end_to_end.py
 	$(BIN)/coverage combine --quiet
 	$(BIN)/coverage report
 	$(BIN)/coverage html

@@ -11,12 +11,14 @@ import pytest
 from hypothesis import settings
 
 from actors.faults.tolerance import NEVER_RECOVERED
-from tests import file_scheduling, seeds, selection
-from tests.file_scheduling import FileScheduling
+from tests import scheduling, seeds, selection
+from tests.scheduling import GroupOrFileScheduling
 from tests.support import shared_browser
 from tests.support.safety import SafetyViolation, assert_no_stored_violation
 
 if TYPE_CHECKING:
+    from playwright.sync_api import Browser
+
     from experiments.runner.on_ray.ray_backend import RayBackend
 
 # No deadline: the duration of an example depends on the machine's load. Only long runs draw new
@@ -25,7 +27,6 @@ _REPEATABLE = {"deadline": None, "derandomize": True}
 _SEEDED = {"deadline": None, "derandomize": False, "database": None}
 settings.register_profile("long", **_SEEDED, max_examples=20, stateful_step_count=30)
 settings.register_profile("short", **_REPEATABLE, max_examples=15, stateful_step_count=30)
-settings.register_profile("quick", **_REPEATABLE, max_examples=10, stateful_step_count=10)
 
 # By default, Python searches for garbage so often that it takes 5% of the time.
 gc.set_threshold(100_000)
@@ -59,31 +60,26 @@ def pytest_configure(config: pytest.Config) -> None:
         config.option.hypothesis_seed = seeds.of_run(config).start
 
 
-def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> FileScheduling:
+def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> GroupOrFileScheduling | None:
     """Return the scheduler that distributes the tests among several processes."""
-    return FileScheduling(config, log)
+    return GroupOrFileScheduling(config, log) if config.getoption("dist") == "loadgroup" else None
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave out long tests, mark those that need a browser, and run the slowest files first.
+    """Select and order the tests.
 
-    Tests with real processes depend on the load of the machine. If one fails, it runs once more,
-    and the summary names it. A violation of safety or a service that never recovers fails at once,
-    and so does any other test.
+    Tests with Ray, a test bed or a browser depend on the load of the machine. If one fails, it runs
+    once more, and the summary shows why it failed. A safety violation or a service that never
+    recovers fails at once, and so does any other test.
     """
-    is_named = any("::" in each for each in config.args)
-    if not is_named:
-        left_out = {*selection.release_tests(items, config.getoption("markexpr"))}
-        if not config.getoption("--long"):
-            left_out.update(selection.long_tests(items))
-        config.hook.pytest_deselected(items=[*left_out])
-        items[:] = [item for item in items if item not in left_out]
-    items.sort(key=lambda item: file_scheduling.rank(item.path))
+    selection.mark_tiers(items, config)
+    left_out = {item for item in items if not selection.is_requested(item, config)}
+    config.hook.pytest_deselected(items=[*left_out])
+    items[:] = [item for item in items if item not in left_out]
+    scheduling.arrange(items)
     for item in items:
-        if "browser" in getattr(item, "fixturenames", ()):
-            item.add_marker("browser")
-        if any(item.get_closest_marker(name) for name in ("browser", "ray", "testbed")):
+        if scheduling.group_of(item):
             item.add_marker(
                 pytest.mark.flaky(reruns=1, rerun_except=[SafetyViolation, NEVER_RECOVERED])
             )
@@ -113,7 +109,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
     """End the browser before a file that does not share it. A test that runs again keeps it."""
     is_same_file = item.config.stash.get(_LAST_FILE, None) == item.path
     item.config.stash[_LAST_FILE] = item.path
-    if not (is_same_file or file_scheduling.shares_browser(item.path)):
+    if not (is_same_file or scheduling.group_of(item) == "browser"):
         shared_browser.stop()
 
 
@@ -134,6 +130,22 @@ def live() -> "Iterator[RayBackend]":
     with RayBackend() as backend:
         on_ray.SHARED.append(backend)
         yield backend
+
+
+@pytest.fixture(scope="module")
+def browser() -> "Browser":
+    """Return Debian's Chromium. Skip the test if it is not installed."""
+    from tests.dashboards.app.browsing import CHROMIUM, chromium  # Imports Dash.
+
+    if CHROMIUM is None:
+        pytest.skip("there is no chromium on this machine")
+    return shared_browser.start(chromium)
+
+
+@pytest.fixture
+def fresh_seeds(pytestconfig: pytest.Config) -> range:
+    """Return the seeds of a long run. Other runs have none."""
+    return seeds.of_run(pytestconfig) if pytestconfig.getoption("--long") else range(0)
 
 
 @pytest.fixture

@@ -1,36 +1,51 @@
-"""Chooses the tests of `make test` and `make test-long`.
+"""Sorts the tests into tiers, by completing their markers.
 
-Without `--long`, tests marked `long` are left out. Of the variants of a test marked
-`sampled(every=5, first=2)`, only the third, the eighth and so on run.
+- `make test` runs `-m "not system"`.
+- `make test-system` runs `-m system`, which includes all tests with Ray, a test bed or a browser.
+- `make test-long` runs `--long -m long`: the tests that `--long` adds or gives other inputs.
 
-Release tests have their own targets, and run only if `-m` names their marker.
+Of the variants of a test marked `sampled(every=5, first=2)`, all but the third, the eighth and so
+on are long. Tests marked `release` run only if `-m` names that marker.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 import pytest
+from hypothesis import is_hypothesis_test
 
-RELEASE_MARKERS = "mutant_hunt", "published"
+from tests.scheduling import group_of
 
-
-def release_tests(items: Sequence[pytest.Item], marker_expression: str) -> Iterator[pytest.Item]:
-    """Yield the release tests that the expression of `-m` does not ask for."""
-    unnamed = [name for name in RELEASE_MARKERS if name not in marker_expression]
-    return (item for item in items if any(map(item.get_closest_marker, unnamed)))
+_WIDENED_FIXTURES = {"draw", "fresh_seeds", "corpus"}
+"""The fixtures that give other inputs with `--long`."""
 
 
-def long_tests(items: Sequence[pytest.Item]) -> Iterator[pytest.Item]:
-    """Yield the tests that only `--long` runs."""
+def mark_tiers(items: Sequence[pytest.Item], config: pytest.Config) -> None:
+    """Add the markers `system` and `long` where other markers or fixtures imply them."""
     variants: Counter[str] = Counter()
     for item in items:
         function = item.nodeid.partition("[")[0]
         sample = item.get_closest_marker("sampled")
         is_left_out = sample and not _is_in_sample(variants[function], **sample.kwargs)
-        if is_left_out or item.get_closest_marker("long"):
-            yield item
         variants[function] += 1
+        if is_left_out or (config.getoption("--long") and _is_widened(item)):
+            item.add_marker("long")
+        if group_of(item):
+            item.add_marker("system")
+
+
+def is_requested(item: pytest.Item, config: pytest.Config) -> bool:
+    """Return whether a test may run. Long tests and release tests run only on request."""
+    if any("::" in each for each in config.args):
+        return True
+    if item.get_closest_marker("release"):
+        return "release" in config.getoption("markexpr")
+    return config.getoption("--long") or not item.get_closest_marker("long")
 
 
 def _is_in_sample(variant: int, every: int, first: int = 0) -> bool:
     return variant % every == first
+
+
+def _is_widened(item: pytest.Function) -> bool:
+    return is_hypothesis_test(item.obj) or not _WIDENED_FIXTURES.isdisjoint(item.fixturenames)

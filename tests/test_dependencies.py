@@ -36,6 +36,7 @@ def undeclared(packages: Iterable[str], requirements: Iterable[str]) -> dict[str
     }
 
 
+@pytest.mark.system
 def test_the_product_imports_only_its_dependencies() -> None:
     assert undeclared(PRODUCT, PROJECT["dependencies"] + ONLY_IN_NOTEBOOKS) == {}
 

@@ -42,7 +42,7 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
     sys.modules.pop(NAME, None)
 
 
-@pytest.mark.slow
+@pytest.mark.system
 @pytest.mark.usefixtures("_own_folder")
 def test_a_protocol_in_the_current_folder_works_with_list_and_check() -> None:
     Path("broken.py").write_text("PROTOCOL = int('[/b]')")

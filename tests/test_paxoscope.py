@@ -58,6 +58,7 @@ def test_runs_work_beside_packages_of_the_same_names_in_new_processes_too(folder
     assert ended.stdout == "['ok']\n", ended.stderr
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("command", [COMMAND, f"{sys.executable} -m paxoscope"])
 @pytest.mark.sampled(every=2, first=1)
 def test_the_command_works_beside_packages_of_the_same_names(folder: Path, command: str) -> None:
@@ -196,6 +197,7 @@ def test_results_with_a_failed_or_unsafe_run_are_false(
     assert "1 failed" in repr(results)
 
 
+@pytest.mark.system
 def test_a_comparison_is_false_if_the_second_results_are_worse(tmp_path: Path) -> None:
     runs = runs_of(("jpaxos",), clients=(10,))
     write_results(tmp_path, runs)
@@ -316,6 +318,7 @@ def test_a_program_ends_with_one_line_if_it_does_not_catch_an_invalid_setting(su
 # --- Testing protocols --------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_an_own_protocol_is_tested_by_its_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

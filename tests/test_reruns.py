@@ -77,8 +77,11 @@ def test_late_without_a_verdict():
 """
 
 
+@pytest.mark.system
 def test_a_violation_is_never_rerun_and_any_other_failure_once(pytester: pytest.Pytester) -> None:
-    pytester.makeini("[pytest]\nmarkers = ray\n  provokes_violation\naddopts = -p no:dash")
+    pytester.makeini(
+        "[pytest]\nmarkers = ray\n  system\n  provokes_violation\naddopts = -p no:dash"
+    )
     pytester.makeconftest(CONFTEST)
     pytester.makepyfile(TESTS)
     reports = pytester.inline_run().getreports("pytest_runtest_logreport")

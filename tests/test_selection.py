@@ -1,34 +1,78 @@
-"""`make test` runs a sample of the variants of a test, and `--long` all of them."""
+"""Every test belongs to a tier, and `make test` has none that needs Ray or a browser."""
 
 import pytest
-
-from tests import selection
 
 pytest_plugins = ["pytester"]
 
 TESTS = """
 import pytest
+from hypothesis import given, strategies
+
+def test_short(): pass
 
 @pytest.mark.sampled(every=3, first=1)
-@pytest.mark.parametrize("number", range(6))
+@pytest.mark.parametrize("number", range(5))
 def test_sampled(number): pass
+
+def test_seeded(fresh_seeds): pass
+
+@given(strategies.none())
+def test_given(value): pass
+
+@pytest.mark.system
+def test_system(): pass
+
+def test_page(browser): pass
+
+@pytest.mark.ray(own_cluster=True)
+def test_job(): pass
+
+@pytest.mark.ray
+def test_actors(): pass
 
 @pytest.mark.long
 def test_long(): pass
 
-def test_short(): pass
+@pytest.mark.release
+def test_release(): pass
 """
 
 
-def test_long_tests_and_variants_outside_the_sample_are_left_out(pytester: pytest.Pytester) -> None:
-    pytester.makeini("[pytest]\nmarkers = long\n  sampled\naddopts = -p no:dash")
-    items = pytester.getitems(TESTS)
-    short = {*items} - {*selection.long_tests(items)}
-    assert {item.name for item in short} == {"test_sampled[1]", "test_sampled[4]", "test_short"}
+@pytest.fixture
+def collect(pytester, pytestconfig):
+    pytester.makeini("[pytest]\nmarkers = " + "\n  ".join(pytestconfig.getini("markers")))
+    pytester.makeconftest(
+        "from tests.conftest import pytest_addoption, pytest_collection_modifyitems"
+    )
+    pytester.makepyfile(TESTS)
+
+    def selected(*options):
+        run = pytester.inline_run("--collect-only", "-pno:dash", *options)
+        items = run.getcall("pytest_collection_finish").session.items
+        return {item.name.removeprefix("test_"): item for item in items}
+
+    return selected
 
 
-def test_a_release_test_runs_only_if_its_marker_is_named(pytester: pytest.Pytester) -> None:
-    pytester.makeini("[pytest]\nmarkers = published\n  sampled\naddopts = -p no:dash")
-    items = pytester.getitems(TESTS.replace("long", "published"))
-    assert [item.name for item in selection.release_tests(items, "not ray")] == ["test_published"]
-    assert [*selection.release_tests(items, "published and not alone")] == []
+@pytest.mark.parametrize(
+    ("options", "names"),
+    [
+        (["-m", "not system"], "short sampled[1] sampled[4] seeded given"),
+        (["-m", "system"], "system page job actors"),
+        (["--long", "-m", "long"], "sampled[0] sampled[2] sampled[3] seeded given long"),
+        (["--long", "-m", "release"], "release"),
+    ],
+)
+def test_each_tier_selects_its_tests(collect, options, names):
+    assert collect(*options).keys() == {*names.split()}
+
+
+def test_only_tests_with_ray_or_a_browser_are_retried(collect):
+    retried = {name for name, item in collect().items() if item.get_closest_marker("flaky")}
+    assert retried == {"page", "job", "actors"}
+
+
+def test_groups_start_first(collect):
+    first = [*collect().values()][:3]
+    groups = [item.get_closest_marker("xdist_group").args[0] for item in first]
+    assert groups == ["ray", "clusters", "browser"]

@@ -1,4 +1,4 @@
-# What must pass before a change lands. The make goal sets up everything but Python.
+# What must pass before a change lands. The make goals set up everything but Python.
 name: Test
 
 on:
@@ -24,5 +24,6 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      # Only root can install the packages that tests need, and start test beds.
-      - run: sudo make test PYTHON="$(command -v python)"
+      - run: make test PYTHON="$(command -v python)"
+      # Only root can install the packages that these tests need, and start test beds.
+      - run: sudo make test-system PYTHON="$(command -v python)"

@@ -24,7 +24,8 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
-      - run: make ${{ matrix.goal }} PYTHON=python
+      # Only root can install the browser.
+      - run: sudo make ${{ matrix.goal }} PYTHON="$(command -v python)"
 
   long:
     strategy:

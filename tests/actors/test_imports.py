@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 FAILOVER = """
 import sys
 import actors.cluster.node_actors
@@ -31,6 +33,7 @@ print(*sorted({*sys.modules} - before))
 """
 
 
+@pytest.mark.system
 def test_a_follower_imports_nothing_when_its_leader_fails() -> None:
     command = [sys.executable, "-c", FAILOVER]
     ran = subprocess.run(command, check=False, capture_output=True, text=True)

@@ -32,6 +32,7 @@ LINUX_ONLY = re.compile(
 EXEMPT = ("actors/operating_system.py", "experiments/testbed/")
 
 
+@pytest.mark.system
 def test_only_one_module_and_the_test_bed_use_what_only_linux_has() -> None:
     packages = ("actors", "experiments", "dashboards", "paxoscope")
     paths = [path for package in packages for path in (ROOT / package).rglob("*.py")]
@@ -154,6 +155,7 @@ def test_a_stopped_process_is_recognised_without_proc(monkeypatch: pytest.Monkey
     assert operating_system.has_stopped(process.pid)
 
 
+@pytest.mark.system
 @pytest.mark.skipif(not shutil.which("lsof"), reason="needs lsof, which macOS has")
 def test_a_shell_finds_its_output_without_proc(tmp_path: Path) -> None:
     script = f'readlink() {{ false; }}; echo "$({operating_system.PRINT_PATH_OF_OUTPUT})"'
@@ -185,7 +187,6 @@ def without_linux(folder: Path, command: str, code: int = 0) -> subprocess.Compl
 SUITE = 'name = "s"\n[base]\nprotocol = "spaxos"\nclients = 2\nwarmup_s = 0.1\n'
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_suite_runs_in_virtual_time_without_linux(tmp_path: Path) -> None:
     settings = 'backend = "simulation"\nnetwork_delay_ms = 2\nduration_s = 0.3\n'
@@ -250,7 +251,6 @@ def test_a_sweep_under_make_ends_with_its_ray_without_linux(tmp_path: Path, end:
     assert set(store.runs(tmp_path / "results/s")["outcome"]) == {"ok"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     ["check --protocol jpaxos --seeds 2 --replicas 3 --faults crash", "messages --protocol jpaxos"],
@@ -261,7 +261,6 @@ def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
     source = (ROOT / "experiments/teaching/exercises/files/small_quorum.py").read_text()
     (tmp_path / "unsolved.py").write_text(source)
@@ -273,6 +272,7 @@ def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
     assert not re.search("MB|MemoryError|crashed", unsolved["reason"])
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("command", ["up", "list"])
 def test_the_test_bed_refuses_in_one_line_without_linux(tmp_path: Path, command: str) -> None:

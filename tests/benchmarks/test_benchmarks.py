@@ -26,8 +26,6 @@ from tests.benchmarks import (
 from tests.benchmarks.cluster import submit
 from tests.benchmarks.virtual_time import Case
 
-pytestmark = pytest.mark.slow
-
 NAMES = sorted(
     module.name.removeprefix("tests.benchmarks.")
     for module in pkgutil.walk_packages(benchmarks.__path__, "tests.benchmarks.")

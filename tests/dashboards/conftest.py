@@ -1,25 +1,21 @@
-"""Fixtures: a browser, results of simulated runs, and a dashboard that serves them."""
+"""Fixtures: results of simulated runs, and a dashboard that serves them."""
 
 import shutil
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import Browser, expect
+from playwright.sync_api import Browser
 
 from experiments.results.storage import store
 from experiments.results.storage.store import ResultsWriter
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand, load_suite
-from tests.dashboards.app.browsing import CHROMIUM, Site, chromium, open_site
+from tests.dashboards.app.browsing import Site, open_site
 from tests.support import shared_browser
 from tests.support.fake_backend import FakeBackend
 from tests.support.shared_folder import shared_folder
-
-# Long enough for a busy machine.
-expect.set_options(timeout=60_000)
 
 SUITE = """
 [base]
@@ -51,24 +47,14 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def _write_results(folder: Path) -> None:
     path = folder / "small.toml"
     path.write_text(SUITE)
-    # Runs this short take less time than the start of a process. They need a thread, because the
-    # event loop of a browser may run in the current one.
-    with ThreadPoolExecutor(1) as thread:
-        thread.submit(_simulate, load_suite(str(path)), folder / "results").result()
+    # Runs this short take less time than the start of a process.
+    shared_browser.in_thread(_simulate, load_suite(str(path)), folder / "results")
 
 
 def _simulate(suite: Suite, folder: Path) -> None:
     with ResultsWriter(folder, suite) as writer, FakeBackend(simulate) as backend:
         run_all(suite, expand(suite), backend=backend, results=writer)
     assert set(store.runs(folder)["outcome"]) == {"ok"}
-
-
-@pytest.fixture(scope="module")
-def browser() -> Browser:
-    """Return Debian's Chromium. Skip the test if it is not installed."""
-    if CHROMIUM is None:
-        pytest.skip("there is no chromium on this machine")
-    return shared_browser.start(chromium)
 
 
 @pytest.fixture

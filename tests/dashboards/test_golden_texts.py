@@ -38,6 +38,7 @@ def as_file(sections: dict[str, str]) -> str:
     return re.sub(r"(?<=\.) (?=[A-Z])", "\n  ", text)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", ["results-68e0449e", "results-format-2"])
 def test_released_results_read_as_in_their_golden_file(
     name: str, golden: Golden, tmp_path: Path

@@ -19,7 +19,8 @@ from experiments.results.storage import store
 from experiments.results.storage.progress_file import CurrentRun
 from experiments.suite.run_config import RunConfig
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
+
 
 SUITE = """
 [base]

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from msgspec.structs import replace
 
 from experiments.advice.answer import Advice, of_designs_alone
@@ -15,6 +16,7 @@ def answer_of_tutorial(crashes: int) -> Advice:
     return of_designs_alone(Question.of(given | {"crashes": crashes}, {}))
 
 
+@pytest.mark.system
 def test_the_tutorial_quotes_the_rows_the_recommendation_and_the_errors() -> None:
     advice = answer_of_tutorial(crashes=0)
     sentence, table, errors = blocks(read("start/choose-a-design.md"), "text")

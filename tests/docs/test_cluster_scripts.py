@@ -93,6 +93,7 @@ def test_a_bashrc_that_cannot_run_our_line_is_reported(home: Path, create: str) 
     _assert_is_refused(_run(home, f"{create}; {PREPARE}"), "node.sh")
 
 
+@pytest.mark.system
 @pytest.mark.skipif(not shutil.which("ssh-keygen"), reason="needs ssh-keygen")
 def test_only_a_key_with_a_passphrase_is_refused(home: Path) -> None:
     key = "-f ~/ray_bootstrap_key.pem"

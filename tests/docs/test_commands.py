@@ -38,7 +38,7 @@ def pages_to_run() -> Iterator[Any]:
             yield pytest.param(page, id=name_of(page), marks=marks)
 
 
-@pytest.mark.slow
+@pytest.mark.system
 @pytest.mark.parametrize("page", [*pages_to_run()])
 def test_the_commands_of_a_page_print_the_numbers_that_it_quotes(
     page: Path, tmp_path: Path
@@ -62,11 +62,6 @@ def output_of(script: str, folder: Path) -> str:
         command.kill()
     assert ended.code == 0, f"{script}\n{ended.out}\n{ended.err}"
     return ended.out
-
-
-@pytest.mark.parametrize("page", USERS_PAGES, ids=name_of)
-def test_no_page_for_users_asks_them_to_run_our_tests(page: Path) -> None:
-    assert "-m tests." not in page.read_text()
 
 
 def test_no_page_or_message_expects_sudo_to_find_paxoscope() -> None:

@@ -79,13 +79,15 @@ def test_every_value_of_a_setting_is_valid() -> None:
         msgspec.convert(tomllib.loads(value), RunConfig)
 
 
-@pytest.mark.parametrize("goal", ["demo", "test"])
-def test_the_readme_names_the_first_two_commands(goal: str) -> None:
-    assert f"make {goal}" in README
-    assert re.search(rf"^{goal}:", (ROOT / "Makefile").read_text(), re.MULTILINE)
+def test_every_make_goal_in_a_command_exists() -> None:
+    text = "\n".join(page.read_text() for page in PAGES if page.name != "CHANGELOG.md")
+    commands = "\n".join([*blocks(text, "console"), *re.findall(r"`(make [\w-]+)`", text)])
+    named = {*re.findall(r"^make ([a-z-]+)", commands, re.MULTILINE)}
+    goals = {*re.findall(r"^([a-z-]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)}
+    assert {"demo", "test"} <= named <= goals
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_suite_of_the_readme_gives_the_speedups_that_arithmetic_gives(tmp_path: Path) -> None:
     """The JPaxos leader sends each request n - 1 times, and an S-Paxos host receives it once."""
     (suite,) = blocks(README, "toml")
@@ -113,6 +115,7 @@ def test_every_package_is_listed() -> None:
     assert packages <= listed | {"actors", "experiments", "dashboards"}
 
 
+@pytest.mark.system
 def test_every_name_in_the_architecture_is_in_the_code() -> None:
     folders = ("actors", "experiments", "dashboards", "paxoscope", "tests", "docs/generator")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.py")]
@@ -279,7 +282,6 @@ def test_every_page_of_the_dashboard_is_listed() -> None:
     assert listed == {path: page.title for path, page in server.PAGES.items()}
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Runs all examples as one notebook, with a suite that takes less time."""

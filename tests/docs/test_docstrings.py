@@ -47,7 +47,7 @@ def test_every_public_name_has_a_docstring() -> None:
     assert [name for name, docstring in DOCSTRINGS.items() if not docstring] == []
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_examples_print_what_they_show(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     run_example("run")  # Other examples read its results.

@@ -14,7 +14,7 @@ GAIN_ROW = re.compile(
     r"^\| (\d+ Gbit/s) \| ([\d,]+) bytes \| (\w+) \| ([\d.]+) \| ([\d.]+) \|$", re.MULTILINE
 )
 
-pytestmark = [pytest.mark.slow, pytest.mark.published]
+pytestmark = pytest.mark.release
 
 
 def peaks(suite: str, out: Path, by: str, **settings: object):

@@ -90,6 +90,7 @@ def test_a_wrong_field_is_found() -> None:
     assert found == ["spec.entrypoint", "spec.rayClusterSpec.headGroupSpec.label"]
 
 
+@pytest.mark.system
 @pytest.mark.skipif(not SCHEMA, reason="KUBERAY_SCHEMA does not name KubeRay's schema")
 def test_kuberays_own_schema_accepts_the_manifest() -> None:
     definition = yaml.safe_load(Path(str(SCHEMA)).read_text())

@@ -8,8 +8,6 @@ import pytest
 from nbclient import NotebookClient
 from nbformat.v4 import new_code_cell, new_notebook
 
-pytestmark = pytest.mark.slow
-
 PLOTLY = "application/vnd.plotly.v1+json"
 SHORT = "warmup_s=0.1, duration_s=0.3"
 """Settings with which a suite takes less time."""
@@ -56,6 +54,7 @@ paxoscope.run("demo", clients=50, protocol="jpaxos", repeats=2, backend="simulat
 """
 
 
+@pytest.mark.system
 def test_errors_and_the_stop_button_are_shown_in_one_line(tmp_path: Path) -> None:
     invalid, stopped = outputs(tmp_path, "import paxoscope\npaxoscope.run('demo', client=5)", STOP)
     reason = "demo: 'client': no such setting; did you mean clients?"

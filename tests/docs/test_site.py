@@ -10,9 +10,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from dashboards.app.manual import redirects
-from tests.dashboards.app.browsing import CHROMIUM, chromium
 from tests.docs.pages import DOCS, ROOT
-from tests.support import shared_browser
 
 TIMEOUT_MS = 60_000
 
@@ -30,13 +28,6 @@ def manual(tmp_path_factory: pytest.TempPathFactory) -> Path:
     ended = build(ROOT, out)
     assert ended.returncode == 0, ended.stderr
     return out
-
-
-@pytest.fixture(scope="module")
-def browser() -> Browser:
-    if CHROMIUM is None:
-        pytest.skip("there is no chromium on this machine")
-    return shared_browser.start(chromium)
 
 
 @pytest.fixture
@@ -133,6 +124,7 @@ def test_every_redirect_has_its_target_in_the_site(manual: Path) -> None:
             assert not anchor or f'id="{anchor}"' in html, target
 
 
+@pytest.mark.system
 def test_a_link_to_a_missing_page_anchor_or_file_fails_the_build(tmp_path: Path) -> None:
     shutil.copytree(DOCS / "site", tmp_path / "docs" / "site")
     shutil.copy(DOCS / "conf.py", tmp_path / "docs")

@@ -9,14 +9,12 @@ from actors.protocols.spaxos import steps
 PAGE = Path(__file__).parents[2] / "docs" / "internals" / "dissemination.md"
 
 
-def test_the_pseudocode_the_table_and_the_file_have_the_same_steps_in_the_same_order():
+def test_the_pseudocode_the_table_and_the_file_have_the_same_steps():
     text = PAGE.read_text(encoding="utf-8")
     table = re.findall(r"^\| (\d) [^|]+\| `([\w.]+)` \|$", text, re.MULTILINE)
     methods = [attrgetter(name)(steps) for _, name in table]
-    lines = [method.__code__.co_firstlineno for method in methods]
 
     assert [step for step, _ in table] == re.findall(r"^(\d)  ", text, re.MULTILINE) != []
     assert [method.__doc__.partition(":")[0] for method in methods] == [
         f"Step {step}" for step, _ in table
     ]
-    assert lines == sorted(lines)

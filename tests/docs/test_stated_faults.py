@@ -10,7 +10,7 @@ from experiments.results.model.capacity import capacity
 from experiments.suite import load_suite
 from tests.docs.pages import blocks, read, rows, section, unwrapped
 
-pytestmark = [pytest.mark.slow, pytest.mark.long]
+pytestmark = pytest.mark.long
 
 DESIGNS = {
     ("raft", 1, 0): "one leader",

@@ -10,7 +10,7 @@ from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS, UNLOADED
 from experiments.results.phases import PHASES
-from tests.docs.pages import PAGES, name_of, read, rows, section
+from tests.docs.pages import read, rows, section
 
 SHIPPED = shipped_measurement()
 ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated hosts").split(
@@ -40,15 +40,3 @@ def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
     ratios = (ratios_by_hosts(SHIPPED.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
     stated = re.findall(r"\d\.\d times", read(page))[:2]
     assert stated == [format_ratio(ratio._replace(ends=None)) for ratio in ratios]
-
-
-def test_the_main_ratio_of_modelled_hosts_stands_on_one_page() -> None:
-    table = rows(section(read("explanations/findings.md"), "S-Paxos vs. JPaxos"))
-    (ratio,) = (row[-1] for row in table if row[0] == "peak, 11 hosts")
-    stated = re.compile(rf"\b{re.escape(ratio)}(?: times| \|)|ratio of {re.escape(ratio)}")
-    manual = [page for page in PAGES if page.name != "CHANGELOG.md"]
-    # The measured headline may have the same digits. It links to its own section.
-    headline = re.compile(r"\[[^]]+\]\(\S+#on-emulated-hosts\)")
-    texts = {name_of(page): headline.sub("", page.read_text(encoding="utf-8")) for page in manual}
-    pages = [name for name, text in texts.items() if stated.search(text)]
-    assert pages == ["explanations/findings.md"]

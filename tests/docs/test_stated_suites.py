@@ -17,7 +17,6 @@ def runs_of(suite_text: str, folder: Path) -> pd.DataFrame:
     return paxoscope.run(suite, out=folder / "out", parallel=1).runs
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_the_latencies_of_mencius_under_faults(tmp_path: Path) -> None:
     page = section(read("internals/mencius.md"), "What it gains and costs")
@@ -29,7 +28,6 @@ def test_the_latencies_of_mencius_under_faults(tmp_path: Path) -> None:
             assert [*found_ms] == pytest.approx(stated_ms, abs=1), (case, protocol)
 
 
-@pytest.mark.slow
 @pytest.mark.long
 @pytest.mark.parametrize("number", [0, 1], ids=["regions", "slow relay"])
 def test_the_settings_that_change_the_costs_of_designs(number: int, tmp_path: Path) -> None:

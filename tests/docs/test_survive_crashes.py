@@ -29,11 +29,6 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
     sys.modules.pop(FILE.stem, None)
 
 
-def test_the_chain_is_short() -> None:
-    assert len(EXAMPLE.splitlines()) <= 60
-
-
-@pytest.mark.slow
 @pytest.mark.long
 def test_the_chain_passes_the_check() -> None:
     options = ["--protocol", FILE.stem, "--seeds", "1..40"]

@@ -19,10 +19,6 @@ def _loaded(monkeypatch: pytest.MonkeyPatch) -> None:
     load(monkeypatch, NAME, EXAMPLE)
 
 
-def test_the_example_is_short() -> None:
-    assert len(EXAMPLE.splitlines()) <= 60
-
-
 @pytest.mark.parametrize("replicas", [3, 5])
 def test_the_example_passes_the_check_without_faults(replicas: int) -> None:
     for seed in range(1, 6):

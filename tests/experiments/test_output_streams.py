@@ -74,7 +74,6 @@ def test_a_command_goes_on_without_its_output_and_reports_a_loss(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_run_in_an_ascii_locale_writes_its_report(tmp_path: Path) -> None:
     (tmp_path / "suite.toml").write_text(SUITE, encoding="utf-8")
     ended = Command("run", "suite.toml", "--out=out", folder=tmp_path, environment=ASCII).ended()

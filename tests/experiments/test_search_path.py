@@ -17,7 +17,7 @@ SIMULATIONS = (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("package", "command"), [("paxoscope", SIMULATIONS), ("experiments", "grade small_quorum.py")]
 )

@@ -59,6 +59,7 @@ def test_signals_are_raised_at_once_or_afterwards_or_ignored(
     assert signal.getsignal(signal.SIGTERM) == before
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("number", "raised"), [(signal.SIGINT, KeyboardInterrupt), (signal.SIGTERM, Terminated)]
 )

@@ -52,6 +52,7 @@ def test_every_fix_is_a_valid_option_and_is_not_repeated(
         assert fixes(runs.assign(**change))[name] != change
 
 
+@pytest.mark.system
 def test_following_the_fixes_clears_the_warnings() -> None:
     settings = {"network_delay_ms": 40, "clients": 60, "warmup_s": 0.1, "duration_s": 0.5}
     found = fixes(pd.DataFrame([PROVENANCE | row(point(**settings))]))

@@ -66,7 +66,7 @@ def _plain(text: str, unrounded_ms: float) -> str:
     return AT_LEAST * (AT_LEAST in median) + digits
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
     settings = brief(draw) | {"jitter_ms": draw.choice((0, 2))}
     _, results = stored(tmp_path / "laws", settings, draw.choice((1, 3)))
@@ -85,7 +85,7 @@ def test_every_output_marks_a_lower_bound(tmp_path: Path) -> None:
     assert {*shown(stored(tmp_path / "laws", load | outage)[1]).values()} == {f"{AT_LEAST}1,530"}
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_map_and_the_table_have_the_same_ties(draw: Draw, tmp_path: Path) -> None:
     places = draw.sample(["ireland", "tokyo", "virginia", "oregon"], 3)
     a, b, c = places

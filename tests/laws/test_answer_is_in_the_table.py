@@ -193,14 +193,14 @@ def form_of(study: Study, measure: str = "") -> str:
         raise
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_every_form_of_an_answer_is_in_its_table(draw: Draw) -> None:
     measures = ("", "", "", "latency_ms_p99")
     forms = {form_of(drawn_study(draw), draw.choice(measures)) for _ in range(SWEEPS)}
     assert forms - {""}, "some sweep has an answer"
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_answer_of_a_simulated_sweep_is_in_its_table(draw: Draw, tmp_path: Path) -> None:
     axes = drawn_axes(draw, 2)
     cases = {name: {"request_bytes": 1000 * n} for n, name in enumerate(axes.pop("case", []), 1)}

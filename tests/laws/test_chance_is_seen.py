@@ -15,6 +15,7 @@ def results(**settings: object) -> dict[str, float]:
     return run_metrics(config, simulate(config).tables)
 
 
+@pytest.mark.system
 def test_chance_is_seen(draw: Draw) -> None:
     settings = next(each for each in iter(lambda: brief(draw), 0) if not is_random(point(**each)))
     for key in draw.sample([*KINDS], 4):

@@ -27,8 +27,6 @@ from experiments.results.rows import records_of
 from tests.dashboards.result_set import runs_of
 from tests.laws.drawn import Draw
 
-pytestmark = pytest.mark.slow
-
 AXES: dict[str, list[Any]] = {
     "clients": [2, 24, 130],
     "arrival_rate_rps": [350.0, 650.0, 950.0],
@@ -160,6 +158,7 @@ def assert_is_traceable(figure: go.Figure, sweep: Sweep) -> None:
                     assert named_values(text, key) == {row[key]}, (key, text)
 
 
+@pytest.mark.system
 def test_markers_can_be_traced_to_their_settings(draw: Draw) -> None:
     for _ in range(SWEEPS_PER_SEED):
         sweep = drawn_sweep(draw)

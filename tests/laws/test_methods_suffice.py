@@ -35,6 +35,7 @@ def left_out(settings: Settings, keys: list[str]) -> list[str]:
     return found
 
 
+@pytest.mark.system
 def test_the_methods_suffice(draw: Draw) -> None:
     settings = brief(draw)
     assert left_out(settings, draw.sample([*KINDS], 10)) == [], settings
@@ -54,6 +55,7 @@ def test_the_methods_have_the_settings_of_groups() -> None:
     assert left_out(hosts | load, ["groups", "group_replicas", "group_leaders"]) == []
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=17)
 @pytest.mark.parametrize("key", [k for k in HostLimits.__struct_fields__ if k not in _NOT_MODELLED])
 def test_each_limit_of_hosts_is_in_words(key: str) -> None:

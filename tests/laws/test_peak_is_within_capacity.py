@@ -11,8 +11,6 @@ from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import Suite, parse
 from tests.laws.drawn import Draw, row, system
 
-pytestmark = pytest.mark.slow
-
 
 def share_of_capacity(suite: Suite, case: str = "") -> float:
     """Search the peak of one case, and return it as a share of the computed capacity."""
@@ -33,6 +31,7 @@ def suite_of_peaks(hosts: dict[str, float]) -> Suite:
     return question.suite({design.name: peak_case(question, design) for design in designs})
 
 
+@pytest.mark.system
 def test_a_peak_is_within_the_capacity(draw: Draw) -> None:
     times = draw.choice(({}, {"warmup_s": 0.5, "duration_s": draw.choice((1.1, 1.7, 2.3))}))
     base = system(draw) | times | {"backend": "simulation"}

@@ -25,6 +25,7 @@ def heavy_tailed(draw: Draw) -> Settings:
     return settings | {"client_timeout_ms": 500}
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("scenario", [brief, heavy_tailed])
 def test_phases_add_up(
     draw: Draw, scenario: Callable[[Draw], Settings], monkeypatch: pytest.MonkeyPatch

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+import pytest
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
@@ -61,6 +62,7 @@ def periods(system: WatchedSystem) -> Iterator[Watched]:
     return (system.watch(PERIOD_S) for _ in range(RECOVERY_PERIODS_MAX))
 
 
+@pytest.mark.system
 def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> None:
     resource, host, share = draw.choice([*RESOURCES]), draw.randrange(3), draw.choice((0.3, 0.5))
     settings = drawn_settings(draw) | RESOURCES[resource]

@@ -26,8 +26,6 @@ from tests.laws.drawn import FAULTS, Draw, Settings, brief, is_possible_sweep
 from tests.support.fake_backend import FakeBackend
 from tests.support.page_content import texts
 
-pytestmark = pytest.mark.slow
-
 AXES = {
     "protocol": ["jpaxos", "spaxos", "raft"],
     "clients": [3, 6, 12],

@@ -45,7 +45,7 @@ def pooling(results: Results) -> list[str]:
     return found
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_unlike_runs_are_never_pooled(draw: Draw, tmp_path: Path) -> None:
     base = {key: value for key, value in brief(draw).items() if "group" not in key}
     base["protocol"] = "raft"

@@ -24,6 +24,7 @@ def current() -> set[tuple[str, str]]:
     }
 
 
+@pytest.mark.system
 def test_no_released_link_is_lost(current) -> None:
     released = {(page, each) for page in RELEASED for each in (WHOLE_PAGE, *RELEASED[page].split())}
     redirected = {(page, each) for page, targets in manual.redirects().items() for each in targets}

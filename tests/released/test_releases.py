@@ -1,6 +1,6 @@
 """What users wrote against a release, and stored with it, keeps working.
 
-The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad, 26fc354e and 165bd412.
+The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad, 26fc354e and 1f90a603.
 `program` holds their users' programs and `check.sh`, which runs these on the results beside it.
 `modules.txt` lists the public modules of the second to the fourth.
 """
@@ -68,6 +68,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         import_module("experiments.analysis.exercises.none")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("program", "results"),
     [
@@ -79,6 +80,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("views", "72beb8ad"),
         ("table", "26fc354e"),
         ("breakdown", "165bd412"),
+        ("costs", "1f90a603"),
     ],
 )
 @pytest.mark.sampled(every=5, first=2)
@@ -92,7 +94,6 @@ def test_a_released_program_reads_the_figures_that_its_release_has_stored(
     assert ran.stdout == (HERE / f"results-{results}.json").read_text(), ran.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.long
 @pytest.mark.timeout(1800)  # Alone, it takes half of the usual limit. Other tests share the cores.
 def test_released_programs_work_on_released_results() -> None:

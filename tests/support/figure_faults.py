@@ -14,6 +14,8 @@ from playwright.sync_api import Browser, Page
 
 from dashboards.paper import images
 from dashboards.report import plotly_script
+from dashboards.report.results import Results
+from experiments.suite import load_suite
 
 SCREEN_WIDTH = 1100
 """The width of a figure in a report, in pixels."""
@@ -46,6 +48,20 @@ def draw_figure(page: Page, figure: go.Figure, width: int = SCREEN_WIDTH) -> Pag
     """Replace the figure on a `drawing_page`, and return the page. A figure's own width wins."""
     page.evaluate(_DRAW, [json.loads(figure.to_json()), width])
     return page
+
+
+def faults_of_sweep(browser: Browser, results: Results) -> list[str]:
+    """Return the faults of all figures of a sweep, and of a custom figure along its last axis."""
+    figures = {name: results.figure(name) for name in results.figures}
+    assert figures
+    *_, axis = load_suite(str(results.folder / "suite.toml")).axes
+    figures["custom"] = results.figure("custom", x=axis, y="latency")
+    with drawing_page(browser) as page:
+        return [
+            f"{name}, {fault}"
+            for name, figure in figures.items()
+            for fault in faults_on_screen_and_paper(page, figure)
+        ]
 
 
 def faults_on_screen_and_paper(page: Page, figure: go.Figure) -> list[str]:

@@ -4,6 +4,7 @@ It cannot stay for the whole session, because no other test in its thread can ru
 """
 
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack
 from typing import Any
 
@@ -22,3 +23,9 @@ def start(launch: Callable[[], AbstractContextManager[Any]]) -> Any:
 def stop() -> None:
     """End the browser, if it is running."""
     _undo.close()
+
+
+def in_thread(function: Callable[..., Any], *arguments: Any, **named: Any) -> Any:
+    """Call a function that runs an event loop, although the browser's loop may be running."""
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(function, *arguments, **named).result()

@@ -6,8 +6,6 @@ import sys
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 PRINT_DIGEST = """
 import hashlib, sys
 from actors.checker.scenarios import SCENARIOS, Case, run_case

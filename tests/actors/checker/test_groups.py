@@ -13,8 +13,6 @@ from experiments.checking.case_options import read_case
 from experiments.checking.seeds import cases
 from experiments.errors import InputError
 
-pytestmark = pytest.mark.slow
-
 MUTANTS = [each for each in vars(groups).values() if isinstance(each, Mutant)]
 
 

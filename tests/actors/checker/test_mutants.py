@@ -16,8 +16,6 @@ from actors.protocols.log.log import Entry
 from actors.protocols.quorums import Quorums
 from experiments.checking.seeds import cases as cases_of_seeds
 
-pytestmark = pytest.mark.slow
-
 QUICK = (
     "quorum-short", "dedup-dropped", "unstable-proposed", "accepted-erased", "accepted-forgotten",
     "accepted-moved-up", "executed-when-accepted", "lead-without-catch-up", "lowest-view-learnt",
@@ -85,7 +83,7 @@ def test_a_mutant_is_found_and_its_cases_pass_without_it(name: str) -> None:
         assert run_case(case).problems == []
 
 
-@pytest.mark.mutant_hunt
+@pytest.mark.release
 @pytest.mark.timeout(4 * HUNT_S)  # That is CPU time, and other tests share the cores.
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)
 def test_every_mutant_is_found(mutant: Mutant) -> None:
@@ -198,6 +196,7 @@ def test_several_cases_of_the_default_check_find_a_mutant_of_an_extra_scenario(n
     assert [run_case(case).problems for case in failed] == [[], [], []]
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("name", ["acknowledged-while-recovering", "stable-while-recovering"])
 def test_the_general_generator_finds_a_mutant_that_no_scenario_was_written_for(name: str) -> None:
@@ -205,11 +204,13 @@ def test_the_general_generator_finds_a_mutant_that_no_scenario_was_written_for(n
     assert find_failing_seed(_named(name), SEEDS_MAX, seconds=math.inf) is not None
 
 
+@pytest.mark.system
 def test_clients_that_linger_at_a_dead_host_are_found_although_they_get_their_replies() -> None:
     catch = find_failing_seed(_named("dead-host-awaited"), SEEDS_MAX, seconds=math.inf)
     assert "client actor" in catch.problem
 
 
+@pytest.mark.system
 def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:
     mutant = _named("executed-after-gap")
     catch = find_failing_seed(mutant, SEEDS_MAX, seconds=math.inf)
@@ -219,6 +220,7 @@ def test_execution_after_a_gap_is_found_in_the_log_before_a_snapshot() -> None:
     assert " before a snapshot executes " in problem
 
 
+@pytest.mark.system
 def test_a_key_lost_in_a_snapshot_is_found_before_any_client_reads_it() -> None:
     with _named("snapshot-short-of-a-key").patched():
         found = (run_case(Case(seed, "spaxos", 5, "full")).problems for seed in range(SEEDS_MAX))

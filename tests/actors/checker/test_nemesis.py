@@ -14,8 +14,6 @@ from actors.protocols.config import WorkloadConfig
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
 
-pytestmark = pytest.mark.slow
-
 SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),

@@ -25,8 +25,6 @@ from actors.protocols.types import NodeId
 from actors.simulation.trace import Event
 from experiments.checking.evidence import with_causes
 
-pytestmark = pytest.mark.slow
-
 SEEDS_MAX = 200
 REWRITE = DurableState.rewrite
 
@@ -105,6 +103,7 @@ def test_an_exception_in_a_group_is_proven_by_the_snapshots_of_its_host() -> Non
     assert {fact.host for fact in snapshots} == {exception.host}
 
 
+@pytest.mark.system
 def test_the_steps_of_a_group_are_events_of_its_hosts() -> None:
     trace: list[Event] = []
     with raft.idle_leader_replaced.patched():

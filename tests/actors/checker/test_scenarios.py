@@ -21,9 +21,6 @@ from actors.protocols.spaxos.coordinator import SPaxosCoordinator
 from actors.protocols.spaxos.payloads import Payloads
 from actors.protocols.types import Instance, NodeId
 from actors.simulation.trace import Event
-from tests import seeds
-
-pytestmark = pytest.mark.slow
 
 SEEDS = 5
 COVERED = (
@@ -41,11 +38,8 @@ def test_every_protocol_passes_its_first_cases(protocol: str) -> None:
 
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
-def test_three_replicas_pass_all_checks(
-    protocol: str, scenario: str, pytestconfig: pytest.Config
-) -> None:
-    fresh = seeds.of_run(pytestconfig) if pytestconfig.getoption("--long") else ()
-    for seed in (*range(SEEDS), *fresh):
+def test_three_replicas_pass_all_checks(protocol: str, scenario: str, fresh_seeds: range) -> None:
+    for seed in (*range(SEEDS), *fresh_seeds):
         case = Case(seed, protocol, 3, scenario)
         assert run_case(case).problems == [], case
 

@@ -168,6 +168,7 @@ async def stop_when_busy(system: System, host: int) -> None:
         await stop(coordinator)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("stopped", [0, 2], ids=["leader", "follower"])
 @pytest.mark.parametrize("name", ["jpaxos kv", "spaxos kv"])
 @pytest.mark.sampled(every=4, first=1)

@@ -78,6 +78,7 @@ def test_an_agent_removes_only_the_directories_of_killed_agents(
     asyncio.run(test())
 
 
+@pytest.mark.system
 def test_killing_a_ray_node_kills_its_raylet_and_all_processes_below() -> None:
     """Here a shell replaces the raylet. Its children are an agent and another process."""
     agent = (

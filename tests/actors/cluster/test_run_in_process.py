@@ -108,6 +108,7 @@ def run(config: WorkloadConfig, faults: str = "") -> tuple[RunMetrics, LiveMetri
     return asyncio.run(asyncio.wait_for(test(), TIMEOUT_S)), live
 
 
+@pytest.mark.system
 def test_a_run_returns_metrics_of_all_actors_and_updates_live_metrics() -> None:
     metrics, live = run(WorkloadConfig(protocol="spaxos", clients=20, client_actors=2))
     assert metrics.safety_violation == "ok"
@@ -120,6 +121,7 @@ def test_a_run_returns_metrics_of_all_actors_and_updates_live_metrics() -> None:
     assert list(update.hosts) == [0, 1, 2]
 
 
+@pytest.mark.system
 def test_faults_of_links_and_leaders_are_injected_and_recorded() -> None:
     config = WorkloadConfig(
         clients=20, heartbeat_interval_ms=20.0, suspect_timeout_ms=100.0, client_timeout_ms=100.0
@@ -136,6 +138,7 @@ def test_faults_of_links_and_leaders_are_injected_and_recorded() -> None:
 WITHOUT_QUORUM = "0.1 cut host 0; 0.1 cut host 1"
 
 
+@pytest.mark.system
 def test_the_wait_for_the_last_replies_begins_when_the_faults_have_ended(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -173,6 +176,7 @@ def test_a_run_fails_if_requests_stay_unanswered_after_the_faults(
         run(WorkloadConfig(clients=5), WITHOUT_QUORUM)
 
 
+@pytest.mark.system
 def test_the_window_and_its_faults_wait_until_the_store_is_loaded() -> None:
     config = WorkloadConfig(clients=20, client_actors=2, service="kv", kv_writes="put", kv_keys=500)
     metrics, _ = run(config, "0.1 suspect replica 1")

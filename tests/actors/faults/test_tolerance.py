@@ -30,6 +30,7 @@ def test_recovering_hosts_count_as_down(up: int, recovering: int, said: str) -> 
     assert bool(excess) == bool(said)
 
 
+@pytest.mark.system
 def test_a_majority_that_has_lost_its_votes_is_named_with_the_crash_model() -> None:
     with pytest.raises(RunFailed, match=r"2 of 3.*crash_model=full"):
         simulate(BOTH_FOLLOWERS_RESTART)

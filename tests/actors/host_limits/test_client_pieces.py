@@ -24,7 +24,6 @@ def test_the_clients_of_one_client_actor_saturate_the_uplink_of_the_leader() -> 
     assert found["throughput_rps"] == pytest.approx(10e6 / 8 / (2 * 1008), rel=0.03)
 
 
-@pytest.mark.slow
 @settings(max_examples=5, derandomize=True, deadline=None, phases=[Phase.explicit, Phase.generate])
 @example(protocol="spaxos", clients=700, client_actors=7, request_bytes=20, delay_ms=20, cpu_us=0)
 @given(

@@ -16,6 +16,7 @@ from tests.support.simulated import measure, point
 DURABLE = {"crash_model": "full", "network_delay_ms": 1, "warmup_s": 0.5, "duration_s": 1}
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["raft", "spaxos"])
 def test_a_disk_writes_no_more_than_its_bandwidth(protocol: str) -> None:

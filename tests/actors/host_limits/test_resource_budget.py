@@ -193,6 +193,7 @@ def exit_with_lock(path: Path) -> None:
         os._exit(1)
 
 
+@pytest.mark.system
 def test_two_processes_share_one_budget(tmp_path: Path) -> None:
     """Each second of the core is reserved exactly once."""
     barrier, ends = processes.Barrier(2), processes.Queue()

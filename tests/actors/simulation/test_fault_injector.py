@@ -119,6 +119,7 @@ def test_repeated_faults_happen_until_the_window_ends() -> None:
     assert [target for _, event, target, _ in injector.events if event == "view"] == leaders
 
 
+@pytest.mark.system
 def test_links_are_cut_or_slow_until_they_are_healed() -> None:
     config = WorkloadConfig(protocol="spaxos", clients=1)
     system = System(config)

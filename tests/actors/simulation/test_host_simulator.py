@@ -167,7 +167,6 @@ def test_a_backlog_is_lost_in_a_crash_of_either_end(crashed: NodeId) -> None:
     assert [what for what, _ in hosts.peers[TOKYO].arrived if isinstance(what, int)] == [8]
 
 
-@pytest.mark.slow
 def test_a_new_leader_in_another_region_takes_as_long_as_its_messages() -> None:
     """Computed by hand. Heartbeats are 100 ms apart.
 

@@ -36,6 +36,7 @@ def test_the_latency_is_that_long_after_a_crash() -> None:
     assert measure(**hosts, hosts_down="1")["latency_ms_p50"] == after_crash
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     ("limits", "peak_rps"),

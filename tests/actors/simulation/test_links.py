@@ -13,8 +13,6 @@ from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.network import Pair
 from actors.simulation.system import System
 
-pytestmark = pytest.mark.slow
-
 CUT_S = 1.0
 LOAD_S = 6.0
 BINS_PER_S = 10

@@ -42,6 +42,7 @@ def test_requests_that_clients_repeat_do_not_stop_the_replies_to_others(protocol
         assert system.completed > before, system.world.now
 
 
+@pytest.mark.system
 def test_a_full_network_does_not_change_the_leader() -> None:
     """Heartbeats and votes do not wait behind the requests of all clients."""
     system = overloaded(protocol="jpaxos", clients=4000)
@@ -72,7 +73,6 @@ def test_proxies_stay_near_their_capacity_on_a_slow_network(
     assert throughput_rps(system, warmup_s=10, duration_s=15) > 0.9 * limit_rps
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("window", [2, 10])
 @pytest.mark.long
 def test_a_leader_stays_and_saturates_its_uplink_if_one_batch_takes_seconds_to_send(

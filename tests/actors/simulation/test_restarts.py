@@ -7,8 +7,6 @@ from actors.protocols.types import NodeId
 from actors.simulation.network import Network
 from actors.simulation.system import System
 
-pytestmark = pytest.mark.slow
-
 
 def _replica(number: int) -> NodeId:
     return NodeId("replica", number)

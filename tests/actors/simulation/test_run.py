@@ -44,8 +44,6 @@ DRAWING = ServiceDefinition(
     name="drawing", description="not deterministic", service=RandomService, workload=NullWorkload
 )
 
-pytestmark = pytest.mark.slow
-
 
 def config(protocol: str, **settings: object) -> WorkloadConfig:
     """Return settings with host limits and long delays, so that runs are simulated quickly."""
@@ -251,6 +249,7 @@ def test_a_single_client_waits_for_the_timer_of_tcp_if_a_message_is_lost() -> No
     assert _mean_ms(600.0, loss_fraction=0.2) == pytest.approx(10 + 2 * 0.25 * 210, rel=0.05)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("cost", ["cpu_us_per_client_request", "cpu_us_per_executed_request"])
 def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
     """With a few large batches, the leader would idle while its followers execute them."""

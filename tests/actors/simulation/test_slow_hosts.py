@@ -13,6 +13,8 @@ from tests.laws.drawn import row
 from tests.support.simulated import point
 from tests.support.slow_hosts import RUN, SLOW, WAIT
 
+pytestmark = pytest.mark.system
+
 
 @pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize(

@@ -13,8 +13,6 @@ from actors.simulation.network import Network
 from actors.simulation.system import System
 from actors.simulation.trace import Event
 
-pytestmark = pytest.mark.slow
-
 Trace = list[Event]
 
 

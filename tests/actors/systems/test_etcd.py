@@ -65,9 +65,9 @@ async def connect_to_leader(deployment: Deployment, host: Host) -> etcd.Client:
     return await etcd.connect(deployment, host)
 
 
+@pytest.mark.system
 @needs_etcd
 @pytest.mark.skipif(not shutil.which("strace"), reason="needs strace")
-@pytest.mark.slow
 @in_event_loop
 async def test_a_put_waits_for_the_delayed_sync() -> None:
     process = HostProcess(0, "127.0.0.1")
@@ -85,8 +85,8 @@ async def test_a_put_waits_for_the_delayed_sync() -> None:
         process.remove()
 
 
+@pytest.mark.system
 @needs_etcd
-@pytest.mark.slow
 @in_event_loop
 async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ETCD_CONFIG_FILE", "missing.yml")  # It is that of another server.
@@ -114,8 +114,8 @@ async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch
     assert replies == replies_of_a_dictionary(operations)
 
 
+@pytest.mark.system
 @needs_etcd
-@pytest.mark.slow
 @in_event_loop
 async def test_etcd_serves_clients_over_ipv6() -> None:
     try:

@@ -223,7 +223,7 @@ async def _until(attempt: Callable[[], Awaitable[Any]]) -> Any:
 
 
 @both
-@pytest.mark.slow
+@pytest.mark.system
 def test_a_real_build_serves_requests_before_and_after_its_leader_crashes(java: JavaPaxos) -> None:
     if not os.getenv(java.variable):
         pytest.skip(f"{java.variable} names no build")

@@ -242,7 +242,6 @@ def test_no_message_of_a_peer_stops_a_node(kind: str, sent: list[tuple[int, Mess
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_frame_may_hold_very_many_messages() -> None:
     alive = encode(Alive(0, 0, 0))
     count = 200_000

@@ -10,8 +10,6 @@ from experiments.checking.seeds import cases
 from tests.benchmarks.feature_pairs.measure import DEFAULT_SEEDS
 from tests.support.checker_features import Feature, _Probe, observe, valid_pairs
 
-pytestmark = pytest.mark.slow
-
 CASES_MIN = 3
 """So that no pair depends on one lucky seed."""
 

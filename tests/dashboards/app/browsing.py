@@ -23,6 +23,8 @@ POINTS = f"{TRACES} .point[d$=Z]"
 VIEWPORT: ViewportSize = {"width": 1280, "height": 900}
 FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-background-networking"]
 
+expect.set_options(timeout=60_000)  # Long enough for a busy machine.
+
 _idle: list[socket.socket] = []
 """The listening sockets of closed sites."""
 

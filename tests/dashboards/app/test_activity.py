@@ -99,6 +99,7 @@ def test_only_names_of_shipped_suites_are_accepted(
     assert not results.root.exists()
 
 
+@pytest.mark.system
 def test_a_public_server_offers_the_commands_but_starts_no_suite(results: ResultIndex) -> None:
     client = server.create(results, PUBLIC).server.test_client()
     assert post(client, "start", "intro") == 400
@@ -133,7 +134,6 @@ def test_one_command_runs_at_a_time_and_is_stopped_only_by_its_name(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_failure_stays_in_the_bar_until_it_is_dismissed(
     client: FlaskClient, results: ResultIndex
 ) -> None:
@@ -173,7 +173,6 @@ def test_a_command_that_ended_with_the_server_is_resumed_but_not_a_stopped_one(
     assert [path.name for path in results.root.iterdir()] == [task.folder]
 
 
-@pytest.mark.slow
 def test_a_command_ends_when_its_server_is_killed(results: ResultIndex) -> None:
     program = f"""
 from pathlib import Path
@@ -313,6 +312,7 @@ def test_a_stopped_reproduction_without_verdicts_hides_no_other(results: ResultI
     assert "was stopped" in page_text(results, "/paper", f"folder={stopped.name}")
 
 
+@pytest.mark.system
 def test_the_live_page_draws_the_suite_that_is_running(results: ResultIndex, root: Path) -> None:
     for name in ("first", "second"):
         shutil.copytree(root / "before", results.root / "both" / name)

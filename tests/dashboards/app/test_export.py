@@ -156,6 +156,7 @@ def test_a_grid_with_own_scales_is_exported_with_the_settings_of_every_point() -
     assert len(table.dropna().drop_duplicates(list(table)[:4])) == len(points) / 3
 
 
+@pytest.mark.system
 def test_bars_are_exported_with_the_names_of_their_groups() -> None:
     runs = runs_of(clients=(100,), repeats=1)
     table = figure_to_table(usage_of_hosts(runs, counters_of(runs)).to_dict())

@@ -13,8 +13,6 @@ from tests.dashboards.app.browsing import open_site
 from tests.support.results.folders import write_results
 from tests.support.sweeps import sweep_of
 
-pytestmark = pytest.mark.slow
-
 RUNS = sweep_of(
     lambda batch_bytes_max, **_: {"throughput_rps": float(batch_bytes_max)},
     batch_bytes_max=[1024, 8192, 65536],

@@ -19,8 +19,6 @@ from dashboards.app.server import PAGES
 from tests.dashboards.app.browsing import TRACES
 from tests.support.command import Command
 
-pytestmark = pytest.mark.slow
-
 ROOT = Path(__file__).parents[3]
 DEMO = "results/demo"
 
@@ -86,6 +84,7 @@ def page(browser: Browser) -> Iterator[Page]:
     assert errors == []
 
 
+@pytest.mark.system
 def test_a_wheel_has_every_file_and_runs_alone(wheel: Path, clone: Path, tmp_path: Path) -> None:
     files = execute("git", "ls-files", "*/*", ":!docs", folder=clone).splitlines()
     of_manual = {name for name in manual.files() if (clone / name).is_file()}

@@ -23,7 +23,7 @@ def test_the_link_of_the_menu_opens_the_first_page(client: FlaskClient) -> None:
     assert "<h1" in answer.text
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_every_link_leads_to_a_served_file_and_heading() -> None:
     files = manual.files()
     pages = {name: manual.render(path) for name, path in files.items() if path.suffix == ".md"}

@@ -22,8 +22,6 @@ from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_reproduction
 from tests.support.reverse_proxy import HOST_NAME, proxy_to
 
-pytestmark = pytest.mark.slow
-
 PREFIX = "/user/anna%40lab/proxy/8050"
 
 

@@ -28,8 +28,6 @@ from tests.support.page_content import texts
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_results
 
-pytestmark = pytest.mark.slow
-
 
 def record(folder: Path, **axes: tuple[int, ...]) -> None:
     folder.mkdir(parents=True)
@@ -76,6 +74,7 @@ def test_a_broken_folder_is_reported_and_the_others_are_read(tmp_path: Path) -> 
     assert set(results.points(["good", "bad"])["folder"]) == {"good"}
 
 
+@pytest.mark.system
 def test_a_damaged_table_breaks_no_page(tmp_path: Path) -> None:
     for name in ("good", "bad"):
         record(tmp_path / name, clients=(1, 10))

@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, Page, expect
 import paxoscope
 from tests.dashboards.app.browsing import open_site
 
-pytestmark = [pytest.mark.slow, pytest.mark.long]
+pytestmark = pytest.mark.long
 
 TITLE = "Does S-Paxos still lead across a city?"
 NOTE = "5 ms is our <b>metro</b> link.\nNext: more clients."

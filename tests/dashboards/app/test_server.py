@@ -36,8 +36,6 @@ from tests.support.pages.dashboard_server import PUBLIC, TIMEOUT_S, Command
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_reproduction
 
-pytestmark = pytest.mark.slow
-
 UNREACHABLE = "192.0.2.1"
 """Reserved for documentation by RFC 5737, so no machine has this address."""
 
@@ -207,6 +205,7 @@ def test_a_linked_folder_is_named_with_the_option_that_shows_it(
 # --- Reports ------------------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_the_report_of_a_folder_can_be_downloaded(client: FlaskClient) -> None:
     answer = client.get("/report/before")
     assert answer.status_code == 200
@@ -262,6 +261,7 @@ def started() -> Iterator[list[Command]]:
         command.kill()
 
 
+@pytest.mark.system
 def test_the_server_answers_once_its_address_is_printed_and_ends_cleanly(
     started: list[Command], root: Path
 ) -> None:

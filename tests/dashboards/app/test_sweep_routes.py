@@ -42,6 +42,7 @@ def files(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
+@pytest.mark.system
 def test_a_summary_is_computed_once_and_holds_until_the_runs_change(
     results: ResultIndex, client: FlaskClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -127,6 +128,7 @@ def test_nothing_moves_into_or_out_of_the_root(results: ResultIndex, tmp_path: P
     assert "error" in post(client, "delete", name="before")
 
 
+@pytest.mark.system
 def test_changes_have_the_protection_of_starting_a_sweep(
     results: ResultIndex, client: FlaskClient
 ) -> None:

@@ -5,10 +5,7 @@ import os
 import subprocess
 from importlib.resources import files
 
-import pytest
 from deno import find_deno_bin
-
-pytestmark = pytest.mark.slow
 
 HOVER = """
 const { script, address, stored, datasets } = JSON.parse(Deno.args[0]);

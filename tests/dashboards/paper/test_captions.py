@@ -132,6 +132,7 @@ def test_the_setup_adds_the_delay_of_the_network_to_that_between_regions() -> No
     assert "host 0" in text
 
 
+@pytest.mark.system
 def test_a_lower_bound_keeps_its_mark_on_narrow_bars_and_is_explained() -> None:
     runs = runs_of(clients=(1, 2, 3, 4, 5, 6), repeats=1)
     runs = runs.assign(faults="1 kill host leader", unavailability_s=0.005, unanswered=0)

@@ -47,6 +47,7 @@ def test_the_figures_of_the_first_screen_are_among_the_files(tmp_path: Path) -> 
     assert (tmp_path / "paper" / "latency.pdf").exists()
 
 
+@pytest.mark.system
 def test_latex_includes_every_figure_and_cites_every_reference(folder: Path) -> None:
     document.write(folder, folder / "paper", 8.4)
     latex = (folder / "paper" / "results.tex").read_text()

@@ -18,6 +18,7 @@ def texts_of(figure: go.Figure) -> list[str]:
     return [" ".join(plain_text(note.text).split()) for note in figure.layout.annotations]
 
 
+@pytest.mark.system
 def test_nine_panels_keep_their_places_and_say_everything_once() -> None:
     figure = throughput_by_clients(aggregate_repeats(grid_runs(request_bytes=SIZES, window=(2, 5))))
     printed = images.for_paper(figure, 8.4)

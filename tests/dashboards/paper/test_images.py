@@ -102,6 +102,7 @@ def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None
         assert_is_legible(page, images.for_paper(figure, width_cm))
 
 
+@pytest.mark.system
 def test_no_part_of_a_heading_keeps_its_size_of_the_screen() -> None:
     figure = designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
     texts = [note.text for note in images.for_paper(figure, 17).layout.annotations]

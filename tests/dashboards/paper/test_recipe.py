@@ -33,6 +33,7 @@ def test_the_command_spells_any_value_so_that_it_is_read_back(where: dict[str, o
     assert parse_where(words[5::2]) == where
 
 
+@pytest.mark.system
 def test_wrong_choices_are_refused(folder: Path) -> None:
     with pytest.raises(InputError, match="KEY=VALUE"):
         parse_where(["replicas"])

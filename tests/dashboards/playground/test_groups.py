@@ -179,12 +179,14 @@ def test_every_caption_is_true_at_every_step_and_fits_the_screen(key: str) -> No
             assert said == true_groups, at_ms
 
 
+@pytest.mark.system
 def test_groups_on_all_five_hosts_survive_the_same_two_crashes() -> None:
     play = lesson("groups-of-three", group_replicas=0)
     assert told(play, "no_majority") == []
     assert {group for group, _ in leaders(play, play["duration_ms"])} == {0, 1, 2, 3, 4}
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     "faults",

@@ -23,6 +23,7 @@ def pale_and_solid(figure: go.Figure) -> tuple[list[Any], list[Any]]:
     return [each for each in traces if each.opacity], [each for each in traces if not each.opacity]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("draw", "axes", "change"),
     [

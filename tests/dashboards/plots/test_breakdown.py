@@ -18,8 +18,6 @@ from experiments.results.estimates.peaks import AT, BELOW
 from experiments.results.phases import ALL, PHASE_COLUMNS, SLOWEST
 from tests.dashboards.result_set import legend_of, runs_of
 
-pytestmark = pytest.mark.slow
-
 
 def phases_of(runs: pd.DataFrame, ordering_ms: Sequence[float] = (4, 4, 4)) -> pd.DataFrame:
     """Each leg takes 1 ms. Host h serves 100 * (h + 1) requests, and host 0 has the slowest."""

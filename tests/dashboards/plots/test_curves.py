@@ -10,8 +10,6 @@ from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import results_with_faults, runs_of
 
-pytestmark = pytest.mark.slow
-
 
 def test_each_protocol_has_one_curve_with_its_name() -> None:
     assert [series.name for series in split_into_curves(aggregate_repeats(runs_of()))] == [

@@ -71,6 +71,7 @@ def test_japanese_labels_are_whole_and_apart(page: Page) -> None:
             assert longest * layout.xaxis.tickfont.size < layout.width / len(SITES)
 
 
+@pytest.mark.system
 @pytest.mark.skipif(not shutil.which("fc-list"), reason="there is no fontconfig on this machine")
 def test_only_characters_that_no_font_has_are_reported() -> None:
     linear_b = "\N{LINEAR B SYLLABLE B008 A}"

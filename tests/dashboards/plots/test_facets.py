@@ -13,8 +13,6 @@ from experiments.results.estimates.intervals import ENDS
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of
 
-pytestmark = pytest.mark.slow
-
 
 def two_cases(factor: float) -> pd.DataFrame:
     points = aggregate_repeats(runs_of(clients=(10, 100), repeats=1))

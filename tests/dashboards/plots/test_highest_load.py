@@ -15,8 +15,6 @@ from dashboards.plots.time_series.faults import runs_with_faults
 from experiments.overview.setting_words import phrase
 from tests.dashboards.result_set import counters_of, results_with_faults, with_data
 
-pytestmark = pytest.mark.slow
-
 AXES = {"request_bytes": (100, 400), "window": (13, 17), "clients": (24, 130)}
 
 
@@ -44,6 +42,7 @@ def text_around(figure: go.Figure, axis: str) -> str:
     return " ".join([heading, *facts["notes"]])
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize(
     "view", [View(), View(rows="window", where={"clients": 24})], ids=["", "view"]

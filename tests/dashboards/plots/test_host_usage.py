@@ -6,8 +6,6 @@ from dashboards.plots.host_usage import PER_REQUEST, usage_of_hosts
 from dashboards.style import theme
 from tests.dashboards.result_set import counters_of, legend_of, runs_of, unchanged
 
-pytestmark = pytest.mark.slow
-
 
 def bars_of(figure: go.Figure) -> list[go.Bar]:
     return list(figure.select_traces({"type": "bar"}))

@@ -32,8 +32,6 @@ from tests.dashboards.result_set import (
 )
 from tests.support.results.designs import REGIONS
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def points() -> pd.DataFrame:
@@ -195,6 +193,7 @@ def test_the_knee_is_where_latency_begins_to_grow_faster_than_throughput() -> No
     assert knee(throughput_rps, latency_ms) == 2
 
 
+@pytest.mark.system
 @given(st.lists(st.tuples(positive, positive), min_size=1), positive, positive)
 def test_the_knee_does_not_depend_on_units(
     line: list[tuple[float, float]], throughput_scale: float, latency_scale: float

@@ -16,6 +16,7 @@ def test_percentiles_from_histograms_equal_those_that_runs_store(root: Path) -> 
     assert percentile_of_runs(runs, latency, 95.0) == runs["latency_ms_p95"].tolist()
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize("release", ["68e0449e", "format-2"])
 def test_released_results_have_a_p90_between_their_p50_and_p99(release: str) -> None:

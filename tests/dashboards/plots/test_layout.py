@@ -12,8 +12,6 @@ from experiments.results.estimates.peaks import AT, BELOW
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of
 
-pytestmark = pytest.mark.slow
-
 PROTOCOLS = ["jpaxos", "spaxos"]
 POINT = aggregate_repeats(runs_of(("jpaxos",), clients=(10,), repeats=1)).iloc[0].to_dict()
 

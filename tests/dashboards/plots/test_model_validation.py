@@ -13,8 +13,6 @@ from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import failed, runs_of, unchanged
 
-pytestmark = pytest.mark.slow
-
 LIMITS = {"jpaxos": 173e3, "spaxos": 445e3}
 
 

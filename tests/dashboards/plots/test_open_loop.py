@@ -9,8 +9,6 @@ from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of, unchanged
 
-pytestmark = pytest.mark.slow
-
 RATES = (50_000.0, 20_000.0, 100_000.0)
 
 

@@ -13,8 +13,6 @@ from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of, unchanged
 
-pytestmark = pytest.mark.slow
-
 FIGURES = (throughput_by_clients, latency_by_clients, latency_by_throughput)
 LINES = (*FIGURES, throughput_by_replicas, throughput_by_request_size)
 

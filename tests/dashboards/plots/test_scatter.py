@@ -1,11 +1,8 @@
 import pandas as pd
-import pytest
 
 from dashboards.plots.scatter import Axis, label_by_folder, scatter_plot, short_names
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of
-
-pytestmark = pytest.mark.slow
 
 X = Axis("clients", "Clients (count)", is_log=True)
 Y = Axis("throughput_rps", "Throughput (requests/s)")

@@ -17,8 +17,6 @@ from dashboards.style import theme
 from experiments.results.estimates.points import aggregate_repeats
 from tests.dashboards.result_set import runs_of, with_data
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def points() -> pd.DataFrame:

@@ -13,8 +13,6 @@ from dashboards.plots.transport_cost import (
 )
 from tests.dashboards.result_set import counters_of, runs_of
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def runs() -> pd.DataFrame:

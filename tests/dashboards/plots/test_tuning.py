@@ -22,8 +22,6 @@ from experiments.results.estimates.points import aggregate_repeats
 from experiments.suite import load_suite
 from tests.dashboards.result_set import runs_of, with_data
 
-pytestmark = pytest.mark.slow
-
 BATCHES = (512, 65_507)
 WINDOWS = (1, 4, 16)
 

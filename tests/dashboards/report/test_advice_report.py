@@ -12,6 +12,7 @@ from experiments.advice.question import Question
 from tests.support.results.folders import SMALL, write_results
 
 
+@pytest.mark.system
 def test_the_report_has_the_recommendation_and_its_tables(tmp_path: Path) -> None:
     advice = of_designs_alone(Question())
     write_results(tmp_path, SMALL)

@@ -13,9 +13,8 @@ from tests.dashboards.result_set import runs_of
 from tests.experiments.reproduction.made_up_points import score
 from tests.support.results.folders import write_suite
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.system
 def test_the_latency_claim_shows_the_phase_that_s_paxos_adds(tmp_path: Path) -> None:
     suite = "srds12_unloaded"
     paxoscope.run(suite, out=tmp_path / suite, case="n = 3", accept_to="all", duration_s=0.5)
@@ -31,6 +30,7 @@ def test_results_without_a_breakdown_leave_it_out(tmp_path: Path) -> None:
     assert draw_cost(tmp_path, "latency") is None
 
 
+@pytest.mark.system
 def test_the_network_claim_quotes_and_draws_the_cost_per_request(tmp_path: Path) -> None:
     (suite,) = suites_of(wanted_figures(DEFAULT, [], ["network-load"], quick=True))
     short = {"clients": 300, "warmup_s": 0.1, "duration_s": 0.1, "cooldown_s": 0}

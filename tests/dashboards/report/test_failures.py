@@ -16,8 +16,6 @@ from dashboards.report import suite_report
 from experiments.results.storage import store
 from tests.support.page_content import graphs, texts
 
-pytestmark = pytest.mark.slow
-
 REASON = "No objects to concatenate"
 
 
@@ -39,6 +37,7 @@ def test_a_report_names_the_figures_that_failed_and_has_the_others(root: Path) -
     assert f"<h2>{usage_of_hosts.title}</h2>" in html
 
 
+@pytest.mark.system
 def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None:
     results = ResultIndex(root)
     first = results_page.layout(results, "folder=before")

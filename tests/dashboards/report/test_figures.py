@@ -26,6 +26,7 @@ from tests.support.results.folders import write_results
 OVER_TIME = ("timeline", "latency", "events")
 
 
+@pytest.mark.system
 def test_the_figures_of_the_report_come_first(
     tmp_path: Path,
 ) -> None:
@@ -43,6 +44,7 @@ def test_the_figures_of_the_report_come_first(
     ]
 
 
+@pytest.mark.system
 def test_a_sweep_of_clients_in_both_backends_is_drawn_by_clients(tmp_path: Path) -> None:
     """A protocol is first tried in the simulator, and then on Ray."""
     runs = runs_of(replicas=(3,), clients=(1, 100)).assign(capacity_rps=1e6)
@@ -116,6 +118,7 @@ def test_programs_of_the_first_release_import_draw_from_the_report(tmp_path: Pat
     assert isinstance(draw(throughput_by_clients, tmp_path, runs), go.Figure)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("name", ["throughput", "host_usage", "latency_by_throughput"])
 def test_a_figure_prints_the_value_that_a_filter_leaves(root: Path, name: str) -> None:

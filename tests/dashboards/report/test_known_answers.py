@@ -36,7 +36,8 @@ from experiments.suite import Suite, expand
 from tests.dashboards.result_set import with_data
 from tests.support.fake_backend import FakeBackend
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
+
 
 DELAY_MS = 2.0
 JPAXOS_MS = 4 * DELAY_MS

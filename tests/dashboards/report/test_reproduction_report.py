@@ -23,8 +23,6 @@ from tests.dashboards.result_set import failed, results_with_faults, runs_of
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
 from tests.support.results.folders import write_suite
 
-pytestmark = pytest.mark.slow
-
 SCORES = [
     {
         "id": f"claim-{number}",
@@ -81,6 +79,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
     return html.replace(plotly_script.text(), "")
 
 
+@pytest.mark.system
 def test_the_main_figure_and_one_table_come_first_and_the_rest_is_folded(page: str) -> None:
     main, other = (FIGURES[each].title for each in SHARED_FIGURES)
     assert re.findall(r"<h3>(.*?)</h3>", page) == [main, other, *PROVENANCE]
@@ -112,6 +111,7 @@ def test_a_measurement_leads_with_both_speedups(folder: Path) -> None:
     ]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("disturbed", "marked"), [("real_replicas", set()), ("real_links", {"real-leader-network"})]
 )

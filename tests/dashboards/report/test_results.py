@@ -36,6 +36,7 @@ def test_a_notebook_displays_results_as_their_table(
     assert "<table>" in bundle["text/html"]
 
 
+@pytest.mark.system
 def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> None:
     first, *_, last = str(results).splitlines()
     assert first == results.findings.sentence

@@ -28,8 +28,6 @@ from tests.dashboards.result_set import (
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
 from tests.support.results.folders import SMALL, write_results
 
-pytestmark = pytest.mark.slow
-
 
 def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
     """Return the page without the source of Plotly, which contains many words of the tests."""
@@ -61,6 +59,7 @@ def page(tmp_path_factory: pytest.TempPathFactory) -> str:
     return html.replace(plotly_script.text(), "")
 
 
+@pytest.mark.system
 def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
     assert Page(page).headings == [*FURTHER_TITLES, WARNINGS_HEADING, *RECORDS]
     assert "Paxoscope: synthetic" in page
@@ -173,6 +172,7 @@ def test_the_report_begins_with_the_answer() -> None:
     assert re.search(r"S-Paxos reaches[^<]*0\.25", words)
 
 
+@pytest.mark.system
 def test_text_from_the_data_cannot_become_markup(page: str) -> None:
     attack = "</script><script>alert(1)</script><img src=x onerror=alert(1)>"
     counters = counters_of(SMALL)
@@ -196,6 +196,7 @@ def test_errors_are_open_and_notes_are_folded() -> None:
     assert "--set repeats=3" in listed
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("no_figures")
 def test_a_warning_marks_only_the_numbers_that_it_concerns() -> None:
     """Otherwise it seems to doubt the headline."""
@@ -263,6 +264,7 @@ def test_transport_costs_follow_the_cards_of_every_sweep() -> None:
     assert headings.index(transport_costs.title) == headings.index(FURTHER_TITLES[-1]) + 1
 
 
+@pytest.mark.system
 def test_open_loop_clients_are_shown_by_their_offered_load() -> None:
     loads = [runs_of(clients=(10,)).assign(arrival_rate_rps=rate) for rate in (100.0, 200.0)]
     runs = pd.concat(loads, ignore_index=True)

@@ -167,6 +167,7 @@ def figures(one: str, other: str) -> Iterator[go.Figure]:
     yield latency_by_region(regions.assign(repeats=1, **dict.fromkeys(measures, 1.0)))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("at", range(0, len(AWKWARD) - 1, 2))
 @pytest.mark.sampled(every=15, first=4)
 def test_figures_show_names_unchanged(at: int) -> None:

@@ -139,6 +139,7 @@ def test_a_design_that_lacks_a_setting_is_left_out_with_its_reason() -> None:
     assert any("rotating owners" in each and "reads_from" in each for each in advice.remarks)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("hosts", "remedy"),
@@ -215,7 +216,7 @@ def test_bad_input_gets_one_line(options: str, named: str, tmp_path: Path) -> No
     assert not (tmp_path / "out").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_command_and_the_function_confirm_the_computed_table(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -246,7 +247,6 @@ def test_the_command_and_the_function_confirm_the_computed_table(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_an_engineer_with_a_load_and_a_latency_is_told_to_move_the_leader(tmp_path: Path) -> None:
     """From Sao Paulo, Ireland takes 180.6 + 135.9 ms. From Singapore, Canada takes 206 + 78.6."""
     need = {"load_rps": 300, "p99_ms": 305, "crashes": 0}

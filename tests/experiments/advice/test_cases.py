@@ -9,8 +9,6 @@ from experiments.results.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.experiments.advice.questions import computed, named
 
-pytestmark = pytest.mark.slow
-
 
 def p99_ms(advice: Advice, design: Design, state: UnderLoad) -> float:
     question = advice.question
@@ -30,6 +28,7 @@ def test_loading_the_store_does_not_count_as_latency() -> None:
     assert p99_ms_of_one_leader(advice) < 20
 
 
+@pytest.mark.system
 def test_requests_do_not_wait_for_a_small_window() -> None:
     """Two round trips take 8 ms. Waiting for a window could take a third one."""
     advice = computed(request_bytes=1000, delay_ms=2, load_rps=20_000)

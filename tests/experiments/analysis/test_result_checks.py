@@ -560,7 +560,6 @@ def test_backpressure_is_reported_like_a_full_window() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_window_between_regions_is_reported_only_if_a_larger_one_has_more_throughput() -> None:
     """Measured in virtual time."""
     base = {

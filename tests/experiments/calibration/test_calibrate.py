@@ -20,6 +20,8 @@ from experiments.suite.overrides import Overrides
 from experiments.suite.profile_file import Profile
 from tests.support.facts import numbers
 
+pytestmark = pytest.mark.system
+
 SUITE = """
 [base]
 backend = "simulation"
@@ -53,7 +55,6 @@ def calibration(results: paxoscope.Results) -> Calibration:
     return paxoscope.calibrate(results, hold_out={"replicas": 5}, replicas=3, egress_mbit_s=5)
 
 
-@pytest.mark.slow
 class TestACalibration:
     def test_finds_the_costs_of_the_system(self, calibration: Calibration) -> None:
         found = calibration.costs["overhead_bytes_per_replicated_request"]

@@ -14,8 +14,6 @@ from experiments.errors import RunFailed
 from experiments.results.storage.tables import RunResult
 from experiments.runner.simulated.simulated_backend import simulate
 
-pytestmark = pytest.mark.slow
-
 
 def invoke(*arguments: str) -> Result:
     return CliRunner(env={"COLUMNS": "80"}).invoke(app, ["messages", *arguments])
@@ -141,6 +139,7 @@ def test_batching_reduces_messages_and_bytes_per_request(monkeypatch: pytest.Mon
     assert crowded["frames"]["multipaxos"] < 5  # Messages that are ready together share a frame.
 
 
+@pytest.mark.system
 def test_the_busiest_host_handles_fewer_bytes_in_s_paxos(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(message_counts, "CLIENTS", (1000,))
     table = message_counts.under_load(["jpaxos", "spaxos"]).set_index("protocol")
@@ -158,6 +157,7 @@ def test_an_unsafe_run_gives_no_numbers(monkeypatch: pytest.MonkeyPatch) -> None
 # --- The command ---
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("one_client")
 def test_the_command_writes_a_row_for_each_case(tmp_path: Path) -> None:
     file = tmp_path / "new folder" / "messages.json"

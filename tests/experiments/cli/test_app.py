@@ -77,6 +77,7 @@ def _assert_usage_error(result: Result, line: str) -> None:
     assert (result.stderr, result.stdout, result.exit_code) == (f"paxoscope: {line}\n", "", 2)
 
 
+@pytest.mark.system
 def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
     result = bench.run()
     assert result.exit_code == 0
@@ -147,6 +148,7 @@ def test_results_of_another_version_are_named_since_they_are_not_measured_again(
     assert note not in bench.run("--set", "repeats=2").stdout, "the table of warnings tells more"
 
 
+@pytest.mark.system
 def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None:
     def fail(config: RunConfig) -> RunResult:
         if config.clients == 1:
@@ -182,6 +184,7 @@ def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_repeated(
     assert points["repeats"].tolist() == [3] * 4
 
 
+@pytest.mark.system
 def test_an_unsafe_run_is_reported_and_fails_later_sweeps_too(bench: Bench) -> None:
     bench.behave = lambda config: measured(config, safety="request 5 was executed twice")
     result = bench.run()
@@ -261,6 +264,7 @@ def test_a_sweep_that_loses_its_cluster_prints_how_to_resume(
     assert result.exit_code == 1
 
 
+@pytest.mark.system
 def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     answer, path = result.stdout.splitlines()[-2:]
@@ -459,6 +463,7 @@ def test_errors_are_red_unless_the_user_wants_no_colours(no_color: str, is_red: 
     assert ("\x1b[31m" in result.stderr) == is_red
 
 
+@pytest.mark.system
 def test_the_list_shows_suites_protocols_and_services() -> None:
     short, listed = _invoke("list"), _invoke("list", "--all")
     assert listed.exit_code == short.exit_code == 0
@@ -521,6 +526,7 @@ def test_the_version_is_shown() -> None:
     assert (shown.exit_code, shown.stdout) == (0, f"paxoscope {__version__}\n")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("argument", ["--help", "list"])
 def test_help_and_list_do_not_import_slow_modules(argument: str) -> None:
     program = (
@@ -567,6 +573,7 @@ def test_a_signal_during_imports_ends_the_command_without_a_stack_trace(
     assert ended.stderr in {"", f"paxoscope: {word}\n"}
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2, first=1)
 @pytest.mark.parametrize("how", [["-O"], []])
 def test_python_without_assertions_is_refused(how: list[str]) -> None:

@@ -44,6 +44,7 @@ def bench(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Bench:
 ONE = ("--protocol", "spaxos", "--clients", "10")
 
 
+@pytest.mark.system
 def test_rows_are_written_to_the_requested_file(bench: Bench) -> None:
     result = bench.run("--clients", "10", "--protocol", "jpaxos", "--protocol", "spaxos")
     assert result.exit_code == 0
@@ -57,6 +58,7 @@ def test_a_bench_is_never_labelled_as_simulated(bench: Bench) -> None:
     assert (result.exit_code, bench.backends) == (2, [])
 
 
+@pytest.mark.system
 def test_rows_contain_the_settled_and_the_final_memory_of_each_role(bench: Bench) -> None:
     bench.run(*ONE, "--set", "replicas=1")
     (row,) = json.loads(bench.file.read_text())

@@ -137,6 +137,7 @@ def test_a_seed_is_replayed_with_its_faults() -> None:
     assert "ok: no violations" in result.output
 
 
+@pytest.mark.system
 def test_a_failed_seed_shows_a_few_events_and_keeps_the_rest_for_the_trace(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -9,8 +9,6 @@ from typer.testing import CliRunner, Result
 from experiments.cli.app import app
 from tests.dashboards.result_set import failed, runs_of
 
-pytestmark = pytest.mark.slow
-
 RUNS = runs_of(clients=(1, 100))
 
 
@@ -47,6 +45,7 @@ def test_equal_sets_succeed(tmp_path: Path) -> None:
     assert result.stdout.endswith("4 points: 4 within (threshold 5%).\n")
 
 
+@pytest.mark.system
 def test_a_point_shows_both_sides_the_change_and_its_interval(tmp_path: Path) -> None:
     result = compared(tmp_path, RUNS, slower(RUNS, 0.5))
     name, throughput, *others = block(result, "protocol=jpaxos clients=100")
@@ -59,6 +58,7 @@ def test_a_point_shows_both_sides_the_change_and_its_interval(tmp_path: Path) ->
     assert [line[:2] for line in others] == [["p50", "ms"], ["p99", "ms"], ["CPU", "µs/req"]]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("factor", "threshold", "code"), [(0.5, "5", 1), (0.5, "60", 0), (0.95, "5", 0), (2.0, "5", 0)]
 )
@@ -70,6 +70,7 @@ def test_it_fails_if_throughput_falls_by_more_than_the_threshold(
     assert result.exit_code == code
 
 
+@pytest.mark.system
 def test_a_drop_that_may_be_chance_is_reported_without_failing(tmp_path: Path) -> None:
     scattered = runs_of(("jpaxos",), clients=(1,)).assign(throughput_rps=[100.0, 150.0, 50.0])
     result = compared(tmp_path, scattered, slower(scattered, 0.8))
@@ -78,16 +79,19 @@ def test_a_drop_that_may_be_chance_is_reported_without_failing(tmp_path: Path) -
     assert result.stdout.splitlines()[-1].startswith("unclear: "), "the verdict is explained"
 
 
+@pytest.mark.system
 def test_it_fails_if_the_99th_percentile_rises(tmp_path: Path) -> None:
     assert compared(tmp_path, RUNS, RUNS.assign(latency_ms_p99=99.0)).exit_code == 1
 
 
+@pytest.mark.system
 def test_single_repeats_are_enough_to_show_that_the_throughput_has_halved(tmp_path: Path) -> None:
     single = RUNS[RUNS["repeat"] == 0]
     result = compared(tmp_path, RUNS, slower(single, 0.5))
     assert result.exit_code == 1
 
 
+@pytest.mark.system
 def test_a_point_without_valid_runs_in_b_fails_with_the_reason(tmp_path: Path) -> None:
     single = RUNS[RUNS["repeat"] == 0]
     result = compared(tmp_path, single, failed(single, 0, outcome="no [bold]quorum"))
@@ -104,6 +108,7 @@ def test_points_in_only_one_set_are_listed_and_do_not_fail(tmp_path: Path) -> No
     assert "4 points: 2 within, 2 only in A" in result.stdout
 
 
+@pytest.mark.system
 def test_warnings_are_shown_for_each_set_and_for_both_together(tmp_path: Path) -> None:
     settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, limited_by="CPU")
     cold = settled.assign(warmup_s=0.0, requests_per_frame_max=1)
@@ -148,6 +153,7 @@ def assert_refused(result: Result, reason: str) -> None:
     assert result.stderr.count("\n") == 1
 
 
+@pytest.mark.system
 def test_a_folder_without_results_is_refused(tmp_path: Path) -> None:
     good = folder(tmp_path / "a", RUNS)
     assert_refused(invoke(good, tmp_path / "none"), "no results here")

@@ -41,7 +41,7 @@ def test_a_search_lists_its_first_trials(
     assert [line[0] for line in lines[2:4]] == ["jpaxos", "spaxos"]
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_finished_runs_are_not_counted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     overrides = from_texts([*SMALL, "clients=1"])
     run.run("intro", overrides, out=tmp_path, address=None, parallel=None, report=False)

@@ -22,6 +22,7 @@ from tests.support.zip_files import zipped
 TICK = '"""Do something every 50 milliseconds."""'
 
 
+@pytest.mark.system
 def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None:
     """It fills the memory bit by bit, so that none is left for an explanation."""
     exercise = find_exercise("", "lost_message")
@@ -36,7 +37,6 @@ def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None
 
 
 @pytest.mark.long
-@pytest.mark.slow
 @pytest.mark.parametrize("is_stubborn", [False, pytest.param(True, marks=pytest.mark.long)])
 def test_files_that_never_end_or_take_too_much_fail_alone(
     tmp_path: Path, is_stubborn: bool
@@ -123,6 +123,7 @@ def test_a_student_gets_a_hint_and_a_link_to_the_failure(
     assert "8050/playground?protocol=busy_leader&replicas=5&faults=none&seed=0" in shown.output
 
 
+@pytest.mark.system
 def test_the_zip_file_of_a_course_becomes_a_sheet_of_grades(tmp_path: Path) -> None:
     exercise = find_exercise("", "forgetful_backup")
     assert exercise is not None

@@ -21,7 +21,7 @@ from tests.support.on_ray import TIMEOUT_S
 from tests.support.ray_head import BIN, Head
 from tests.support.safety import assert_no_stored_violation
 
-pytestmark = pytest.mark.ray
+pytestmark = pytest.mark.ray(own_cluster=True)
 
 ROOT = Path(__file__).parents[3]
 

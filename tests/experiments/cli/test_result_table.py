@@ -21,6 +21,7 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
     assert lines[-1] == headline(study, study.table()).answer
 
 
+@pytest.mark.system
 def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
     runs = sweep_of(gain_by_hosts, replicas=[3, 5])
     texts = [printed(runs, width) for width in range(50, 100)]

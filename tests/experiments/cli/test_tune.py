@@ -21,7 +21,8 @@ from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend, measured
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
+
 
 SUITE = """
 [base]

@@ -125,6 +125,7 @@ def test_the_versions_of_a_real_python_are_read(
     assert dependencies.pip_requirements(client, "auto") == []
 
 
+@pytest.mark.system
 def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) -> None:
     """The packaged code reports its own version and commit, not those of the installed one."""
     home, package = tmp_path / "home", tmp_path / "package"
@@ -168,6 +169,7 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
     assert "(4 runs fetched" in invoke("fetch", JOB, "--out", "home").stdout
 
 
+@pytest.mark.system
 def test_a_job_repeats_a_damaged_run_whose_regions_were_typed_in_another_way(
     client: FakeClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -22,7 +22,7 @@ from tests.support.on_ray import TIMEOUT_S
 from tests.support.ray_head import BIN, Head
 from tests.support.suites import begin_with
 
-pytestmark = pytest.mark.ray
+pytestmark = pytest.mark.ray(own_cluster=True)
 
 ROOT = Path(__file__).parents[3]
 

@@ -53,6 +53,7 @@ def test_a_caveat_is_marked_only_at_its_scope(scope: Scope, expected: object) ->
     assert marks(BY_SCOPE[scope]) == expected
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("scope", Scope)
 def test_the_terminal_and_the_paper_state_a_caveat_once(scope: Scope) -> None:
     runs = BY_SCOPE[scope]

@@ -11,6 +11,7 @@ from experiments.suite.run_config import IMPLIED
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "change",
     [{"network_delay_ms": 5.0}, {"clients": 7}, {"backend": "ray"}, {"commit": "f" * 40}, {}],

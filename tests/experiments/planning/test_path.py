@@ -77,6 +77,7 @@ def test_a_lone_request_takes_the_round_trips_that_its_protocol_declares(protoco
     assert latency_ms / 10 == pytest.approx(declared, abs=0.55)
 
 
+@pytest.mark.system
 def test_the_first_trial_of_a_protocol_with_one_more_round_trip_is_its_peak(
     asks_first: str,
 ) -> None:
@@ -92,6 +93,7 @@ def test_the_first_trial_of_a_protocol_with_one_more_round_trip_is_its_peak(
     assert found["throughput_rps"] == pytest.approx(10e6 / 8 / 1008 / 2, rel=0.05)
 
 
+@pytest.mark.system
 def test_the_advice_knows_the_latency_of_a_protocol_with_one_more_round_trip(
     asks_first: str,
 ) -> None:

@@ -73,7 +73,7 @@ def test_nothing_is_planned_in_the_suites_of_the_paper(name: str) -> None:
     assert not any(config.planned for config in load_suite(name).points())
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     axes = {"protocol": ["jpaxos", "spaxos"], "clients": [1, 16]}
     suite = parse({"name": "planned", "base": DISTANT | BRIEF, "axes": axes})

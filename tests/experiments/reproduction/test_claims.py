@@ -46,6 +46,7 @@ def test_a_claim_is_judged_only_if_its_suites_have_been_run() -> None:
     assert "jpaxos-saturates" not in judged
 
 
+@pytest.mark.system
 def test_each_claim_has_a_figure_of_its_own_with_the_claimed_value(scores: list[Score]) -> None:
     for of_group in in_groups(scores).values():
         assert len({row["evidence"] for row in of_group} - {None}) == len(of_group)

@@ -40,6 +40,7 @@ def test_a_run_without_all_phases_is_refused(events_s: dict[str, float]) -> None
         costs(**events_s)
 
 
+@pytest.mark.system
 def test_the_costs_of_a_folder_are_printed(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

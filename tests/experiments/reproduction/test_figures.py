@@ -58,7 +58,6 @@ def test_a_quick_reproduction_searches_its_peaks_like_the_full_one(name: str) ->
     assert set(quick.asked()) < set(whole.asked())
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_jpaxos_reaches_the_peak_that_the_profile_was_fitted_to() -> None:
     suite = load_suite("srds12_clients", ["protocol=jpaxos", "clients=4000", "duration_s=4"])

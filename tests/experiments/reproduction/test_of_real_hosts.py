@@ -61,6 +61,7 @@ def test_no_verdict_on_real_hosts_rests_on_an_assumption() -> None:
         assert "assume" not in row["reason"] + row["caveat"]
 
 
+@pytest.mark.system
 def test_hardware_gives_no_verdict_on_what_it_cannot_test() -> None:
     assert _not_testable(cluster()) == set()
     assert _not_testable(bed_on(2)) == {"spaxos-peak", "jpaxos-peak", "jpaxos-saturates", "latency"}

@@ -27,8 +27,6 @@ from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import measured
 from tests.support.fake_reproduction import Stage, invoke
 
-pytestmark = pytest.mark.slow
-
 
 def fail_one(config: RunConfig) -> RunResult:
     """Fail the run of S-Paxos with the fewest clients, and measure all others."""
@@ -54,6 +52,7 @@ def reproduced(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
         yield stage
 
 
+@pytest.mark.system
 def test_the_output_ends_with_the_score_of_the_paper_and_has_no_web_address(
     reproduced: Stage,
 ) -> None:
@@ -63,12 +62,14 @@ def test_the_output_ends_with_the_score_of_the_paper_and_has_no_web_address(
     assert "https:" not in output
 
 
+@pytest.mark.system
 def test_the_runs_of_a_figure_are_made_and_reported(reproduced: Stage) -> None:
     assert {config.clients for config in reproduced.ran} == {3, 100, 300, 1000, 4000}
     assert "Throughput vs. clients" in (reproduced.folder / "report.html").read_text()
     assert (reproduced.folder / "srds12_clients" / "runs.parquet").is_file()
 
 
+@pytest.mark.system
 def test_the_scorecard_has_a_row_for_each_claim_that_was_measured(reproduced: Stage) -> None:
     rows = json.loads((reproduced.folder / "scorecard.json").read_text())
     assert {tuple(row) for row in rows} == {
@@ -98,11 +99,13 @@ def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path:
     assert expected_total_s([suite]) > expected_s(runs)
 
 
+@pytest.mark.system
 def test_the_command_is_saved_next_to_the_report(reproduced: Stage) -> None:
     command = (reproduced.folder / "commands.txt").read_text()
     assert command == f"{shlex.join(['paxoscope', 'reproduce', '--out', 'a folder'])}\n"
 
 
+@pytest.mark.system
 def test_backend_and_address_reach_the_runs(reproduced: Stage) -> None:
     assert {config.backend for config in reproduced.ran} == {"ray"}
     assert reproduced.addresses == ["head:6379"]
@@ -177,6 +180,7 @@ def test_a_failed_run_is_in_the_report_and_fails_the_command(stage: Stage) -> No
     assert "1 of 10 runs" in html
 
 
+@pytest.mark.system
 def test_messages_are_counted_without_running_a_suite(stage: Stage) -> None:
     assert stage.run("--figure", "messages").exit_code == 0
     assert not stage.backends
@@ -213,6 +217,7 @@ def test_faults_can_also_be_simulated(stage: Stage) -> None:
     assert {(bool(config.faults), config.backend) for config in stage.ran} == {(True, "simulation")}
 
 
+@pytest.mark.system
 def test_quick_and_full_runs_are_not_mixed_in_a_folder(reproduced: Stage) -> None:
     result = reproduced.run("--figure", "throughput-clients", "--backend", "ray")
     assert result.exit_code == 2

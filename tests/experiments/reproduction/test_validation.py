@@ -56,7 +56,7 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
     ], "run `make scorecard`"
 
 
-@pytest.mark.published
+@pytest.mark.release
 @pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit.
 def test_the_shipped_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
     for study in validation.validate(tmp_path, Terminal(quiet=True)).studies:
@@ -163,6 +163,7 @@ def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
     assert POST_HOC in folder_report.write(tmp_path).read_text()
 
 
+@pytest.mark.system
 def test_the_paxos_of_the_mencius_paper_is_predicted_without_a_fit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

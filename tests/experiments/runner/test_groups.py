@@ -9,8 +9,6 @@ from experiments.results.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.support.simulated import measure, point
 
-pytestmark = pytest.mark.slow
-
 LINKS = {"egress_mbit_s": 10, "ingress_mbit_s": 10, "network_delay_ms": 1}
 LINK_RPS = 10e6 / 8 / 4000
 """B / s."""
@@ -91,6 +89,7 @@ def test_a_run_notices_if_a_key_is_in_several_groups() -> None:
         assert simulate(point(**STORE)).safety.startswith("not linearizable")
 
 
+@pytest.mark.system
 def test_other_groups_go_on_while_the_leader_of_the_first_is_down() -> None:
     faults = {"faults": "0.2 kill host leader; +2.5 restart it", "crash_model": "full"}
     load = {"arrival_rate_rps": 100, "clients": 200, "duration_s": 3.5, "group_replicas": 3}

@@ -88,6 +88,7 @@ def sweeps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Sweeps:
     return Sweeps(tmp_path / "results", monkeypatch)
 
 
+@pytest.mark.system
 def test_a_point_runs_until_it_is_as_exact_as_asked(sweeps: Sweeps) -> None:
     ran = sweeps.run(scattered(0.03))
     assert Counter(ran) == {"jpaxos": 3, "spaxos": 5}
@@ -191,6 +192,7 @@ def test_runs_that_are_under_way_count_when_a_point_is_given_up() -> None:
         assert len(plan.ready()) == left
 
 
+@pytest.mark.system
 def test_a_point_with_too_few_valid_runs_says_so(sweeps: Sweeps) -> None:
     assert len(sweeps.run(measured, replace(SUITE, repeats_max=1))) == 2
     reason = "throughput has no reliable interval, because it rests on 1 valid run"
@@ -216,6 +218,7 @@ def test_a_damaged_run_is_repeated(sweeps: Sweeps) -> None:
     store.latency(sweeps.folder)
 
 
+@pytest.mark.system
 def test_a_point_in_virtual_time_without_chance_runs_once(sweeps: Sweeps) -> None:
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     fixed = replace(SUITE, base=base | {"run_length": "fixed"})

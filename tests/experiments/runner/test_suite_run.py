@@ -55,6 +55,7 @@ def run_all(folder: Path, *suites: Suite, observers: Sequence[SweepObserver] = (
     return [line for line in pipe.getvalue().splitlines() if not line.endswith(" left")]
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("made")
 def test_the_runs_of_all_suites_are_announced_once_and_counted_together(tmp_path: Path) -> None:
     lines = run_all(tmp_path, FIRST, SECOND)
@@ -147,6 +148,7 @@ def test_a_folder_is_marked_until_its_command_has_tried_all_runs(
     assert {path.name for path in tmp_path.iterdir()} == {"first", "second"}
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("made")
 def test_a_command_without_runs_removes_what_a_killed_one_has_left(tmp_path: Path) -> None:
     run_all(tmp_path, FIRST)

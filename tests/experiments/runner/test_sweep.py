@@ -62,6 +62,7 @@ class RestartingBackend(FakeBackend):
         yield from super().run_all(runs)
 
 
+@pytest.mark.system
 def test_every_run_becomes_a_row(tmp_path: Path) -> None:
     backend = FakeBackend()
     _sweep(tmp_path, backend)
@@ -93,6 +94,7 @@ def test_a_row_contains_the_whole_configuration(tmp_path: Path) -> None:
         assert msgspec.convert(settings, RunConfig) == run.config
 
 
+@pytest.mark.system
 def test_a_second_sweep_repeats_no_finished_run(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
     again = FakeBackend()
@@ -140,6 +142,7 @@ def test_a_wider_sweep_runs_only_the_new_points(tmp_path: Path) -> None:
     assert len(store.runs(tmp_path)) == 12
 
 
+@pytest.mark.system
 def test_a_failed_run_is_a_row_without_numbers_and_the_sweep_continues(tmp_path: Path) -> None:
     recorder = _sweep(tmp_path, FakeBackend(_fail_spaxos))
     assert len(recorder.reports) == 16
@@ -263,6 +266,7 @@ def test_ctrl_c_while_a_result_is_saved_does_not_lose_it(
     assert len(store.runs(tmp_path)) == 1
 
 
+@pytest.mark.system
 def test_an_interrupted_sweep_loses_no_finished_run(tmp_path: Path) -> None:
     backend = FakeBackend()
 

@@ -45,6 +45,7 @@ def test_regions_need_no_other_setting() -> None:
     assert point(regions="aws-2021", client_actors=1).client_actors == 1
 
 
+@pytest.mark.system
 def test_each_disk_adds_its_sync_time_and_is_the_only_varied_setting(tmp_path: Path) -> None:
     runs = run(tmp_path, disk=["none", "ssd", "cloud-volume"])
     latency_ms = runs.set_index("disk")["latency_ms_mean"].to_dict()
@@ -55,6 +56,7 @@ def test_each_disk_adds_its_sync_time_and_is_the_only_varied_setting(tmp_path: P
     assert "2 ms" in value_texts("disk", ["none"], runs.assign(crash_model="full"))["none"]
 
 
+@pytest.mark.system
 def test_an_older_folder_keeps_its_runs_and_their_meaning(tmp_path: Path) -> None:
     before = run(tmp_path, disk="ssd", revision=3)
     after = run(tmp_path, disk="ssd")
@@ -62,18 +64,21 @@ def test_an_older_folder_keeps_its_runs_and_their_meaning(tmp_path: Path) -> Non
     assert list(after["crash_model"]) == ["crash_stop"]
 
 
+@pytest.mark.system
 def test_the_first_disk_in_an_older_folder_is_used(tmp_path: Path) -> None:
     run(tmp_path, revision=3)
     suite = with_defaults_of_folder(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out")
     assert next(suite.points()).crash_model == "full"
 
 
+@pytest.mark.system
 def test_a_dropped_override_no_longer_belongs_to_the_last_suite(tmp_path: Path) -> None:
     run(tmp_path, disk="ssd", crash_model="crash_stop")
     runs = run(tmp_path, disk="ssd")
     assert list(runs[is_of_last_suite(runs, tmp_path / "out")]["crash_model"]) == ["full"]
 
 
+@pytest.mark.system
 def test_a_sweep_shows_if_too_few_clients_leave_regions_empty(tmp_path: Path) -> None:
     runs = run(tmp_path, regions="a b 2, a c 2, b c 2", clients=[2, 3, 6])
     assert "client_actors" in swept_settings(runs)

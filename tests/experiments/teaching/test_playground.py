@@ -81,6 +81,7 @@ def test_replies_go_on_under_the_same_leader_if_one_link_is_cut(protocol: str, l
     assert after >= (0.6 if PROTOCOLS.find(protocol).coordinator else 0.95) * before
 
 
+@pytest.mark.system
 def test_a_play_is_json_and_reproducible() -> None:
     first, again = (json.dumps(lesson("4", faults="0.01 pause host 0")) for _ in range(2))
     assert first == again

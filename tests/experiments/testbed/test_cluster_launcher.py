@@ -316,7 +316,7 @@ def test_the_batch_script_runs_a_sweep_on_all_nodes_of_its_job(
     ("options", "claim"),
     [
         pytest.param(" -- --claim=leader-network", "leader-network", id="one claim"),
-        pytest.param("", "spaxos-ratio", id="all claims", marks=pytest.mark.published),
+        pytest.param("", "spaxos-ratio", id="all claims", marks=pytest.mark.release),
     ],
 )
 def test_the_paper_is_reproduced_with_the_commands_of_the_guide(

@@ -65,7 +65,7 @@ def test_on_its_own_test_bed_the_links_give_the_gain_that_arithmetic_gives(tmp_p
     assert (row["id"], row["verdict"]) == ("real-leader-network", "reproduced")
 
 
-@pytest.mark.published
+@pytest.mark.release
 @pytest.mark.timeout(WHOLE_S_MAX)
 def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim(
     tmp_path: Path,

@@ -44,7 +44,7 @@ def test_only_the_api_server_gets_a_home_folder_that_stops_its_requests(
     assert not any(home.iterdir())
 
 
-@pytest.mark.ray
+@pytest.mark.ray(own_cluster=True)
 def test_the_api_server_of_a_real_head_runs_in_that_home_folder(head: ray_head.Head) -> None:
     homes = {
         Path(process.environ()["HOME"])

@@ -207,6 +207,7 @@ def test_request_frames_respect_the_limit_of_requests(rows_max: int, frames: lis
     assert client_actor.frames == frames
 
 
+@pytest.mark.system
 @given(st.integers(1, 300), st.integers(1, 20))
 def test_client_actors_share_the_clients_evenly(clients: int, client_actors: int) -> None:
     config = WorkloadConfig(clients=clients, client_actors=client_actors)

@@ -91,7 +91,6 @@ def _mean_ms(protocol: str, replicas: int) -> list[float]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [3, 5])
 @pytest.mark.long
 def test_latencies_match_the_round_trips_between_regions(replicas: int) -> None:

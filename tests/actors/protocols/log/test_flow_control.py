@@ -7,6 +7,8 @@ import pytest
 
 from tests.support.watched_system import WatchedSystem
 
+pytestmark = pytest.mark.system
+
 HOSTS = {"egress_mbit_s": 4.02, "ingress_mbit_s": 4.02, "network_delay_ms": 0.1}
 LOAD = {"request_bytes": 10_000, "clients": 12, "client_timeout_ms": 60_000}
 BATCHES = {"batch_bytes_max": 11_000, "dissemination_batch_bytes_max": 11_000}

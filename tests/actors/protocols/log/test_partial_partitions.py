@@ -115,6 +115,7 @@ def test_a_lagging_replica_leads_if_only_it_reaches_a_majority(
     assert silence_s < 2 * SUSPECT_S
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft"])
 @pytest.mark.parametrize(("replicas", "options"), [(5, "relay_groups=1"), (7, "")])
 @pytest.mark.parametrize("hub", [0, 2])
@@ -204,6 +205,7 @@ def cost_of_cut(
     return (system.completed - before) / seconds / ((before - warm) / 2), silence_s
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("protocol", "share_min", "silence_max_s"),
     [

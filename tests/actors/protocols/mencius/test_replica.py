@@ -6,12 +6,11 @@ from actors.checker.scenarios import Case, run_case
 from experiments.results.model.capacity import capacity
 from tests.support.simulated import measure, point
 
-pytestmark = pytest.mark.slow
-
 LIMITED = {"profile": "tcp-10mbit", "request_bytes": 4000, "window": 12, "batch_bytes_max": 16_384}
 SATURATED = {**LIMITED, "clients": 240, "warmup_s": 1, "duration_s": 2}
 
 
+@pytest.mark.system
 def test_five_owners_reach_their_capacity_and_over_three_and_a_half_times_that_of_raft() -> None:
     reached_rps = measure(**SATURATED, protocol="mencius", replicas=5)["throughput_rps"]
     mencius, raft = (

@@ -166,6 +166,7 @@ def silence_s(system: System, at_most_s: float) -> float:
     return system.world.now - began_s
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 @pytest.mark.sampled(every=3)
 def test_with_the_settings_of_etcd_a_crash_costs_between_one_and_two_timeouts(
@@ -209,6 +210,7 @@ def terms_until_a_leader(spread: float, seed: int) -> int | None:
     return max(log.term for log in logs) if is_led else None
 
 
+@pytest.mark.system
 def test_votes_split_without_randomness_and_rarely_with_enough() -> None:
     assert terms_until_a_leader(0, seed=1) is None
     little, enough = ([terms_until_a_leader(each, seed) for seed in range(20)] for each in (0.1, 1))

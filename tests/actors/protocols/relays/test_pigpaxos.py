@@ -282,6 +282,7 @@ def test_a_slow_network_gets_relayed_proposals_only_once() -> None:
     assert running.world.sent[Propose] == copies
 
 
+@pytest.mark.system
 def test_a_slow_relay_is_not_tried_again_at_each_heartbeat() -> None:
     """Each try costs the time after which the leader gives it up."""
     config = WorkloadConfig(protocol="pigpaxos", replicas=3, clients=2)

@@ -105,7 +105,6 @@ def measure(protocol: str, places: Mapping[str, tuple[float, float]]) -> tuple[f
     return replies, sum(table.latency_sum_s.sum() for table in tables) / replies
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", ["pigpaxos", "pigraft", "compartmentalized"])
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.long

@@ -105,6 +105,7 @@ def _clients(verdict: HistoryVerdict) -> list[int]:
     return [int(client) for client in re.findall(r"client (\d+)", " ".join(verdict.proof))]
 
 
+@pytest.mark.system
 def test_the_verdict_on_reads_and_writes_is_that_of_a_brute_force_search() -> None:
     """And the operations of each proof are not linearizable by themselves."""
     decisions: Counter[str] = Counter()

@@ -44,6 +44,7 @@ def _is_possible(order: tuple[Access, ...]) -> bool:
     return True
 
 
+@pytest.mark.system
 @settings(max_examples=300)
 @given(
     st.lists(

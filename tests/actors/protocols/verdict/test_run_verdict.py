@@ -90,6 +90,7 @@ def test_a_service_without_keys_is_not_checked() -> None:
     assert (metrics.safety_violation, metrics.linearizability_checked) == ("ok", 0.0)
 
 
+@pytest.mark.system
 def test_scans_are_not_checked() -> None:
     metrics = simulate_run(replace(STORE, kv_reads="scan", kv_get_fraction=0.9), 0.2)
     assert metrics.safety_violation == "ok"

@@ -57,6 +57,7 @@ def _draw(rng: random.Random, count: int, overlap: int, wrong_share: float) -> l
     return rows
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("first_seed", range(0, 20_000, 1000))
 @pytest.mark.sampled(every=10)
 def test_the_search_agrees_with_brute_force(first_seed: int) -> None:

@@ -13,8 +13,6 @@ from tests.dashboards.result_set import runs_of
 from tests.support.page_content import texts
 from tests.support.results.folders import write_results
 
-pytestmark = pytest.mark.slow
-
 
 def damage(folder: Path) -> None:
     (folder / "runs.parquet").write_bytes(b"half a fi")

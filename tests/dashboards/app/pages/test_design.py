@@ -157,7 +157,6 @@ def test_a_simulation_of_more_than_five_minutes_is_refused(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_one_simulation_runs_at_a_time_can_be_cancelled_and_confirms_the_bars(
     browser: Browser, tmp_path: Path
 ) -> None:

@@ -27,8 +27,6 @@ from tests.support.page_content import drawn_by_code, graphs, texts
 from tests.support.pages.contrast import LOWEST_CONTRAST
 from tests.support.results.folders import SCORES, write_reproduction, write_suite
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def reproduced(browser: Browser, tmp_path: Path) -> Iterator[Site]:
@@ -39,6 +37,7 @@ def reproduced(browser: Browser, tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
+@pytest.mark.system
 def test_claims_are_shown_in_their_groups_and_markup_is_escaped(tmp_path: Path) -> None:
     write_reproduction(tmp_path)
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
@@ -51,6 +50,7 @@ def test_claims_are_shown_in_their_groups_and_markup_is_escaped(tmp_path: Path) 
     assert "quick" not in text
 
 
+@pytest.mark.system
 def test_only_the_scorecard_of_an_earlier_release_is_called_out_of_date(tmp_path: Path) -> None:
     folder = write_reproduction(tmp_path)
     assert "out of date" in texts(paper.layout(ResultIndex(tmp_path), ""))
@@ -58,6 +58,7 @@ def test_only_the_scorecard_of_an_earlier_release_is_called_out_of_date(tmp_path
     assert "out of date" not in texts(paper.layout(ResultIndex(tmp_path), ""))
 
 
+@pytest.mark.system
 def test_a_number_with_a_caveat_is_marked(tmp_path: Path) -> None:
     ratio = score("spaxos-ratio", by_replicas())
     write_scores(write_reproduction(tmp_path), [ratio])
@@ -73,6 +74,7 @@ def test_a_row_draws_the_numbers_that_its_claim_was_judged_by(tmp_path: Path) ->
     assert drawn.layout.shapes[0].y0 == 5
 
 
+@pytest.mark.system
 def test_a_quick_reproduction_shows_how_to_complete_it(tmp_path: Path) -> None:
     folder = write_reproduction(tmp_path)
     (folder / "kind.json").write_text('{"quick": true, "backend": "simulation"}')

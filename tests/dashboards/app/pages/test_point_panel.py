@@ -15,8 +15,6 @@ from tests.dashboards.app.browsing import Site, click_a_point
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 
-pytestmark = pytest.mark.slow
-
 HAS_POINT = re.compile("point=")
 
 
@@ -76,6 +74,7 @@ def test_the_panel_has_only_its_points_runs_warnings_and_figures(
     assert texts(point_panel.layout(index, Choices("before", point=run["run_id"]))) == texts(panel)
 
 
+@pytest.mark.system
 def test_a_link_to_an_unknown_point_leaves_the_panel_closed(root: Path) -> None:
     drawer, _ = point_panel.layout(ResultIndex(root), Choices("before", point="gone"))
     assert not drawer.opened

@@ -16,8 +16,6 @@ from tests.dashboards.app.browsing import Site
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import graphs, texts, values
 
-pytestmark = pytest.mark.slow
-
 
 def test_the_figure_its_export_and_the_link_follow_a_switch(site: Site) -> None:
     page = site.open("/", folder="before", requests="slowest")
@@ -50,6 +48,7 @@ def test_a_report_has_the_same_cards_and_switches(
         assert figure_faults(page) == []
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     "measure", ["bytes_per_request", "messages_per_request_leader_host", "phase_ms_dissemination"]

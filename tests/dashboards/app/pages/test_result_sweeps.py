@@ -28,7 +28,7 @@ from tests.support.page_content import drawn_by_code, graphs, links, texts, trac
 from tests.support.results.folders import write_results
 from tests.support.sweeps import below_peak, sweep_of, without_noise
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
 
 
 def write_sweep(folder: Path, *delays_ms: float, clients: tuple[int, ...] = (10, 100)) -> None:

@@ -21,8 +21,6 @@ from tests.support.page_content import drawn_by_code, graphs, links, texts, trac
 from tests.support.results.folders import write_results
 from tests.support.sweeps import gain_by_hosts, sweep_of
 
-pytestmark = pytest.mark.slow
-
 
 def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:
     page = site.open("/", folder="before")
@@ -82,6 +80,7 @@ def test_the_code_of_each_figure_draws_the_same_markers(
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
 
 
+@pytest.mark.system
 def test_results_with_faults_are_shown_over_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -102,6 +101,7 @@ def test_the_latest_folder_opens_whatever_it_compares(tmp_path: Path) -> None:
     assert links(page)["See the runs"] == ["/runs?folders=newer"]
 
 
+@pytest.mark.system
 def test_choices_that_do_not_fit_a_folder_are_ignored(tmp_path: Path) -> None:
     write_results(tmp_path / "one", sweep_of(window=[1, 2]))
     index = ResultIndex(tmp_path)

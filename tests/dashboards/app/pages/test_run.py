@@ -15,8 +15,6 @@ from tests.dashboards.result_set import failed, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
 from tests.support.results.folders import write_results
 
-pytestmark = pytest.mark.slow
-
 
 def page(root: Path, folder: str, run_id: str) -> Any:
     return layout(ResultIndex(root), run_link(folder, run_id).partition("?")[2])
@@ -53,6 +51,7 @@ def test_a_run_of_an_unknown_backend_shows_its_name(tmp_path: Path) -> None:
 # --- Contents -----------------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_a_run_has_its_figures_and_the_code_that_draws_them(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -138,6 +137,7 @@ def test_markup_from_a_file_is_shown_as_text(tmp_path: Path) -> None:
 # --- Links --------------------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_the_page_links_to_other_repeats_and_the_other_protocol(tmp_path: Path) -> None:
     runs = runs_of(clients=(1, 10), repeats=3)
     middle = runs.index[(runs["protocol"] == "jpaxos") & (runs["clients"] == 10)][1]

@@ -38,7 +38,6 @@ def test_an_empty_dashboard_offers_the_form_like_the_demo(browser: Browser, tmp_
         assert form.evaluate(look) == demo.evaluate(look)
 
 
-@pytest.mark.slow
 def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -97,7 +96,6 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_sweep_is_started_watched_stopped_and_resumed(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -143,7 +141,6 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_second_tab_names_the_folder_that_it_will_write(browser: Browser, tmp_path: Path) -> None:
     with open_site(browser, tmp_path) as site, browser.new_page() as first:
         second = site.open(

@@ -21,8 +21,6 @@ from tests.dashboards.playground.released_links import TO_CODE
 from tests.support.pages.playground import OUT_OF_SIGHT, PICTURE_SHARE
 from tests.support.static_site import QuietHandler, served
 
-FIREFOX = shutil.which("firefox-esr") or shutil.which("firefox")
-
 _SWITCHED_OFF = """
     app.normandy.enabled app.update.auto app.update.enabled browser.aboutwelcome.enabled
     browser.newtabpage.enabled browser.region.update.enabled browser.search.update
@@ -38,10 +36,15 @@ _SWITCHED_OFF = """
 """The preferences by which Firefox would send requests of its own."""
 
 
+@pytest.fixture
+def firefox() -> str:
+    """Return the path of Firefox. Skip the test if it is not installed."""
+    return shutil.which("firefox-esr") or shutil.which("firefox") or pytest.skip("needs Firefox")
+
+
 @contextmanager
-def firefox(address: str, profile: Path) -> Iterator[None]:
+def visiting(firefox: str, address: str, profile: Path) -> Iterator[None]:
     """Open an address without a window. Its server is also the proxy for any other host."""
-    assert FIREFOX is not None
     server = urlsplit(address)
     preferences = dict.fromkeys(_SWITCHED_OFF.split(), False) | {
         "network.dns.disabled": True,
@@ -52,7 +55,7 @@ def firefox(address: str, profile: Path) -> Iterator[None]:
     }
     lines = [f'user_pref("{name}", {json.dumps(value)});\n' for name, value in preferences.items()]
     (profile / "user.js").write_text("".join(lines))
-    command = [FIREFOX, "--headless", "--no-remote", "--profile", str(profile), address]
+    command = [firefox, "--headless", "--no-remote", "--profile", str(profile), address]
     environment = os.environ | {"HOME": str(profile), "MOZ_CRASHREPORTER_DISABLE": "1"}
     with subprocess.Popen(command, env=environment, start_new_session=True) as process:
         try:
@@ -61,10 +64,9 @@ def firefox(address: str, profile: Path) -> Iterator[None]:
             os.killpg(process.pid, signal.SIGKILL)
 
 
-@pytest.mark.slow
-@pytest.mark.browser
-@pytest.mark.skipif(FIREFOX is None, reason="there is no Firefox on this machine")
-def test_lessons_python_and_exercises_work_in_firefox(offline_site: Path, tmp_path: Path) -> None:
+def test_lessons_python_and_exercises_work_in_firefox(
+    firefox: str, offline_site: Path, tmp_path: Path
+) -> None:
     reports: Queue[dict[str, Any]] = Queue()
 
     class Handler(QuietHandler):
@@ -78,7 +80,7 @@ def test_lessons_python_and_exercises_work_in_firefox(offline_site: Path, tmp_pa
     shutil.copy(Path(__file__).with_name("firefox_visit.html"), folder / "visit.html")
     visit = {"outOfSight": OUT_OF_SIGHT, "share": PICTURE_SHARE, "codeLink": TO_CODE}
     (folder / "visit.json").write_text(json.dumps(visit))
-    with served(folder, Handler) as address, firefox(f"{address}visit.html", profile):
+    with served(folder, Handler) as address, visiting(firefox, f"{address}visit.html", profile):
         seen = reports.get(timeout=300)
     assert seen["errors"] == []
     assert seen["hidden"] == []

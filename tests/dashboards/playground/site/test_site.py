@@ -109,13 +109,11 @@ def write(page: Page, source: str) -> None:
     page.fill("#editor textarea", source)
 
 
-@pytest.mark.slow
 def test_python_in_the_browser_plays_what_a_reader_changes(ready: Page) -> None:
     choose_three_hosts(ready)
     expect(ready.locator(".host")).to_have_count(3)
 
 
-@pytest.mark.slow
 def test_python_in_the_browser_plays_groups(ready: Page) -> None:
     lessons = ready.get_by_label("Lesson", exact=True)
     lessons.select_option("groups")
@@ -126,7 +124,6 @@ def test_python_in_the_browser_plays_groups(ready: Page) -> None:
     expect(ready.locator(".host .member")).to_have_count(0)
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
     wait_for_python(page)
@@ -149,7 +146,6 @@ def test_an_edited_protocol_is_played_checked_and_linked(page: Page) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(ready: Page) -> None:
     page = ready
     open_editor(page, "forgetful_backup")
@@ -168,13 +164,11 @@ def test_a_solved_exercise_leads_to_the_next_one_and_is_kept(ready: Page) -> Non
     assert "#" not in page.url, "the link is that of the lesson"
 
 
-@pytest.mark.slow
 def test_the_picture_has_as_many_hosts_as_the_task(ready: Page) -> None:
     open_editor(ready, "busy_leader")  # "With five hosts it sends everything four times."
     expect(ready.locator(".host")).to_have_count(5)
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_link_with_code_holds_its_faults_and_its_moment(page: Page) -> None:
     wait_for_python(page)
@@ -192,7 +186,6 @@ def test_a_link_with_code_holds_its_faults_and_its_moment(page: Page) -> None:
     expect(page.get_by_role("button", name=re.compile("^crash host 2 at"))).to_be_visible()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_ready", [False, True])
 @pytest.mark.long
 def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
@@ -277,7 +270,6 @@ def test_a_link_to_code_shows_no_lesson_while_python_starts(page: Page) -> None:
     assert page.url == link, "a second reload opens the same play"
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
     wait_for_python(page)
@@ -288,7 +280,6 @@ def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
     expect(page).to_have_url(re.compile(r"/\?check=1#"))
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> None:
     page.goto(address + TO_CODE)
@@ -299,7 +290,6 @@ def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> 
 # --- Slow and broken networks -------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, address: str) -> None:
     page = browser.new_page()
@@ -317,7 +307,6 @@ def test_python_starts_when_its_files_can_be_loaded_again(browser: Browser, addr
     page.close()
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(page: Page) -> None:
     page.click("#edit")
@@ -331,7 +320,6 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
 # --- Phones -------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_on_a_phone_the_answer_to_a_click_is_in_sight(page: Page) -> None:
     page.set_viewport_size({"width": 390, "height": 800})
@@ -370,7 +358,6 @@ js.document
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_python_reaches_neither_the_page_nor_the_network(browser: Browser, address: str) -> None:
     """The code does what an exercise may not even write."""
     context = browser.new_context()
@@ -403,7 +390,6 @@ run_js('''
 """
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_code_does_not_outlive_the_page_in_the_kept_memory_of_python(
     browser: Browser, address: str

@@ -7,8 +7,6 @@ from dashboards.plots.time_series.events import Event, events_in_window, select_
 from experiments.results.storage.store import EVENTS_COLUMNS
 from tests.dashboards.result_set import failed, results_with_faults
 
-pytestmark = pytest.mark.slow
-
 KILL, SUSPECT = "2 kill host leader", "1 every 2 suspect replica follower"
 
 
@@ -36,6 +34,7 @@ def test_only_valid_runs_with_faults_are_shown() -> None:
     assert [run.row["run_id"] for run in select_runs(runs)] == [runs["run_id"][faulty[2]]]
 
 
+@pytest.mark.system
 def test_only_the_repeat_with_the_longest_wait_of_each_point_is_shown() -> None:
     runs = results_with_faults(KILL, repeats=3).runs
     runs["unavailability_s"] = [1.0, 3.0, 2.0, 0.3, 0.2, 0.1]

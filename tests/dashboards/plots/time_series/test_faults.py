@@ -16,8 +16,6 @@ from tests.dashboards.result_set import (
     with_data,
 )
 
-pytestmark = pytest.mark.slow
-
 KILL = "2 kill host leader"
 
 
@@ -49,6 +47,7 @@ def test_a_row_names_its_repeat_if_the_worst_ones_differ() -> None:
     assert titles(figure) == ["<b>JPaxos, repeat 2</b>", "<b>S-Paxos, repeat 1</b>"]
 
 
+@pytest.mark.system
 def test_a_setting_without_rows_has_the_value_with_the_longest_wait() -> None:
     tables = results_with_faults(KILL)
     runs = [

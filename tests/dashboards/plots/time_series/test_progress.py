@@ -9,8 +9,6 @@ from dashboards.plots.time_series.progress import MAX_EVENTS, new_data, run_in_p
 from experiments.results.storage.progress_file import CurrentRun
 from tests.support.progress import RUN, moment
 
-pytestmark = pytest.mark.slow
-
 
 def data(run: CurrentRun) -> list[tuple[str, list[Any], list[Any]]]:
     return [(line.name, list(line.x), list(line.y)) for line in run_in_progress(run).data]

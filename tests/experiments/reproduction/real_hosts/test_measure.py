@@ -11,9 +11,6 @@ from experiments.results.storage.reproduction_files import read_scores
 from tests.experiments.reproduction.real_hosts.made_up import cluster
 from tests.support.fake_reproduction import Stage
 
-pytestmark = pytest.mark.slow
-
-
 ONE_MACHINE = cluster(1, 6)
 LINKS_AND_CRASHES = "measured", "--quick", "--claim=real-leader-network", "--figure=real_crashes"
 

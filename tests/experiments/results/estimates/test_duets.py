@@ -8,6 +8,8 @@ from experiments.runner.sweep import row_of
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import measured
 
+pytestmark = pytest.mark.system
+
 JPAXOS_RPS = 1000, 2000, 4000
 """The machine becomes faster from one repeat to the next."""
 GAINS = 3.0, 2.8, 3.1

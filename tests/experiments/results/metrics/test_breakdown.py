@@ -117,6 +117,7 @@ def test_requests_in_frames_of_their_own_are_all_traced() -> None:
     assert result.tables["phases"]["samples"][0] == result.tables["phases"]["requests"][0].round()
 
 
+@pytest.mark.system
 def test_the_stored_breakdown_stays_small_and_is_bundled(tmp_path: Path) -> None:
     folder = tmp_path / "results"
     stored(folder, {"clients": 1, "network_delay_ms": 5}, axes={"duration_s": [0.3, 3]})

@@ -15,7 +15,8 @@ from tests.laws.drawn import row
 from tests.support.facts import numbers
 from tests.support.simulated import measure, point
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
+
 
 RESTART: dict[str, Any] = {
     "protocol": "raft",

@@ -131,6 +131,7 @@ def test_hosts_that_are_too_far_apart_for_their_timeout_are_called_down() -> Non
     assert {"outage", "skipped-fault"} <= {*check_results(pd.DataFrame([row]))["rule"]}
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("faults", ["", "1 kill host follower"])
 def test_a_sync_that_takes_longer_than_the_timeout_is_named(faults: str) -> None:

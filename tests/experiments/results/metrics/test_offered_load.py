@@ -31,7 +31,6 @@ def test_each_sign_of_overload_is_recognised(facts: dict[str, float], sign: str)
     assert overload_sign(pd.DataFrame([RUN | facts])).item() == sign
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_rate_just_above_the_capacity_has_no_p99_and_is_not_chased(tmp_path: Path) -> None:
     """The computed capacity is 615 requests/s."""

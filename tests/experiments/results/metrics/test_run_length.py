@@ -48,7 +48,6 @@ def short_and_long(config: RunConfig) -> list[dict[str, float]]:
     return [run_metrics(steady, short.tables), run_metrics(longer, simulate(longer).tables)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))  # One for each of the loads.
 @pytest.mark.long
 def test_a_longer_run_moves_no_ratio_by_more_than_five_percent(seed: int) -> None:

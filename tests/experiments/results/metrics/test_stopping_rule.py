@@ -103,7 +103,7 @@ def test_three_whole_compaction_cycles_are_measured_if_time_allows(
     assert len(window_of([1000] * bins_max, **store, **disk) or ()) == measured_bins
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_distant_hosts_take_longer_than_near_ones_for_the_same_number_of_requests() -> None:
     """A request takes two round trips, so ten clients get 10 / (4 * delay) replies a second."""
     for delay_ms in (2.5, 50):
@@ -112,7 +112,7 @@ def test_distant_hosts_take_longer_than_near_ones_for_the_same_number_of_request
         assert 1000 <= found["completed"] <= 1400
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_an_overload_ends_when_its_throughput_is_steady() -> None:
     """The leader sends 4,000 bytes twice over 10 Mbit/s: 156 requests/s."""
     hosts = {"profile": "ethernet-10mbit", "request_bytes": 4000, "clients": 100}
@@ -132,7 +132,7 @@ def test_a_run_that_is_not_steady_ends_at_the_limit_of_its_cost(
     assert result.window_s >= 2 * result.window_start_s > 0
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_a_measurement_of_one_bin_knows_its_error() -> None:
     config = point(network_delay_ms=0.25, clients=20)
     result = simulate(config)

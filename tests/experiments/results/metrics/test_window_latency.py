@@ -76,6 +76,7 @@ def test_an_earlier_and_longer_stall_does_not_hide_that_a_percentile_is_a_lower_
     assert is_lower_bound(found, P99)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("network_delay_ms", [5.0, 150.0])
 def test_requests_in_flight_do_not_change_a_steady_run(network_delay_ms: float) -> None:

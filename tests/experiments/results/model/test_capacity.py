@@ -200,7 +200,7 @@ def count(measurements: RunMetrics, host: int, name: str) -> float:
     return total
 
 
-@pytest.mark.slow
+@pytest.mark.system
 @pytest.mark.parametrize(("profile", "protocol", "replicas"), CASES)
 @pytest.mark.sampled(every=5, first=4)
 def test_saturated_throughput_is_within_10_percent_of_the_capacity(
@@ -227,7 +227,6 @@ def test_the_capacity_of_a_store_is_that_after_its_loading(keys: int) -> None:
 
 
 @pytest.mark.sampled(every=2)
-@pytest.mark.slow
 @pytest.mark.parametrize("reads", [0.5, 0.95])
 def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -> None:
     run = WorkloadConfig(
@@ -244,7 +243,6 @@ def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -
     assert found == pytest.approx(capacity(run).throughput_rps, rel=0.1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("profile", "protocol", "replicas"), CASES)
 @pytest.mark.long
 def test_measured_usage_per_request_matches_the_computed_usage(
@@ -265,7 +263,6 @@ def test_measured_usage_per_request_matches_the_computed_usage(
         assert 0.98 * expected <= of_all / requests <= 1.12 * expected, name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("batch_bytes", "window"), [(512, 4), (8192, 2)])
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.long
@@ -284,7 +281,6 @@ def test_throughput_never_exceeds_the_capacity(
     assert found <= 1.02 * capacity(run).throughput_rps
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_no_host_sends_more_than_its_network_allows() -> None:
     """All bytes of a frame are counted at once, after the frame has been sent."""

@@ -65,6 +65,7 @@ def _paxoscope(*arguments: object) -> Result:
     return CliRunner(env={"COLUMNS": "200"}).invoke(app, [*map(str, arguments)])
 
 
+@pytest.mark.system
 def test_a_bundle_contains_all_tables_and_their_documentation(folder: Path) -> None:
     names = set(_members(bundle.write(folder)))
     run_ids = [path.stem for path in (folder / "a_suite" / "timeline").iterdir()]
@@ -134,7 +135,6 @@ def test_versions_are_those_that_the_runs_recorded(folder: Path) -> None:
     assert b"\nnumpy==" in members["reproduction/requirements.txt"]
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_an_unpacked_reproduction_can_be_continued(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -219,6 +219,7 @@ def test_an_archive_that_cannot_be_written_is_reported(folder: Path, tmp_path: P
 # --- A result folder ----------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_a_bundle_of_results_has_the_code_and_one_command_that_repeats_them(folder: Path) -> None:
     (folder / "a_suite" / "paper").mkdir()
     (folder / "a_suite" / "paper" / "figure.pdf").write_bytes(b"%PDF")

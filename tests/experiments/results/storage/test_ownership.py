@@ -8,7 +8,10 @@ import pytest
 from experiments.reproduction.folder import lock_options
 from experiments.results.storage.journal import Journal
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="changing a file's owner needs root")
+pytestmark = [
+    pytest.mark.system,
+    pytest.mark.skipif(os.geteuid() != 0, reason="changing a file's owner needs root"),
+]
 
 USER = 4321, 8765
 ROOT = 0, os.getegid()

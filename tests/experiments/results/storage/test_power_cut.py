@@ -53,6 +53,7 @@ class ForgetfulDisk:
             os.close(descriptor)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("small", [store.SMALL, -1000], ids=["table of runs", "journal"])
 @pytest.mark.parametrize("names_at_once", [False, True])
 @pytest.mark.sampled(every=4, first=3)

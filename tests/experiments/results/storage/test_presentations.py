@@ -97,7 +97,6 @@ def test_a_combination_cites_the_papers_of_its_parts() -> None:
     assert references.keys_of("pigraft") == ("raft", "pigpaxos")
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path: Path) -> None:
     code = tmp_path / "code"
@@ -122,7 +121,6 @@ def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path:
         assert fact in printed
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_results_present_a_users_protocol_as_text_and_without_its_file(tmp_path: Path) -> None:
     fields = f'label={HOSTILE!r}, colour="#12AB34", paper={PAPER}'

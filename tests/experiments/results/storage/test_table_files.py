@@ -4,6 +4,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).parents[4]
 
 READ_AND_WRITE = """
@@ -18,6 +20,7 @@ print(psutil.Process().num_threads() - before)
 """
 
 
+@pytest.mark.system
 def test_reading_and_writing_tables_leaves_no_thread_that_could_abort_the_exit() -> None:
     """Arrow starts its threads at their first task, and keeps them. So this needs a new process."""
     command = [sys.executable, "-c", READ_AND_WRITE]

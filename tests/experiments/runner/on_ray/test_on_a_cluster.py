@@ -12,7 +12,7 @@ from tests.support import ray_head
 from tests.support.command import Command
 from tests.support.ray_head import Head
 
-pytestmark = [pytest.mark.ray, pytest.mark.long]
+pytestmark = [pytest.mark.ray(own_cluster=True), pytest.mark.long]
 
 SUITE = """
 [base]

@@ -25,7 +25,7 @@ from tests.support.loopback import refusing_address
 from tests.support.on_ray import TIMEOUT_S
 from tests.support.ray_head import Head
 
-pytestmark = pytest.mark.ray
+pytestmark = pytest.mark.ray(own_cluster=True)
 
 RIGHT, WRONG = "0" * 64, "1" * 64
 

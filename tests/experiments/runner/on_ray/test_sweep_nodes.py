@@ -26,6 +26,8 @@ from experiments.terminal import Terminal
 from tests.support.cloud import Cloud, Group
 from tests.support.fake_backend import FakeBackend, measured
 
+pytestmark = pytest.mark.system
+
 SUITE = Suite(name="s", repeats=2, base={"client_actors": 1, "warmup_s": 0.1, "duration_s": 0.5})
 
 

@@ -19,8 +19,6 @@ from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig
 from tests.benchmarks import peaks as benchmark
 from tests.support.command import Command
 
-pytestmark = pytest.mark.slow
-
 ZONES = """
 loads_below_peak = 0
 [base]
@@ -57,6 +55,7 @@ def found(tmp_path_factory: pytest.TempPathFactory):
     return run(tmp_path_factory.mktemp("peaks"), peak=True, loads_below_peak=3)
 
 
+@pytest.mark.system
 def test_the_peaks_are_what_the_links_can_carry(found) -> None:
     assert rates(found) == pytest.approx({"jpaxos": LINK_RPS / 2, "spaxos": LINK_RPS}, rel=0.05)
     peaks = found.points[found.points["peak_role"] == "at"]
@@ -181,6 +180,7 @@ def test_runs_with_faults_have_no_peak_and_run_as_they_are(tmp_path: Path) -> No
     assert list(results.runs["tuned"]) == ["", ""]
 
 
+@pytest.mark.system
 def test_hosts_without_limits_keep_their_clients_and_lose_their_other_limits(
     tmp_path: Path,
 ) -> None:
@@ -247,6 +247,7 @@ def test_a_setting_that_should_not_matter_does_not_move_the_ratio(
     assert changed.findings.comparison.ratio == pytest.approx(ratio, rel=0.05)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("task", [(1, "jpaxos"), (3, "multipaxos"), (4, "pigpaxos"), (6, "raft")])
 @pytest.mark.sampled(every=4, first=3)
 def test_drawn_hosts_reach_their_capacity(task: tuple[int, str]) -> None:

@@ -51,6 +51,7 @@ def other_margins(stored: dict[str, Run], monkeypatch: pytest.MonkeyPatch) -> It
     peak_search._cached_settings.cache_clear()
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("other_margins")
 def test_another_planner_keeps_the_trials_and_the_lower_loads(stored: dict[str, Run]) -> None:
     plan = PeakPlan(suite_with(), stored)

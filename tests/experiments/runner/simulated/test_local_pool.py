@@ -96,7 +96,6 @@ def count_to(last: int) -> str:
     return "done"
 
 
-@pytest.mark.slow
 def test_a_call_reports_its_progress_and_keeps_its_process_meanwhile() -> None:
     with LocalWorkerPool(1) as workers:
         events = [event for _, event in map_unordered(workers, count_to, [2, 1])]
@@ -107,7 +106,6 @@ def process_of(_: int) -> int:
     return os.getpid()
 
 
-@pytest.mark.slow
 def test_processes_are_reused() -> None:
     with LocalWorkerPool(1) as workers:
         numbers = dict(map_unordered(workers, process_of, range(3)))
@@ -121,7 +119,6 @@ def fail_some(item: int) -> int:
     return 6 // item
 
 
-@pytest.mark.slow
 def test_a_failed_call_does_not_affect_other_calls() -> None:
     with LocalWorkerPool(2) as workers:
         ended = dict(map_unordered(workers, fail_some, range(6)))
@@ -141,7 +138,7 @@ def test_a_process_that_dies_while_it_sends_its_result_loses_only_this_call() ->
     assert (call, type(result)) == (ours, WorkerLost)
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_death_of_an_idle_process_fails_only_one_call() -> None:
     with LocalWorkerPool(1) as workers:
         ((_, number),) = list(map_unordered(workers, process_of, [0]))[1:]
@@ -158,7 +155,6 @@ def receives_ctrl_c(_: int) -> bool:
     return signal.SIGINT not in signal.pthread_sigmask(signal.SIG_BLOCK, [])
 
 
-@pytest.mark.slow
 def test_worker_processes_ignore_ctrl_c_but_their_parent_does_not() -> None:
     with LocalWorkerPool(1) as workers:
         assert dict(map_unordered(workers, receives_ctrl_c, [0])) == {0: False}
@@ -169,7 +165,6 @@ def wait_for_ever(_: int) -> None:
     threading.Event().wait()
 
 
-@pytest.mark.slow
 def test_leaving_a_pool_kills_its_processes_and_no_others() -> None:
     context = multiprocessing.get_context("spawn")
     others = context.Process(target=wait_for_ever, args=(0,), daemon=True)
@@ -184,7 +179,6 @@ def test_leaving_a_pool_kills_its_processes_and_no_others() -> None:
     others.join(TIMEOUT_S)
 
 
-@pytest.mark.slow
 def test_the_reason_is_reported_if_no_process_can_be_started(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -213,7 +207,6 @@ if __name__ == "__main__":
 """
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_worker_processes_end_when_their_parent_is_killed(tmp_path: Path) -> None:
     program = tmp_path / "orphans.py"

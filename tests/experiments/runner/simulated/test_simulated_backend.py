@@ -104,6 +104,7 @@ def test_a_store_that_is_loaded_within_the_warm_up_does_not_move_the_window() ->
     assert simulate(config).measured_config(config) == config
 
 
+@pytest.mark.system
 def test_a_trace_is_replayed_in_the_window_however_long_loading_takes(tmp_path: Path) -> None:
     trace = tmp_path / "trace.csv"
     trace.write_text("operation,key,size\n" + "".join(f"get,k{n},16\n" for n in range(560)))
@@ -114,6 +115,7 @@ def test_a_trace_is_replayed_in_the_window_however_long_loading_takes(tmp_path: 
     assert math.isnan(found["write_ms_p50"])
 
 
+@pytest.mark.system
 def test_the_window_waits_for_the_slowest_clients_to_load_their_keys() -> None:
     far = {"regions": "paris tokyo 50", "client_actors": 2, "clients": 4, "kv_keys": 40}
     config = RunConfig(**BASE | STORE | far)
@@ -136,7 +138,6 @@ def test_a_run_fails_early_if_loading_would_take_hours() -> None:
         simulate(config)
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_other_processes_make_the_same_tables_in_the_order_of_the_requested_runs() -> None:
     configs = [RunConfig(**BASE | {"duration_s": 0.8}), CONFIG]
@@ -157,7 +158,6 @@ def test_a_run_that_does_not_end_has_failed(monkeypatch: pytest.MonkeyPatch) -> 
 # --- Several runs at once -----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.long
 def test_parallel_runs_give_the_same_results_as_sequential_runs(tmp_path: Path) -> None:
     sweep(tmp_path / "one", FakeBackend(simulate))
@@ -167,7 +167,6 @@ def test_parallel_runs_give_the_same_results_as_sequential_runs(tmp_path: Path) 
 
 
 @pytest.mark.long
-@pytest.mark.slow
 def test_a_death_or_an_internal_error_of_a_process_fails_only_its_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

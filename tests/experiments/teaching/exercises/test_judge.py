@@ -29,6 +29,7 @@ PROMISED = {
 each_exercise = pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
 
 
+@pytest.mark.system
 @each_exercise
 @pytest.mark.sampled(every=5, first=4)
 def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
@@ -37,6 +38,7 @@ def test_a_file_with_a_gap_fails_as_its_text_says(exercise: Exercise) -> None:
     assert re.search(PROMISED[exercise.name], verdict.reason)
 
 
+@pytest.mark.system
 @each_exercise
 @pytest.mark.sampled(every=5, first=3)
 def test_its_solution_passes_all_cases(exercise: Exercise) -> None:
@@ -69,6 +71,7 @@ RELEASED_SOLUTIONS = {
 """What students have replaced in the files of the exercises that have changed since."""
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("name", RELEASED_SOLUTIONS)
 def test_a_released_file_fails_with_its_gap_and_passes_with_its_solution(name: str) -> None:

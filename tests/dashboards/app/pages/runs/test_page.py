@@ -22,8 +22,6 @@ from tests.support.results.folders import write_results
 from tests.support.results.grids import grid_runs
 from tests.support.sweeps import sweep_of
 
-pytestmark = pytest.mark.slow
-
 
 def open_page(site: Site, **query: str) -> Page:
     page = site.open("/runs", folders="before", **query)
@@ -184,6 +182,7 @@ def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> N
     assert "--set warmup_s=" in texts(warnings_alert(results.warnings(["one"])))
 
 
+@pytest.mark.system
 def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(10, 100), repeats=3))
     results = ResultIndex(tmp_path)
@@ -233,6 +232,7 @@ def test_a_link_to_missing_results_shows_an_error(tmp_path: Path) -> None:
     assert values(page)["Latency percentile"] == "p50"
 
 
+@pytest.mark.system
 def test_failed_runs_of_two_folders_have_separate_rows(tmp_path: Path) -> None:
     for name in ("one", "two"):
         runs = failed(runs_of(clients=(10,), repeats=1), 0, outcome="no quorum", safety="")

@@ -39,7 +39,7 @@ from tests.support.results.designs import relieved_runs
 from tests.support.results.folders import write_results
 from tests.support.results.grids import grid_runs
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
 
 
 @pytest.fixture(scope="module")

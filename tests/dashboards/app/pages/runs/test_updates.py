@@ -14,6 +14,7 @@ from tests.dashboards.result_set import runs_of
 from tests.support.results.folders import write_results
 
 
+@pytest.mark.system
 def test_only_the_parts_that_new_runs_change_are_replaced(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(10, 100)))
     results = ResultIndex(tmp_path)

@@ -21,6 +21,7 @@ STATES = st.builds(
 )
 
 
+@pytest.mark.system
 @given(STATES)
 def test_a_link_restores_the_state(state: RunsState) -> None:
     assert RunsState.from_query(state.to_query()) == state

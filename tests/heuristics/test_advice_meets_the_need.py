@@ -23,38 +23,14 @@ from experiments.advice.recommendation import cheap_designs, with_needed_guarant
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
 from experiments.suite.run_config import RunConfig
-from tests.laws.drawn import Draw
-
-pytestmark = pytest.mark.slow
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import Settings
 
 REQUESTS = 8000
 KEYS = 100
 """Each run loads its store first. With the usual 10,000 keys, that takes most of the time."""
 CLEARLY = 1.25
 """A design meets a need clearly if it also serves this multiple of the load that much faster."""
-
-
-def drawn_question(draw: Draw) -> Question:
-    """Return slow hosts, with a load around the peak of one leader, and a latency within reach."""
-    size = int(draw.between(500, 20_000))
-    hosts = {
-        "replicas": draw.choice((3, 5)),
-        "request_bytes": size,
-        "link_mbit_s": round(draw.between(1000, 3000) * size * 8e-6),
-        "cpu_us": draw.choice((None, draw.between(300, 1000))),
-        "disk": draw.choice((None, None, "cloud-volume")),
-        "regions": draw.choice((None, None, "a b 90, a c 120, b c 30")),
-        "crashes": draw.choice((None, 0, 1)),
-        "workload": draw.choice((None, None, "ycsb-b")),
-    }
-    settings = {"kv_keys": KEYS} if hosts["workload"] else {}
-    leader = Advice.computed(Question.of(hosts | {"load_rps": 1}, settings)).designs[0]
-    least_ms = max(state.least_ms for state in leader.under_load)
-    needs = {
-        "load_rps": round(draw.between(0.4, 1.4) * leader.peak_rps),
-        "p99_ms": least_ms * draw.between(0.7, 1.3) if hosts["regions"] else draw.between(10, 100),
-    }
-    return Question.of(hosts | needs, settings)
 
 
 def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float) -> float:
@@ -97,22 +73,26 @@ def gains_little_over_a_setting(advice: Advice, design: Design) -> bool:
     return any(worst_ms(rival) <= similar_ms for rival in cheap_designs(question, advice.designs))
 
 
-@pytest.mark.long
-@pytest.mark.one_draw
-@pytest.mark.timeout(1800)  # Some seeds take five minutes of CPU, which other tests share.
-def test_the_recommended_design_is_the_least_that_meets_the_need(
-    draw: Draw, tmp_path: Path
-) -> None:
-    question = drawn_question(draw)
-    advice = advise(question, tmp_path)
+def wrong_recommendation(need: Settings, folder: Path) -> str | None:
+    question = Question.of(need, {"kv_keys": KEYS} if "workload" in need else {})
+    advice = advise(question, folder)
     assert advice, advice.notes
-    chosen = advice.recommended
-    if chosen:
-        assert meets_need(question, chosen), advice
     lesser = with_needed_guarantees(question, advice.designs)
-    if chosen:
+    if chosen := advice.recommended:
+        if not meets_need(question, chosen):
+            return f"{chosen.name} misses the need"
         lesser = lesser[: lesser.index(chosen)]
     for design in lesser:
-        if meets_need(question, design, CLEARLY):
-            assert design.needs_building, (design.name, advice)
-            assert gains_little_over_a_setting(advice, design), (design.name, advice)
+        if meets_need(question, design, CLEARLY) and not (
+            design.needs_building and gains_little_over_a_setting(advice, design)
+        ):
+            return f"{design.name} would suffice"
+    return None
+
+
+@pytest.mark.long
+@scored_on("questions", misses=0, of=3)
+def test_the_recommended_design_is_the_least_that_meets_the_need(
+    corpus: Corpus, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    corpus.score(lambda need: wrong_recommendation(need, tmp_path_factory.mktemp("advice")))

@@ -1,13 +1,18 @@
-"""Draws whole sweeps of any kind, for the laws about what a browser shows."""
+"""In a browser, every value of every figure lies within its axes, for sweeps of any kind."""
 
 import math
-from concurrent.futures import ThreadPoolExecutor
+import re
 from contextlib import suppress
 from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser
 
 from dashboards.report.results import Results
 from experiments.errors import InputError
 from tests.laws.drawn import FAULTS, Draw, Settings, brief, is_possible_sweep, stored
+from tests.support.figure_faults import faults_of_sweep
+from tests.support.shared_browser import in_thread
 
 AXES: Settings = {
     "protocol": ["jpaxos", "spaxos", "raft"],
@@ -28,11 +33,6 @@ RUNS_MAX = 12
 
 def drawn_results(draw: Draw, folder: Path) -> Results:
     """Simulate a sweep of up to three settings. It may have repeats, and cases with long names."""
-    with ThreadPoolExecutor(1) as thread:  # A browser's event loop may run in this one.
-        return thread.submit(_simulate, draw, folder).result()
-
-
-def _simulate(draw: Draw, folder: Path) -> Results:
     while True:
         keys = draw.sample(sorted(AXES), draw.choice((1, 2, 2, 3)))
         axes = {
@@ -47,3 +47,10 @@ def _simulate(draw: Draw, folder: Path) -> Results:
         with suppress(InputError):
             if runs <= RUNS_MAX and is_possible_sweep(base, axes):
                 return stored(folder, base, repeats, axes=axes, cases=cases)[1]
+
+
+@pytest.mark.long
+def test_values_are_within_their_axes(draw: Draw, browser: Browser, tmp_path: Path) -> None:
+    """Label placement is a heuristic, so only the gallery checks it."""
+    faults = faults_of_sweep(browser, in_thread(drawn_results, draw, tmp_path / "laws"))
+    assert [each for each in faults if not re.search('" (overlaps|is cut)', each)] == []

@@ -3,10 +3,9 @@
 import pytest
 
 from experiments.suite.run_config import KINDS
-from tests.laws.drawn import Draw, Settings, loaded, rate, steady
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import PATIENT, Draw, Settings, rate, steady
 from tests.support.simulated import point
-
-pytestmark = pytest.mark.slow
 
 RATES = ("_mbit_s", "_mb_s", "_rps")
 
@@ -24,13 +23,21 @@ def slowed(settings: Settings, factor: float) -> Settings:
     return settings | found | {"regions": " ".join(far)}
 
 
-def test_time_scales(draw: Draw) -> None:
-    settings, factor = steady(loaded(draw)), draw.choice((3, 5))
+def scaling_error(load: Settings) -> str | None:
+    settings, factor = steady(load | PATIENT), Draw(str(load)).choice((3, 5))
     scaled = factor * rate(slowed(settings, factor))
     # Without chance, a closed loop can settle in one of several rhythms, and rounding picks one.
     delays_ms = (settings["network_delay_ms"] * (1 + step / 3000) for step in range(4))
     rates = (rate(settings | {"network_delay_ms": each}) for each in delays_ms)
-    assert any(scaled == pytest.approx(each, rel=0.1) for each in rates)
+    if any(scaled == pytest.approx(each, rel=0.1) for each in rates):
+        return None
+    return f"{factor} times slower, the scaled throughput differs by more than 10%"
+
+
+@pytest.mark.system
+@scored_on("loads", misses=0, of=10)
+def test_time_scales(corpus: Corpus) -> None:
+    corpus.score(scaling_error)
 
 
 @pytest.mark.long

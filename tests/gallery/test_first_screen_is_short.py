@@ -1,17 +1,13 @@
 """At 1440 x 900, a report and a dashboard begin with throughput, latency, a table and few words."""
 
-from pathlib import Path
-
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
 from dashboards.figure_choice.illustrations import further_figures
 from dashboards.report import suite_report
+from dashboards.report.results import Results
 from experiments.overview.headline import count_words
 from experiments.overview.study import Study
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.conftest import browser as browser  # noqa: PLC0414 # A fixture.
-from tests.laws.drawn import Draw
-from tests.laws.drawn_sweeps import drawn_results
 from tests.support.figure_faults import figure_faults
 
 SCREEN: ViewportSize = {"width": 1440, "height": 900}
@@ -53,13 +49,12 @@ def assert_first_screen(page: Page) -> None:
 
 
 def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
-    draw: Draw, browser: Browser, tmp_path: Path
+    browser: Browser, results: Results
 ) -> None:
-    results = drawn_results(draw, tmp_path / "laws")
     with browser.new_page(viewport=SCREEN) as page:
         page.set_content(suite_report.render_folder(results.folder))
         assert_first_screen(page)
-    with open_site(browser, tmp_path) as site:
+    with open_site(browser, results.folder.parent) as site:
         site.page.set_viewport_size(SCREEN)
         page = site.open("/")
         study = Study(results.runs, results.folder)

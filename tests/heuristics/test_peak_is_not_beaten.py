@@ -11,9 +11,8 @@ from experiments.runner.search.peak_search import PeakPlan
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, config_of
 from tests.benchmarks.peaks import best_capacity_rps
-from tests.laws.drawn import PATIENT, Draw, Settings, rate, row, steady, system
-
-pytestmark = pytest.mark.slow
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import PATIENT, Draw, Settings, rate, row, steady
 
 
 def peak_of(settings: Settings) -> Row:
@@ -25,12 +24,13 @@ def peak_of(settings: Settings) -> Row:
     return max((found for _, found in search.trials), key=lambda found: found["throughput_rps"])
 
 
-def test_a_peak_is_not_beaten(draw: Draw) -> None:
-    peak = peak_of(system(draw))
+def better_guess(hosts: Settings) -> str | None:
+    peak, draw = peak_of(hosts), Draw(str(hosts))
     config, most_rps = config_of(peak), 1.1 * peak["throughput_rps"]
     if best_capacity_rps(config) <= most_rps:
-        return  # Arithmetic proves it.
+        return None  # Arithmetic proves it.
     names, found = batch_settings(config), {key: asdict(config)[key] for key in KINDS} | PATIENT
+    del found["warmup_s"], found["duration_s"]
     for _ in range(3):
         window, requests = draw.choice((1, 2, 8, 32)), draw.choice((8, 32, 128))
         other = {
@@ -39,8 +39,15 @@ def test_a_peak_is_not_beaten(draw: Draw) -> None:
             names.size: min(requests * request_bytes_in_batch(config) + 16, 400_000),
             names.delay: draw.choice((0, 0.1, 0.25)) * peak["latency_ms_mean"],
         }
-        times = {key: found.pop(key, 0) for key in ("warmup_s", "duration_s")}
-        assert rate(steady(found | other, 12)) <= most_rps, (other, times)
+        if rate(steady(found | other, 12)) > most_rps:
+            return f"{other} beats the peak"
+    return None
+
+
+@pytest.mark.system
+@scored_on("hosts", misses=0, of=10)
+def test_a_peak_is_not_beaten(corpus: Corpus) -> None:
+    corpus.score(better_guess)
 
 
 @pytest.mark.long

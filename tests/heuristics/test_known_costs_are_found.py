@@ -9,24 +9,11 @@ from actors.protocols.config import HostLimits
 from experiments.calibration.system_fit import fit_runs
 from experiments.results.model.capacity import capacity
 from experiments.suite.run_config import config_of
-from tests.laws.drawn import PATIENT, Draw, Settings, stored
-
-pytestmark = pytest.mark.slow
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import PATIENT, Settings, stored
 
 _NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host", "modelled_cores")
 LIMITS = [key for key in HostLimits.__struct_fields__ if key not in _NOT_MODELLED]
-
-_TYPICAL = {
-    "egress_mbit_s": 20,
-    "ingress_mbit_s": 20,
-    "network_delay_ms": 1,
-    "packet_header_bytes": 66,
-    "cpu_us_per_client_request": 400,
-    "cpu_us_per_message": 400,
-    "disk_sync_ms": 4,
-    "disk_mb_s": 1,
-}
-"""With these values, and 100 of all others, each cost is a visible part of the usage."""
 
 
 def mistakes(folder: Path, hosts: Settings, **parts: object) -> dict[str, tuple[float, ...]]:
@@ -51,22 +38,25 @@ def mistakes(folder: Path, hosts: Settings, **parts: object) -> dict[str, tuple[
     }
 
 
-def test_known_costs_are_found(draw: Draw, tmp_path: Path) -> None:
-    """If a new limit of hosts fails here, give its field a trait, or read it in `hosts_of`."""
-    hosts: Settings = {key: _TYPICAL.get(key, 100) * draw.between(0.7, 1.5) for key in LIMITS}
-    hosts["protocol"] = draw.choice(("raft", "jpaxos", "multipaxos"))
+def wrong_costs(hosts: Settings, folder: Path) -> str | None:
     busy = {"clients": 100, "duration_s": 4.0}
     cases = {
         f"{replicas} {size}": busy | {"replicas": replicas, "request_bytes": size, **batches}
         for replicas in (3, 5)
         for size, batches in ((100, {"batch_delay_ms": 50}), (2000, {"batch_bytes_max": 4100}))
     }
-    if draw.chance(0.5):
-        hosts = {key: value for key, value in hosts.items() if "disk" not in key}
-    else:
-        hosts["crash_model"] = "full"
+    if "disk_mb_s" in hosts:
+        assert {*LIMITS} <= hosts.keys(), "give the new limit a visible cost in the corpus"
         cases["alone"] = {"clients": 1, "request_bytes": 100}
-    assert mistakes(tmp_path, hosts, cases=cases) == {}, hosts
+    wrong = mistakes(folder, hosts, cases=cases)
+    return f"true and fitted costs: {wrong}" if wrong else None
+
+
+@pytest.mark.system
+@scored_on("costs", misses=0, of=6)
+def test_known_costs_are_found(corpus: Corpus, tmp_path_factory: pytest.TempPathFactory) -> None:
+    """If a new limit of hosts fails here, give its field a trait, or read it in `hosts_of`."""
+    corpus.score(lambda hosts: wrong_costs(hosts, tmp_path_factory.mktemp("costs")))
 
 
 @pytest.mark.long

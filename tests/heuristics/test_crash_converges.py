@@ -4,10 +4,9 @@ import pytest
 
 from experiments.results.metrics.measurement_window import in_window
 from experiments.runner.simulated.simulated_backend import simulate
-from tests.laws.drawn import PATIENT, Draw, Settings, loaded, rate, steady
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import PATIENT, Draw, Settings, rate, steady
 from tests.support.simulated import point
-
-pytestmark = pytest.mark.slow
 
 
 def rate_after(faults: str, settings: Settings) -> float:
@@ -23,13 +22,12 @@ def rate_after(faults: str, settings: Settings) -> float:
     return window["completed"].sum() / length_s
 
 
-@pytest.mark.long
-def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
-    settings = steady(loaded(draw))
+def lasting_difference(load: Settings) -> str | None:
+    settings = steady(load | PATIENT)
     timeout_ms = max(300, round(1000 * settings["warmup_s"]))  # Several latencies.
     settings |= dict.fromkeys(PATIENT, timeout_ms)
     # Between regions, the throughput depends on which host wins an election.
-    host = settings["replicas"] - 1 if "regions" in settings else draw.choice((0, 1))
+    host = settings["replicas"] - 1 if "regions" in settings else Draw(str(load)).choice((0, 1))
     # Few clients can keep one of several rhythms, whose throughputs differ by a fifth. A failover
     # may leave them in another one than a start does, and so may some jitter.
     in_rhythms = (
@@ -39,7 +37,15 @@ def test_the_throughput_after_a_crash_is_that_of_hosts_down(draw: Draw) -> None:
         rate_after(f"0 kill host {host}", each) / rate(each | {"hosts_down": str(host)})
         for each in in_rhythms
     )
-    assert any(ratio == pytest.approx(1, rel=0.1) for ratio in ratios), settings
+    if any(ratio == pytest.approx(1, rel=0.1) for ratio in ratios):
+        return None
+    return f"after host {host} crashes, the throughput differs by more than 10%"
+
+
+@pytest.mark.long
+@scored_on("loads", misses=0, of=6)
+def test_the_throughput_after_a_crash_is_that_of_hosts_down(corpus: Corpus) -> None:
+    corpus.score(lasting_difference)
 
 
 @pytest.mark.sampled(every=3, first=1)

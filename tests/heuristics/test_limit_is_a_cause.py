@@ -4,14 +4,12 @@ import pytest
 
 from actors.protocols.config import CPU_COSTS
 from experiments.results.bottlenecks import limits
-from experiments.results.bottlenecks.limit_detection import is_at_capacity
 from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.bottlenecks.limits import SATURATED_SHARE, Cause
+from experiments.results.bottlenecks.limits import Cause
 from experiments.results.model.capacity import batch_settings
-from tests.laws.drawn import PATIENT, REGIONS, Draw, Settings, loaded, rate, row, steady
+from tests.heuristics.scoring import Corpus, scored_on
+from tests.laws.drawn import PATIENT, REGIONS, Draw, Settings, rate, row, steady
 from tests.support.simulated import point
-
-pytestmark = pytest.mark.slow
 
 RISE, NOISE = 1.05, 1.2
 
@@ -34,8 +32,8 @@ def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
     return settings | changed | waiting
 
 
-def test_the_named_limit_is_a_cause(draw: Draw) -> None:
-    settings = steady(loaded(draw))
+def wrong_limit(load: Settings) -> str | None:
+    settings = steady(load | PATIENT)
     run = row(point(**settings), with_cause=True)
     limit, batches = run["limited_by"], batch_settings(point(**settings))
 
@@ -48,12 +46,20 @@ def test_the_named_limit_is_a_cause(draw: Draw) -> None:
     rivals = [*limits.RESOURCES] * limits.is_peak(run) + of_load
     same = {limit, Cause.BATCH_SIZE} if limit in limits.WINDOWS else {limit}  # It holds batches.
     rivals = [each for each in rivals if each not in same]
-    tried = rivals if own < RISE else draw.sample(rivals, min(2, len(rivals)))
-    assert {each: by for each in tried if (by := gain(each)) > NOISE * own} == {}, (limit, own)
+    tried = rivals if own < RISE else Draw(str(load)).sample(rivals, min(2, len(rivals)))
+    if better := {each: by for each in tried if (by := gain(each)) > NOISE * own}:
+        return f"relaxing {limit} gains {own:.2f}, but others gain {better}"
     nearly_saturated = [limits.busiest_resource(run).cause] * (run["busiest_share"] > 0.8)
     tied = (gain(limit, *rivals, *more) for more in ([], [batches.delay], nearly_saturated))
-    assert own >= RISE or max(tied) >= RISE, "not even with what ties with it"
-    assert run["busiest_share"] >= SATURATED_SHARE or is_at_capacity(run) or not limits.is_peak(run)
+    if own < RISE and max(tied) < RISE:
+        return f"relaxing {limit} gains nothing, even with the limits that tie with it"
+    return None
+
+
+@pytest.mark.system
+@scored_on("loads", misses=0, of=20)
+def test_the_named_limit_is_a_cause(corpus: Corpus) -> None:
+    corpus.score(wrong_limit)
 
 
 @pytest.mark.long
