@@ -27,17 +27,18 @@ export PYTHONDONTWRITEBYTECODE =
 test-system test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
 
 .PHONY: demo test test-system test-long test-mutants test-published test-versions test-oldest test-newest coverage
-.PHONY: check packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
+.PHONY: check lint links packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
 
-test: .venv/ready ## All checks, the fast tests of every package, and one sweep on Ray
-	@$(MAKE) --no-print-directory --jobs=2 check bytecode
+test: .venv/ready ## The linters, the fast tests of every package, and one sweep on Ray
+	@$(MAKE) --no-print-directory --jobs=2 lint bytecode
 	$(BIN)/$(call tests,not system,fast) --numprocesses=2
 
 # Three processes for two cores: tests with Ray or a browser wait for a part of their time.
-test-system: packages ## Ray faults, test beds, etcd, browsers, the manual's commands and slow simulations
+test-system: .venv/ready ## Ray faults, test beds, etcd, browsers, the manual's commands and slow simulations
+	@$(MAKE) --no-print-directory --jobs=2 packages links
 	$(BIN)/$(call tests,system,system) --numprocesses=3
 
 test-long: packages ## What the two goals above leave out: fresh seeds, all variants and long commands
@@ -76,12 +77,16 @@ coverage: .venv/ready ## Which lines and branches the tests without Ray and brow
 	$(BIN)/coverage report
 	$(BIN)/coverage html
 
-check: .venv/ready ## Style of Python and JavaScript, types, import directions, and the links of the manual
+check: lint links ## All static checks
+
+lint: .venv/ready ## Style of Python and JavaScript, types and import contracts
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	DENO_NO_UPDATE_CHECK=1 $(BIN)/deno lint --quiet
 	$(BIN)/mypy
 	$(BIN)/lint-imports
+
+links: .venv/ready ## The links of the manual
 	$(SPHINX) --builder dummy . build/links
 
 packages: chromium .venv/ready ## etcd comes last, because apt has one lock

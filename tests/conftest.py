@@ -117,6 +117,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_sessionfinish() -> None:
     """End the browser after the last test."""
     shared_browser.stop()
+    gc.freeze()  # The final collections would take seconds, and xdist interrupts a slow exit.
 
 
 @pytest.fixture(scope="session")

@@ -25,6 +25,7 @@ def test_drawn(seed, number):
 """
 
 
+@pytest.mark.system
 def test_a_short_run_has_fixed_seeds_and_a_long_run_fresh_ones(pytester: pytest.Pytester) -> None:
     def chosen(*options: str) -> range:
         return seeds.of_run(pytester.parseconfig("-pno:dash", "-ptests.conftest", *options))

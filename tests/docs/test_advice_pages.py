@@ -28,6 +28,7 @@ def test_the_tutorial_quotes_the_rows_the_recommendation_and_the_errors() -> Non
     assert errors.splitlines()[0] in advice.model_errors
 
 
+@pytest.mark.system
 def test_the_reference_explains_every_column() -> None:
     advice = answer_of_tutorial(crashes=1)
     advice.designs[0] = replace(advice.designs[0], **dict.fromkeys(COSTS, 1.0))

@@ -61,6 +61,7 @@ def test_every_source_file_that_a_page_names_exists(page: Path) -> None:
     assert [path for path in paths if not (ROOT / path).exists()] == []
 
 
+@pytest.mark.system
 def test_the_pages_that_the_code_refers_to_exist() -> None:
     folders = ("actors", "experiments", "dashboards", "paxoscope")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.*")]

@@ -29,6 +29,7 @@ def test_a_setting_that_uv_is_not_told_leaves_the_work_to_pip() -> None:
     assert install.for_uv(install.pip_settings(f"{LISTING}global.no-index='true'")) is None
 
 
+@pytest.mark.system
 def test_pip_installs_if_uv_fails(monkeypatch) -> None:
     commands = []
 
@@ -41,6 +42,7 @@ def test_pip_installs_if_uv_fails(monkeypatch) -> None:
     assert (commands[-1][2], commands[-1][-1]) == ("pip", ".")
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("source", ["file", "variable"])
 def test_a_quiet_pip_still_passes_its_index_to_uv(tmp_path: Path, source: str) -> None:

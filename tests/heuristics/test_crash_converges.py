@@ -48,6 +48,7 @@ def test_the_throughput_after_a_crash_is_that_of_hosts_down(corpus: Corpus) -> N
     corpus.score(lasting_difference)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3, first=1)
 @pytest.mark.parametrize("fault", ["kill host 2", "kill host 0", "pause host 2", "cut host 2"])
 def test_a_leader_spends_its_uplink_only_on_the_follower_that_reads(fault: str) -> None:

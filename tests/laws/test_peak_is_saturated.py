@@ -1,11 +1,14 @@
 """A run counts as a peak only if it saturates a resource or reaches the computed capacity."""
 
+import pytest
+
 from experiments.results.bottlenecks.limit_detection import is_at_capacity
 from experiments.results.bottlenecks.limits import SATURATED_SHARE, is_peak
 from tests.laws.drawn import Draw, loaded, row, steady
 from tests.support.simulated import point
 
 
+@pytest.mark.system
 def test_a_peak_is_saturated(draw: Draw) -> None:
     run = row(point(**steady(loaded(draw))), with_cause=True)
     assert (run["outcome"], run["safety"]) == ("ok", "ok")

@@ -31,6 +31,7 @@ def test_no_released_link_is_lost(current) -> None:
     assert sorted(released - current - redirected) == [], "add these to docs/redirects.toml"
 
 
+@pytest.mark.system
 def test_every_redirect_leads_from_a_removed_section_to_an_existing_one(current) -> None:
     for page, targets in manual.redirects().items():
         for anchor, target in targets.items():

@@ -104,6 +104,7 @@ def test_the_rates_of_a_restarted_actor_are_never_negative() -> None:
     assert update.hosts[1]["cpu_cores"] == 0.0
 
 
+@pytest.mark.system
 def test_a_running_system_returns_all_metrics_that_are_shown() -> None:
     """The first updates lack some, because each actor samples at its own times."""
     live = LiveMetrics()

@@ -18,6 +18,7 @@ def test_frames_are_shared_without_a_limit_where_nothing_is_modelled() -> None:
     )
 
 
+@pytest.mark.system
 def test_the_clients_of_one_client_actor_saturate_the_uplink_of_the_leader() -> None:
     """It sends each request twice: 10 Mbit/s carry 620 requests/s. In lockstep it idles a third."""
     found = measure(**SLOW_LINKS, clients=60, client_actors=1, duration_s=2)

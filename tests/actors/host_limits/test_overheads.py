@@ -56,6 +56,7 @@ def test_a_host_on_ray_pays_for_each_request_that_it_sends_or_receives() -> None
     assert rig.cpu_us() == pytest.approx(4 * 10)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("protocol", sorted({*replicated_protocols()} - {"multipaxos"}))
 @pytest.mark.sampled(every=5, first=4)
 def test_the_simulator_charges_what_the_capacity_counts(protocol: str) -> None:

@@ -116,6 +116,7 @@ def test_budgets_in_the_same_file_are_shared(tmp_path: Path) -> None:
     assert coordinator.reserve_send(0.0, 0.001, 1000) == pytest.approx(0.003)
 
 
+@pytest.mark.system
 @given(late_s=st.lists(st.floats(0, 0.001), min_size=1, max_size=200))
 def test_a_late_reservation_loses_no_time(late_s: list[float]) -> None:
     """One frame is always reserved ahead. Each next one comes up to one transmission time late."""
@@ -207,6 +208,7 @@ def test_two_processes_share_one_budget(tmp_path: Path) -> None:
     assert sorted(reserved) == [float(end) for end in range(1, 2 * RESERVATIONS + 1)]
 
 
+@pytest.mark.system
 def test_a_process_that_dies_releases_the_lock(tmp_path: Path) -> None:
     process = processes.Process(target=exit_with_lock, args=(tmp_path / "cells",))
     process.start()

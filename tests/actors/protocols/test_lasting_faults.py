@@ -56,6 +56,7 @@ def test_the_source_drops_the_snapshot_of_a_receiver_that_has_crashed(protocol: 
     assert not any(learner(system, host)._snapshots._outgoing for host in (0, 1))
 
 
+@pytest.mark.system
 def test_the_source_keeps_the_snapshot_between_the_queries_of_a_recovering_receiver() -> None:
     """Otherwise a transfer over a slow link would start again after each burst, for ever."""
     recovery = {"crash_model": "epoch", "retransmit_timeout_ms": 1000}
@@ -74,6 +75,7 @@ def test_the_source_keeps_the_snapshot_between_the_queries_of_a_recovering_recei
 # --- Batches --------------------------------------------------------------------------------------
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("protocol", DISSEMINATING)
 @pytest.mark.parametrize("misses_instances", [True, False])

@@ -76,6 +76,7 @@ def test_new_records_follow_the_last_complete_entry(folder: Path) -> None:
 WRITES = st.lists(st.lists(st.binary(max_size=20), max_size=3), max_size=4)
 
 
+@pytest.mark.system
 @given(WRITES)
 def test_a_truncated_journal_keeps_its_complete_entries(writes) -> None:
     with tempfile.TemporaryDirectory() as directory:

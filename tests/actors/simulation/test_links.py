@@ -72,6 +72,7 @@ def test_delayed_payloads_are_not_fetched() -> None:
     assert fetched < 50
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("protocol", "rps"), [("jpaxos", 150), ("spaxos", 600), ("mandator", 600)])
 @pytest.mark.sampled(every=3)
 def test_slow_links_are_not_filled_with_copies(protocol: str, rps: int) -> None:

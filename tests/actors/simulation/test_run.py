@@ -163,6 +163,7 @@ FULL_NETWORK = WorkloadConfig(
 """The first requests need 3.4 s to arrive at the leader."""
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "settings",
     [

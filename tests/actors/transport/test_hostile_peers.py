@@ -217,6 +217,7 @@ def has_trusted_values(message: Message) -> bool:
     return isinstance(message, Propose | CatchUpResponse | Suggest | Skip | Fill)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=6)
 @pytest.mark.parametrize("kind", ACTORS)
 @settings(max_examples=40)

@@ -490,6 +490,7 @@ def test_a_process_on_the_port_of_a_peer_receives_no_proof(on_loop) -> None:
     on_loop(test)
 
 
+@pytest.mark.system
 @settings(max_examples=25)
 @given(st.sampled_from(sorted(LOOPS)), st.lists(st.tuples(st.booleans(), st.binary(max_size=300))))
 def test_random_bytes_do_not_disturb_a_listener(

@@ -119,6 +119,7 @@ def test_nothing_starts_while_a_terminal_runs_a_sweep(
     assert results.background.running is None
 
 
+@pytest.mark.system
 def test_one_command_runs_at_a_time_and_is_stopped_only_by_its_name(
     client: FlaskClient, results: ResultIndex
 ) -> None:

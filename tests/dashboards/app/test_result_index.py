@@ -88,6 +88,7 @@ def test_a_damaged_table_breaks_no_page(tmp_path: Path) -> None:
         page.layout(results, "")
 
 
+@pytest.mark.system
 def test_a_folder_is_read_again_after_a_change(tmp_path: Path) -> None:
     record(tmp_path / "one", clients=(1,))
     results = ResultIndex(tmp_path)

@@ -48,6 +48,7 @@ def client(root: Path) -> FlaskClient:
     return server.create(ResultIndex(root)).server.test_client()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("host", ["127.0.0.1:8050", "localhost", "localhost:1234", "[::1]:8050"])
 def test_requests_with_a_local_host_name_are_answered(client: FlaskClient, host: str) -> None:
     assert client.get("/", headers={"Host": host}).status_code == 200

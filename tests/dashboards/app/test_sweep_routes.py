@@ -69,6 +69,7 @@ def test_a_sweep_that_was_stopped_before_its_first_run_can_be_deleted(
     assert "id" in post(client, "delete", name="after")
 
 
+@pytest.mark.system
 def test_an_edit_changes_only_the_notes(results: ResultIndex, client: FlaskClient) -> None:
     before, study = files(results.root), results.study("before")
     assert post(client, "edit", name="before", title=" A\n title ", note="<i>é</i>") == {}

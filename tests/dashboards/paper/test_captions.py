@@ -64,6 +64,7 @@ def test_on_paper_exactly_the_overloaded_points_are_hollow() -> None:
     assert len({line.marker.symbol for line in lines}) == 2
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("plot", [readers, reads_and_writes])
 def test_a_lease_is_named_only_if_a_run_had_one(plot: theme.Plot[...]) -> None:
     runs = runs_of(clients=(10, 100)).assign(read_ms_p50=1.0, write_ms_p50=2.0)
@@ -84,6 +85,7 @@ def test_the_setup_has_only_the_value_that_a_figure_prints() -> None:
     assert "Setup: 3 hosts" in caption(throughput_by_clients, runs)
 
 
+@pytest.mark.system
 def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -> None:
     results = results_with_faults("2 kill host leader")
     text = captions.of_figure(runs_with_faults, runs_with_faults(*results), results.runs)
@@ -110,6 +112,7 @@ def test_the_setup_says_where_the_clients_were() -> None:
     assert "clients in Virginia" in caption(delays, runs)
 
 
+@pytest.mark.system
 def test_the_grey_of_a_fault_is_explained_once() -> None:
     tables = results_with_faults("2 cut host leader; +3 heal")
     assert (

@@ -232,6 +232,7 @@ def test_special_marks_keep_their_shape_and_bars_show_their_pattern_in_the_legen
     assert all(mark.symbol == "line-ew" and mark.line.width for mark in marks)
 
 
+@pytest.mark.system
 def test_a_shared_axis_without_a_grid_keeps_its_labels() -> None:
     figure = runs_with_faults(*results_with_faults("2 kill host leader"))
     printed = images.for_paper(figure.update_xaxes(showgrid=False), 8.4)

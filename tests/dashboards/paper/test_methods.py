@@ -13,6 +13,8 @@ from dashboards.paper.references import LATEX, MARKDOWN, PLAIN
 from experiments.suite.run_config import RunConfig, digest_own_files
 from tests.dashboards.result_set import failed, runs_of
 
+pytestmark = pytest.mark.system
+
 
 def runs(**settings: object) -> pd.DataFrame:
     return runs_of(clients=(10, 100)).assign(**settings)
@@ -32,7 +34,6 @@ def about(word: str, *parts: pd.DataFrame) -> str:
     return " ".join(each for each in re.split(r"(?<=\.) ", text_of(*parts)) if word in each)
 
 
-@pytest.mark.system
 def test_protocols_and_paxoscope_are_cited() -> None:
     assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods(runs(), MARKDOWN)
     assert r"S-Raft~\cite{raft,spaxos} " in methods(runs(protocol="sraft"), LATEX)
@@ -44,7 +45,6 @@ def test_a_protocol_of_the_user_has_no_citation() -> None:
     assert r"We measured my\_paxos with" in methods(runs(protocol="my_paxos"), LATEX)
 
 
-@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(("options", "is_shipped"), [("", True), ("main_class=my.Service", False)])
 def test_the_echo_services_in_java_are_not_said_to_do_the_same_work(
@@ -131,7 +131,6 @@ def test_a_lease_is_named_only_if_a_run_had_one() -> None:
     assert "Reads" not in text_of(runs())
 
 
-@pytest.mark.system
 def test_an_open_loop_has_its_rate() -> None:
     assert "2,000 requests/s" in about("Poisson", runs(arrival_rate_rps=2000.0))
     assert "closed" not in text_of(runs(arrival_rate_rps=2000.0))
@@ -140,7 +139,6 @@ def test_an_open_loop_has_its_rate() -> None:
 # --- Hosts --------------------------------------------------------------------------------------
 
 
-@pytest.mark.system
 def test_regions_have_their_places_and_round_trips() -> None:
     spread = runs(regions="aws-2020", network_delay_ms=0.1, client_actors=5, replicas=5)
     assert "21.1 to 204.4 ms" in about("Virginia, California, Oregon, Ireland and Tokyo", spread)
@@ -169,7 +167,6 @@ def test_a_setting_of_some_runs_is_not_claimed_for_all() -> None:
     assert about("killed", runs(), runs(faults="1 kill host leader")).startswith("In some runs")
 
 
-@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("backend", ["simulation", "ray"])
 def test_disks_are_named_only_if_requests_are_written(backend: str) -> None:
@@ -277,7 +274,6 @@ def test_points_without_a_reliable_interval_do_not_count_as_exact(caveat: dict) 
     assert not about("wider", runs(precision=0.5, **caveat)), "no point counts twice"
 
 
-@pytest.mark.system
 def test_failed_and_unsafe_runs_are_counted_apart() -> None:
     measured = failed(failed(runs(), 0, outcome="no quorum", safety=""), 1, safety="diverged")
     assert "1 of 12" in about("failed", measured)

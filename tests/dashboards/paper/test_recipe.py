@@ -45,6 +45,7 @@ def test_wrong_choices_are_refused(folder: Path) -> None:
         Recipe([folder, folder / "other"], "latency_cdf").draw()
 
 
+@pytest.mark.system
 def test_the_caption_names_the_chosen_axes_and_only_the_drawn_values(folder: Path) -> None:
     options = {"x": "request_bytes", "where": {"replicas": [5], "clients": [10, 100]}}
     recipe = Recipe([folder], "throughput_by_clients", options)

@@ -84,6 +84,7 @@ def test_every_host_leads_one_group_and_gets_the_requests_of_that_group(
     assert play["safety"] == "ok"
 
 
+@pytest.mark.system
 def test_the_story_names_the_hosts_that_get_the_first_requests() -> None:
     play = lesson("groups")
     ((_, routed),) = told(play, "routed")
@@ -205,6 +206,7 @@ def test_a_group_replaces_its_leader_and_hands_the_leadership_back(faults: str) 
     assert play["safety"] == "ok"
 
 
+@pytest.mark.system
 def test_a_lost_message_is_the_one_that_the_link_names_and_the_next_entry_is_rejected() -> None:
     lost = next(messages(lesson("groups"), "AppendEntries"))
     play = lesson("groups", lose=f"raft {lost.number}")

@@ -48,6 +48,7 @@ def test_each_line_has_a_paler_twin_in_its_panel(
         assert looks(traces) == looks(alone)
 
 
+@pytest.mark.system
 def test_bars_stand_beside_their_baseline_and_the_legend_names_the_change() -> None:
     old = sweep(network_delay_ms=[0.1])
     figure = throughput(pair_of(old, halved(old, network_delay_ms=5.0)).study.points)
@@ -58,6 +59,7 @@ def test_bars_stand_beside_their_baseline_and_the_legend_names_the_change() -> N
     assert ["0.1 ms" in name for name in legend_of(figure)] == [True, False, True, False]
 
 
+@pytest.mark.system
 def test_a_reader_can_give_each_sweep_its_own_panel() -> None:
     old = sweep(clients=[1, 10])
     figure = throughput(pair_of(old, halved(old)).study.points, View(columns="folder"))

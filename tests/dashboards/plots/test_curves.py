@@ -43,6 +43,7 @@ def test_values_of_settings_are_escaped() -> None:
     assert split_into_curves(points)[0].name == "JPaxos, 3 hosts, service &lt;script&gt;"
 
 
+@pytest.mark.system
 def test_long_values_are_shortened_but_stay_distinct() -> None:
     words = ["", *(f"2 kill host leader; +3 {verb} it" for verb in ("pause", "restart", "resume"))]
     points = aggregate_repeats(results_with_faults(*words, protocols=("jpaxos",)).runs)

@@ -45,6 +45,7 @@ def test_one_protocol_has_shades_for_the_next_setting() -> None:
     assert len({trace.line.color for trace in with_data(figure)}) > 1
 
 
+@pytest.mark.system
 def test_values_that_span_more_than_a_factor_of_20_get_a_logarithmic_axis() -> None:
     assert along_windows(100, 1900).layout.yaxis.type != "log"
     axis = along_windows(100, 2100).layout.yaxis
@@ -60,6 +61,7 @@ def test_only_a_bound_has_a_hollow_marker() -> None:
     assert hollow == [[False, False], [False, True]]
 
 
+@pytest.mark.system
 def test_a_change_of_the_lead_is_marked_where_the_lines_cross() -> None:
     (cross,) = along_windows(200, 200, 50).select_traces({"meta": crossings.NAME})
     assert (cross.x[0], cross.y[0]) == pytest.approx((2 + 100 / 150, 100))

@@ -89,6 +89,7 @@ def test_each_case_has_its_own_highest_load_which_is_named(tables: list[pd.DataF
     assert "130 clients" not in captions.of_figure(latency_cdf, figure, runs)
 
 
+@pytest.mark.system
 def test_loads_can_have_panels_and_the_caption_names_only_a_shared_one(
     tables: list[pd.DataFrame],
 ) -> None:

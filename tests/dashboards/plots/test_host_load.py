@@ -1,5 +1,7 @@
 """The leader and the other hosts each show their busiest resource, in the compared runs."""
 
+import pytest
+
 from dashboards.plots.compared_pair import largest_gain
 from dashboards.plots.host_load import compared_runs, host_load, host_usage
 from experiments.overview.study import Study
@@ -39,6 +41,7 @@ def test_followers_show_their_own_busiest_resource() -> None:
     ]
 
 
+@pytest.mark.system
 def test_at_the_highest_throughput_the_leader_has_a_bar_and_the_others_share_one() -> None:
     runs = runs_of(clients=(10, 1000), replicas=(7,))
     compared = compared_runs(runs, largest_gain(Study(runs).table()))

@@ -90,6 +90,7 @@ def test_a_bar_refers_to_its_first_run() -> None:
     assert names == {"jpaxos-3-1000-0", "spaxos-3-1000-0"}
 
 
+@pytest.mark.system
 def test_drawing_does_not_change_the_tables() -> None:
     runs = runs_of(clients=(1_000,))
     counters = counters_of(runs)

@@ -103,6 +103,7 @@ def test_a_hover_label_names_the_bottleneck() -> None:
     assert "Share of limit: 95.0%" in texts[0]
 
 
+@pytest.mark.system
 def test_drawing_does_not_change_the_table() -> None:
     points = aggregate_repeats(runs())
     with unchanged(points):

@@ -42,6 +42,7 @@ def costs(runs: pd.DataFrame) -> pd.DataFrame:
     return cost_per_curve(runs, counters)
 
 
+@pytest.mark.system
 def test_tcp_is_also_compared_with_ray_calls(runs: pd.DataFrame) -> None:
     over_tcp = runs.replace({"transport": {"sockets": "tcp"}})
     table = cost_per_curve(over_tcp, counters_of(over_tcp))
@@ -82,6 +83,7 @@ def test_a_single_transport_has_no_summary(costs: pd.DataFrame) -> None:
     assert list(summary_sentences(costs[costs["transport"] == "sockets"])) == []
 
 
+@pytest.mark.system
 def test_sockets_are_solid_ray_calls_dashed_and_the_null_actor_dotted(
     costs: pd.DataFrame,
 ) -> None:

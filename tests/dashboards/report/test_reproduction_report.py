@@ -158,6 +158,7 @@ def test_a_link_opens_the_sections_around_its_target_and_draws_their_figures(
         expect(drawing).to_be_in_viewport()
 
 
+@pytest.mark.system
 def test_each_claim_has_a_row_with_a_coloured_verdict(page: str) -> None:
     table = page[page.index('id="scorecard"') :]
     assert re.findall(r'class="verdict (\w+)">([\w ]+)<', table) == [
@@ -201,6 +202,7 @@ def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     assert "mixed-frames" not in warnings
 
 
+@pytest.mark.system
 def test_a_figure_without_a_valid_run_is_replaced_by_a_text(folder: Path) -> None:
     runs = runs_of(clients=(1,), repeats=1)
     for row in range(len(runs)):

@@ -144,6 +144,7 @@ def test_a_report_that_cannot_be_written_keeps_the_earlier_one(
     assert sorted(tmp_path.iterdir()) == before
 
 
+@pytest.mark.system
 def test_the_page_loads_no_other_files(page: str) -> None:
     tags = Page(page).tags
     assert not [tag for tag, attrs in tags if {"src", "href", "data", "action"} & attrs.keys()]

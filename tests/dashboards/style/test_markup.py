@@ -177,6 +177,7 @@ def test_figures_show_names_unchanged(at: int) -> None:
             assert any(visible(shorten(name)) in text for text in shown), (name, shown)
 
 
+@pytest.mark.system
 def test_names_have_places_of_their_own_even_if_they_begin_and_end_alike() -> None:
     """Plotly would also put numbers at their distance, not side by side."""
     long = ["x" * 30 + middle + "x" * 30 for middle in "abc"]

@@ -13,6 +13,7 @@ from tests.experiments.advice.questions import computed, named
 BUILT = ["relays", "shared dissemination", "rotating owners", "groups", "groups of three"]
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=6, first=1)
 @pytest.mark.parametrize(
     ("given", "cheap"),
@@ -99,6 +100,7 @@ def test_no_design_moves_a_host_or_a_client_to_another_region(seed: int) -> None
                 assert table.delay_ms(one, other) == pytest.approx(delay_ms, abs=0.001)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(("p99_ms", "moves_leader"), [(None, False), (700, False), (330, True)])
 def test_fewer_replicas_keep_their_leader_unless_the_latency_needs_another(

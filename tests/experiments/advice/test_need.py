@@ -106,6 +106,7 @@ def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little() -> N
     assert any("keep only 3 replicas" in reason for reason in advice.reasons)
 
 
+@pytest.mark.system
 def test_more_hosts_are_no_remedy_if_they_only_slow_the_baseline_down() -> None:
     remedies = with_a_setting_that_gains_too_little(shared_ms=20.0).remedies
     assert (Quantity.LINK, "one leader") in {(each.quantity, each.design) for each in remedies}

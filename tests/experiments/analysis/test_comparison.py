@@ -257,6 +257,7 @@ def test_a_version_recorded_in_only_one_set_is_reported() -> None:
     assert (reported["what"], reported["a"], reported["b"]) == ("ray_version", "none", "2.60.0")
 
 
+@pytest.mark.system
 def test_leaving_a_follower_behind_is_no_improvement_and_hides_no_regression() -> None:
     fast, slow = (one_point([rps] * 3, limited_by="lagging follower") for rps in (1000.0, 100.0))
     assert point_of(one_point([500.0] * 3), fast)["verdict"] == "unclear"

@@ -535,6 +535,7 @@ def test_a_full_window_is_named_if_no_host_is_saturated(protocol: str, setting: 
     assert "full-window" not in rules(judged(runs, backlog_share=0.9, busiest_share=0.95))
 
 
+@pytest.mark.system
 def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> None:
     far = judged(TOP, regions="aws-2020", window_full_share=0.9, client_actors=3)
     assert [*rules(far)] == ["full-window"]

@@ -104,6 +104,7 @@ def test_without_a_terminal_every_run_prints_one_plain_line(
     ) in {line.split("] ")[1] for line in lines[1:5]}
 
 
+@pytest.mark.system
 def test_overrides_and_address_reach_the_runs(bench: Bench) -> None:
     bench.run("--set", "clients=7", "--set", "protocol=spaxos", "--address", "head:6379")
     assert [(config.protocol, config.clients) for config in bench.backends[0].ran] == [

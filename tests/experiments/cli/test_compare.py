@@ -179,6 +179,7 @@ def test_an_invalid_threshold_is_refused(tmp_path: Path, threshold: str, rule: s
     assert_refused(result, f"must be a number {rule}")
 
 
+@pytest.mark.system
 def test_sets_without_common_points_are_refused_with_the_differing_setting(
     tmp_path: Path,
 ) -> None:

@@ -65,6 +65,7 @@ def test_a_finished_open_ended_suite_has_nothing_to_do(
     assert {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")} == before
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("kind", ["repeats=2", "precision=5"])
 def test_the_form_estimates_the_same_time_for_a_partly_finished_folder(
     kind: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -156,6 +156,7 @@ def test_a_folder_with_a_shipped_name_and_other_settings_is_continued(tmp_path: 
     assert ready_to_start(edited(origin, tmp_path, name="demo", repeats="3"))[1].folder == "demo"
 
 
+@pytest.mark.system
 def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
     result = edited(EXAMPLE, tmp_path, clients="4000000", request_bytes="1MB", duration_s="0.1")
     assert "memory" in result.errors[WHOLE_SWEEP]

@@ -55,6 +55,7 @@ def test_a_cluster_with_an_old_ray_is_refused(client: FakeClient) -> None:
     assert "runs Ray 2.9.0; Paxoscope needs ray" in result.stderr
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("is_different", [False, True])
 def test_dependencies_are_installed_if_the_head_has_other_versions(

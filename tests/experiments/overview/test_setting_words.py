@@ -38,6 +38,7 @@ def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
     assert "request" in setting_words.phrase("request_bytes", 100, ["kv", "null"])
 
 
+@pytest.mark.system
 def test_different_schedules_have_different_names() -> None:
     shipped = {point.faults for name in shipped_suites() for point in load_suite(name).points()}
     similar = ["1 kill host 0", "1 kill host 0; +1 restart it", "1 kill host 0; +2 restart it"]

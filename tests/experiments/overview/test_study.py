@@ -44,6 +44,7 @@ def test_all_runs_count_if_those_that_were_run_last_have_failed(tmp_path: Path) 
     assert set(after(tmp_path, runs, protocol=BOTH, replicas=[5]).points["replicas"]) == {3}
 
 
+@pytest.mark.system
 def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path: Path) -> None:
     def results(protocol: str, window: int) -> dict[str, Any]:
         return {"throughput_rps": window, "latency_ms_p99": window * (1 + (protocol == "jpaxos"))}
@@ -61,6 +62,7 @@ def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path
         Study(runs, tmp_path).table()
 
 
+@pytest.mark.system
 def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     write_results(tmp_path, runs, **tables)

@@ -29,6 +29,7 @@ def test_the_table_has_the_ratios_that_compare_reports(change: dict[str, Any]) -
     assert [each.is_setting for each in pair.differences] == [key != "commit" for key in change]
 
 
+@pytest.mark.system
 def test_a_changed_setting_is_named_with_one_unit_and_has_a_column() -> None:
     pair = pair_of(sweep(network_delay_ms=[0.1]), sweep(network_delay_ms=[5.0]))
     assert [(each.before, each.after) for each in pair.differences] == [("0.1", "5 ms")]
@@ -44,17 +45,20 @@ def test_a_changed_profile_hides_its_own_settings_but_not_an_override() -> None:
     assert len(pair_of(old, new.assign(network_delay_ms=7.0)).differences) == 2
 
 
+@pytest.mark.system
 def test_a_setting_that_replaces_the_values_of_cases_is_compared_per_case() -> None:
     old = sweep(case=["near", "far"]).assign(network_delay_ms=[1.0, 9.0] * 2)
     table = as_frame(pair_of(old, halved(old, network_delay_ms=5.0)).study.table())
     assert table["vs_first"].dropna().tolist() == [0.5] * 4
 
 
+@pytest.mark.system
 def test_sweeps_of_one_protocol_each_are_compared_by_protocol() -> None:
     pair = pair_of(sweep(protocol=["jpaxos"]), sweep(protocol=["spaxos"]))
     assert as_frame(pair.study.table())["vs_protocol"].dropna().tolist() == [2.0]
 
 
+@pytest.mark.system
 def test_unmatched_points_stay_in_the_table_without_a_ratio() -> None:
     pair = pair_of(sweep(replicas=[3, 5]), sweep(replicas=[3, 5, 7]))
     new = as_frame(pair.study.table()).query("folder == 'new'")

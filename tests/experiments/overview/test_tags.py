@@ -60,6 +60,7 @@ def test_only_the_settings_that_all_points_share_are_conditions() -> None:
     assert numbers(" ".join(tags.conditions(points))) == ["777", "42"]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("fault", [{"outcome": ["ok", "timeout"]}, {"safety": ["ok", "diverged"]}])
 def test_runs_are_called_safe_only_if_all_are_valid(fault: dict[str, Any]) -> None:
     assert len(with_tone(sweep_of(), "good")) == 1

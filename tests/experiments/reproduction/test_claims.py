@@ -59,6 +59,7 @@ def test_each_claim_has_a_figure_of_its_own_with_the_claimed_value(scores: list[
         assert all(len(trace.y) for trace in figure.data)
 
 
+@pytest.mark.system
 def test_a_stored_scorecard_is_read_as_it_was(scores: list[Score], tmp_path: Path) -> None:
     write_scores(tmp_path, scores)
     assert read_scores(tmp_path) == scores

@@ -91,6 +91,7 @@ def test_the_protocol_family_is_a_separate_evaluation(stage: Stage) -> None:
     assert "of another kind" in stage.run("--quick").stderr
 
 
+@pytest.mark.system
 def test_the_announced_time_includes_all_that_a_search_for_a_peak_runs(tmp_path: Path) -> None:
     suite = load_suite("design_prices")
     with ResultsWriter(tmp_path, suite) as results:

@@ -69,6 +69,7 @@ def test_one_hot_key_brings_the_single_leader_back() -> None:
     assert measure(**settings)["throughput_rps"] == pytest.approx(LINK_RPS / 4, rel=0.1)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize(
     "settings",

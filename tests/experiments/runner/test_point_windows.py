@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from msgspec.structs import replace
 
 from experiments.results.storage.store import ResultsWriter
@@ -13,6 +14,7 @@ from tests.support.fake_backend import FakeBackend
 SUITE = Suite(name="s", repeats=3, base={"duration_s": 0.3}, axes={"clients": [10, 20]})
 
 
+@pytest.mark.system
 def test_later_and_resumed_repeats_get_the_windows_of_the_first(tmp_path: Path) -> None:
     point, other_point = SUITE.points()
     first_two = [run_of(SUITE, replace(point, window=7)), run_of(SUITE, point, 1)]

@@ -242,6 +242,7 @@ def test_a_run_whose_results_depend_on_its_length_is_not_exact(sweeps: Sweeps) -
     assert f"protocol=spaxos: throughput within 4.1% {reason}" in text
 
 
+@pytest.mark.system
 def test_a_run_that_was_not_steady_in_time_says_so(sweeps: Sweeps) -> None:
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     assert len(sweeps.run(measured, replace(SUITE, base=base))) == 2

@@ -36,6 +36,7 @@ def test_a_backend_gets_each_of_its_runs_once_and_they_stay_in_the_forecast(suit
     assert set(plan.forecast()) == forecast
 
 
+@pytest.mark.system
 @each_kind
 @pytest.mark.sampled(every=3)
 def test_a_plan_that_was_driven_on_two_backends_has_nothing_left(

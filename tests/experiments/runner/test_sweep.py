@@ -364,6 +364,7 @@ def test_files_that_change_during_a_run_make_it_fail(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.system
 def test_regions_are_one_point_however_they_are_written(tmp_path: Path) -> None:
     settings = ("client_actors=2", "clients=2")
     assert _again(tmp_path, "regions=paris tokyo 20", *settings) == 1

@@ -61,6 +61,7 @@ def suites(draw: st.DrawFn) -> Suite:
     )
 
 
+@pytest.mark.system
 @given(suite=suites())
 @settings(max_examples=50)
 def test_a_written_suite_reads_back_unchanged(
@@ -572,6 +573,7 @@ def test_any_file_is_read_or_refused_in_one_line(path: Path, content: bytes) -> 
     check_is_read_or_refused(path, content)
 
 
+@pytest.mark.system
 @settings(max_examples=200)
 @given(KEYS | st.text(), st.sampled_from(["", "kv:", "os:path", "nan", "{a = 1}"]) | st.text())
 def test_any_override_is_read_or_refused_in_one_line(path: Path, key: str, value: str) -> None:
@@ -638,6 +640,7 @@ def test_adding_a_value_to_an_axis_keeps_the_ids_of_the_other_runs() -> None:
     assert {run.run_id for run in expand(SWEEP)} < {run.run_id for run in expand(wider)}
 
 
+@pytest.mark.system
 def test_ids_are_the_same_in_another_process() -> None:
     program = (
         "from experiments.suite import Suite, expand;"

@@ -89,6 +89,7 @@ def test_captions_stay_true_when_a_reader_adds_faults(protocol: str, faults: str
     played(protocol, hosts=3, clients=1, duration_ms=120, faults=faults)
 
 
+@pytest.mark.system
 def test_a_play_without_faults_ends_with_who_has_disseminated_the_requests() -> None:
     leader, share = numbers(story("jpaxos")[60])
     (largest_share,) = numbers(story("spaxos")[60])

@@ -183,6 +183,7 @@ def test_with_the_settings_of_etcd_a_crash_costs_between_one_and_two_timeouts(
     assert max(waits_s) - min(waits_s) > TIMEOUT_S / 4
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("protocol", ["raft", "pigraft"])
 def test_the_wait_after_a_silent_crash_does_not_follow_the_retransmission_timeout(
     protocol: str,

@@ -91,6 +91,7 @@ def test_the_check_agrees_with_an_exhaustive_search(
     assert (not _violation(*accesses)) == _has_an_order(accesses)
 
 
+@pytest.mark.system
 @settings(max_examples=300)
 @given(_histories(distinct=False))
 def test_requests_sent_at_the_time_of_a_reply_cause_no_false_alarm(accesses: list[Access]) -> None:

@@ -27,6 +27,7 @@ STORE = WorkloadConfig(
 )
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 @pytest.mark.parametrize("writes", get_args(Writes))
 @pytest.mark.sampled(every=9, first=1)
@@ -57,6 +58,7 @@ def test_stale_reads_are_found_even_if_all_replicas_agree(
     assert "host 0 answered" in metrics.verdict.proof[0]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("groups", [1, 3])
 def test_a_store_that_loses_writes_is_caught_although_no_client_reads(groups: int) -> None:
     writes = replace(STORE, kv_get_fraction=0.0, protocol="raft", groups=groups)
@@ -107,6 +109,7 @@ def test_a_share_of_the_keys_is_checked_if_there_are_too_many_requests(
     assert 0 < metrics.linearizability_checked < 0.6
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_a_write_whose_client_was_killed_may_have_been_executed(protocol: str) -> None:

@@ -122,6 +122,7 @@ def test_the_code_of_a_figure_draws_the_same_data(
     assert drawn.data == again.data
 
 
+@pytest.mark.system
 def test_suites_that_are_invalid_or_damaged_do_not_hide_the_verdicts(tmp_path: Path) -> None:
     folder = write_reproduction(tmp_path)
     runs = runs_of(("jpaxos",), clients=(1,), repeats=1)
@@ -173,6 +174,7 @@ def test_a_measurement_and_a_modelled_reproduction_quote_each_other(tmp_path: Pa
             assert max(line.y) == pytest.approx(ratio)
 
 
+@pytest.mark.system
 def test_the_page_has_the_claims_table_of_the_report(tmp_path: Path) -> None:
     folder = write_reproduction(tmp_path)
     table, *_ = reproduction_report.opening(folder, []).tables

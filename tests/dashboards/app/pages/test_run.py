@@ -79,6 +79,7 @@ def test_every_setting_has_a_description() -> None:
     assert all(each.description for each in DECLARED.values())
 
 
+@pytest.mark.system
 def test_a_failed_run_shows_the_reason_and_the_available_data(tmp_path: Path) -> None:
     shown = page_of(tmp_path, failed(runs_of(clients=(1,)), 0, outcome="no quorum", safety=""))
     text = texts(shown)
@@ -97,6 +98,7 @@ def test_an_unsafe_run_shows_the_violation_and_its_figures(tmp_path: Path) -> No
     assert list(graphs(shown)) == ["over-time", "hosts", "distribution"]
 
 
+@pytest.mark.system
 def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:
     """A warning about the whole run marks no number."""
     alone = runs_of(clients=(16_000,), repeats=1).assign(duration_s=5.0, completed=5_000.0)
@@ -108,6 +110,7 @@ def test_warnings_are_shown_beside_the_affected_numbers(tmp_path: Path) -> None:
     assert "Safety" not in tiles
 
 
+@pytest.mark.system
 def test_a_broken_table_is_reported_and_the_rest_is_shown(tmp_path: Path) -> None:
     runs = runs_of(clients=(1,))
     write_results(tmp_path / "one", runs)

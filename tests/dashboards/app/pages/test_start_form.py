@@ -137,6 +137,7 @@ def test_a_stored_suite_that_names_code_is_not_resumed(protocol: str, results: R
     assert client.post("/activity/start", json={"name": "theirs"}).status_code == 400
 
 
+@pytest.mark.system
 def test_the_form_exists_only_on_loopback(results: ResultIndex, finished: Path) -> None:
     local = server.create(results).server.test_client()
     request = start_request(local)

@@ -27,6 +27,7 @@ def texts(*rows: tuple[float, str, str, str]) -> list[str]:
 # --- Selection of runs ----------------------------------------------------------------------------
 
 
+@pytest.mark.system
 def test_only_valid_runs_with_faults_are_shown() -> None:
     runs = results_with_faults("", KILL, protocols=("jpaxos",), repeats=3).runs
     faulty = runs.index[runs["faults"] == KILL]

@@ -40,6 +40,7 @@ def test_each_run_has_a_row_in_the_colour_of_its_protocol() -> None:
     assert len({trace.yaxis for trace in with_data(figure)}) == 4
 
 
+@pytest.mark.system
 def test_a_row_names_its_repeat_if_the_worst_ones_differ() -> None:
     tables = results_with_faults(KILL, repeats=2)
     runs = tables.runs.assign(unavailability_s=[1.0, 2.0, 2.0, 1.0])

@@ -8,6 +8,8 @@ from dashboards.plots.time_series.run import run_over_time
 from dashboards.style import theme
 from tests.dashboards.result_set import FaultResults, counters_of, results_with_faults
 
+pytestmark = pytest.mark.system
+
 CUT = "2 cut host leader; +3 heal"
 KILLED = "2 kill host leader"
 
@@ -56,7 +58,6 @@ def test_warm_up_cool_down_and_the_duration_of_faults_are_shaded() -> None:
     ]
 
 
-@pytest.mark.system
 def test_a_crash_without_recovery_is_shaded_until_the_window_ends() -> None:
     assert shaded_periods(drawn(results_with_faults(KILLED)))[-1] == (4.0, 11.0)
 
@@ -107,7 +108,6 @@ def test_modelled_cpu_time_replaces_measured_cpu_time() -> None:
     assert [name for name in lines(figure) if "limit" in name] == ["limit: 1.00"]
 
 
-@pytest.mark.system
 def test_a_limit_is_drawn_only_if_the_run_is_near_it() -> None:
     found = results_with_faults("", protocols=("jpaxos",))
     top = found.runs["throughput_rps"].iloc[0]

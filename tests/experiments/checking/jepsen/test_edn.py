@@ -41,6 +41,7 @@ ELEMENTS = st.recursive(
 )
 
 
+@pytest.mark.system
 @given(ELEMENTS)
 def test_an_element_is_read_as_it_was_written(element: Element) -> None:
     assert edn.read_first(f"{edn.to_text(element)} rest (") == (element, " rest (")

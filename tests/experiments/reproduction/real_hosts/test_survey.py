@@ -22,6 +22,7 @@ def _pretend(monkeypatch: pytest.MonkeyPatch, cores: int, *, is_root: bool) -> N
     monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("cores", "is_root", "setup"),
     [(8, False, Setup.PINNED_CORES), (12, True, Setup.PINNED_CORES), (8, True, Setup.TEST_BED)],

@@ -14,6 +14,8 @@ from tests.benchmarks.peaks import measure
 from tests.dashboards.result_set import runs_of
 from tests.support.simulated import point
 
+pytestmark = pytest.mark.system
+
 SLOW = {"profile": "ethernet-10mbit", "request_bytes": 1000, "warmup_s": 1, "duration_s": 2}
 FAR = {**SLOW, "network_delay_ms": 20, "batch_bytes_max": 2100, "clients": 40}
 ONE_ID = {"batch_bytes_max": 1, "dissemination_batch_bytes_max": 1}

@@ -79,6 +79,7 @@ def test_nothing_is_enough_without_a_plateau_to_the_end(rates: list[float]) -> N
     assert isinstance(along_windows(jpaxos=rates), Cost)
 
 
+@pytest.mark.system
 def test_a_case_that_leaves_the_throughput_alone_costs_latency() -> None:
     def results(case: str, **_: Any) -> dict[str, Any]:
         return {"latency_ms_p50": {"a": 1.0, "b": 2.5}[case]}

@@ -32,6 +32,7 @@ def test_the_subject_and_the_measure_follow_from_what_was_varied(
     assert (question.subject, question.measure) == (subject, measure)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("order", "named", "expected"),
     [

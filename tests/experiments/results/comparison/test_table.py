@@ -36,6 +36,7 @@ def test_a_row_is_set_against_the_first_protocol_and_against_the_first_value() -
     assert list(table["vs_first_marks"]) == ["", "", "", TIE]
 
 
+@pytest.mark.system
 def test_protocols_and_cases_have_the_order_of_their_suite(tmp_path: Path) -> None:
     cases: dict[str, Any] = {"memory": {}, "ssd": {}, "cloud": {}}
     suite = Suite(name="synthetic", cases=cases, axes={"protocol": ["spaxos", "jpaxos"]})
@@ -54,6 +55,7 @@ def test_the_cases_of_several_folders_keep_the_order_of_their_suites() -> None:
     assert list(ordered["case"]) == ["ssd", "cloud", "memory", "disk"]
 
 
+@pytest.mark.system
 def test_a_folded_row_has_the_highest_throughput_and_the_latency_at_the_lowest_load() -> None:
     def results(clients: int, **_: Any) -> dict[str, Any]:
         return {
@@ -101,6 +103,7 @@ def test_a_throughput_above_the_capacity_gives_way_to_another_peak(
     assert table_of(sweep_of(results, window=[1, 2], clients=[10, 100]))["vs_protocol"][1] == gain
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("times", "direction"), [(1.2, "open"), (2.0, "better")])
 def test_one_noisy_run_each_shows_only_a_large_gain(times: float, direction: str) -> None:
     runs = sweep_of().assign(throughput_rps=[1000.0, 1000.0 * times])

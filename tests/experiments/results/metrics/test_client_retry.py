@@ -30,6 +30,7 @@ def assert_parts_add_up(run: dict[str, Any]) -> None:
     assert run["unavailability_s"] == pytest.approx(parts_s, abs=8 * DELAY_S + 0.02 * parts_s)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize(
     ("protocol", "timeout_ms"), [("jpaxos", 2000), ("jpaxos", 1000), ("raft", 2000)]
@@ -58,6 +59,7 @@ def test_clients_that_have_moved_to_another_host_before_the_election_add_nothing
     assert_parts_add_up(run)
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=3, first=1)
 @pytest.mark.parametrize(
     ("fault", "settings"),

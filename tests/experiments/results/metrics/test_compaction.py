@@ -37,6 +37,7 @@ def test_a_cycle_lasts_until_writes_fill_the_journal(changes: dict, cycle_s: flo
     assert found_s == pytest.approx(cycle_s, rel=0.1, nan_ok=True)
 
 
+@pytest.mark.system
 def test_a_window_that_misses_compaction_has_no_p99_interval() -> None:
     small = {"kv_keys": 100, "arrival_rate_rps": 200, "journal_bytes_max": 8_000_000}
     found = measure(**STORE | small, warmup_s=0.1, duration_s=0.5)

@@ -36,6 +36,7 @@ def test_a_leaderless_protocol_has_only_a_total() -> None:
     assert math.isnan(run["bytes_per_request_leader_host"])
 
 
+@pytest.mark.system
 def test_costs_that_were_not_stored_are_derived_from_the_counters(tmp_path: Path) -> None:
     stored(tmp_path, ONE_CLIENT)
     runs, columns = paxoscope.runs(tmp_path), list(NETWORK_COSTS)

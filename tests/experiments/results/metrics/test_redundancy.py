@@ -12,6 +12,8 @@ from tests.benchmarks import catch_up
 from tests.laws.drawn import row
 from tests.support.simulated import point
 
+pytestmark = pytest.mark.system
+
 LOAD = {"protocol": "raft", "network_delay_ms": 10, "clients": 3, "warmup_s": 0.5, "duration_s": 4}
 NEAR_HOSTS = {
     "profile": "tcp-100mbit",
@@ -84,7 +86,6 @@ def test_nothing_is_measured_without_faults() -> None:
     assert warnings(run) == []
 
 
-@pytest.mark.system
 @pytest.mark.sampled(every=8, first=6)
 @pytest.mark.parametrize("needs_snapshot", [True, False])
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos", "spaxos", "mencius"])

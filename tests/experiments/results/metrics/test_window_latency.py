@@ -14,6 +14,8 @@ from experiments.results.metrics.window_latency import is_lower_bound
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 
+pytestmark = pytest.mark.system
+
 OPEN_LOOP = {
     "backend": "simulation",
     "network_delay_ms": 5.0,
@@ -76,7 +78,6 @@ def test_an_earlier_and_longer_stall_does_not_hide_that_a_percentile_is_a_lower_
     assert is_lower_bound(found, P99)
 
 
-@pytest.mark.system
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("network_delay_ms", [5.0, 150.0])
 def test_requests_in_flight_do_not_change_a_steady_run(network_delay_ms: float) -> None:

@@ -82,6 +82,7 @@ def test_a_bundle_contains_all_tables_and_their_documentation(folder: Path) -> N
     }
 
 
+@pytest.mark.system
 def test_the_manifest_names_every_other_file_with_its_hash(folder: Path) -> None:
     members = _members(bundle.write(folder))
     manifest = members.pop("reproduction/MANIFEST.sha256").decode()
@@ -91,6 +92,7 @@ def test_the_manifest_names_every_other_file_with_its_hash(folder: Path) -> None
     }
 
 
+@pytest.mark.system
 def test_bundling_a_folder_twice_gives_identical_bytes(folder: Path, tmp_path: Path) -> None:
     first = bundle.write(folder).read_bytes()
     for path in folder.rglob("*"):

@@ -48,6 +48,7 @@ def _message(folder: Path) -> str:
     return str(refusal.value)
 
 
+@pytest.mark.system
 def test_saved_tables_are_read_back_unchanged(tmp_path: Path) -> None:
     _record(tmp_path, "a", "b")
     assert list(store.runs(tmp_path)["run_id"]) == ["a", "b"]
@@ -149,6 +150,7 @@ def test_a_run_with_a_fixed_length_replaces_a_shorter_one_for_readers(tmp_path: 
         assert "short" in writer.rows()
 
 
+@pytest.mark.system
 def test_equal_runs_in_virtual_time_count_once(tmp_path: Path) -> None:
     """With another first seed, some runs have the seeds of earlier ones, and so their results."""
     simulated = {"backend": "simulation", "network_delay_ms": 1.0}
@@ -178,6 +180,7 @@ def test_the_suite_is_saved_with_the_results_and_can_be_loaded(tmp_path: Path) -
     assert load_suite(str(tmp_path / "suite.toml")) == suite
 
 
+@pytest.mark.system
 @pytest.mark.sampled(every=6)
 @pytest.mark.parametrize("moment", range(len(TABLES) + 1))
 def test_a_run_is_saved_with_all_its_tables_or_not_at_all(
@@ -561,6 +564,7 @@ def test_runs_of_a_killed_sweep_are_read_and_merged_by_the_next(tmp_path: Path) 
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == ["a", "b", "c"]
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("_killed_sweep")
 def test_an_incomplete_row_of_a_killed_sweep_is_left_out(tmp_path: Path) -> None:
     path = tmp_path / "runs.journal"

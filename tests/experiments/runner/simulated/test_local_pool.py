@@ -119,6 +119,7 @@ def fail_some(item: int) -> int:
     return 6 // item
 
 
+@pytest.mark.system
 def test_a_failed_call_does_not_affect_other_calls() -> None:
     with LocalWorkerPool(2) as workers:
         ended = dict(map_unordered(workers, fail_some, range(6)))
@@ -155,6 +156,7 @@ def receives_ctrl_c(_: int) -> bool:
     return signal.SIGINT not in signal.pthread_sigmask(signal.SIG_BLOCK, [])
 
 
+@pytest.mark.system
 def test_worker_processes_ignore_ctrl_c_but_their_parent_does_not() -> None:
     with LocalWorkerPool(1) as workers:
         assert dict(map_unordered(workers, receives_ctrl_c, [0])) == {0: False}

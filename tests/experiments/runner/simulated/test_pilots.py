@@ -50,6 +50,7 @@ def test_pilots_widen_a_window_and_change_nothing_else(piloted: list[WorkloadCon
     assert {pilot.seed for pilot in piloted} == {pilots.SEED}
 
 
+@pytest.mark.system
 def test_a_window_that_the_user_has_set_stays(piloted: list[WorkloadConfig]) -> None:
     chosen = with_piloted_windows(point(**CONVOY, protocol="spaxos", window=1))
     assert len(piloted) > 1

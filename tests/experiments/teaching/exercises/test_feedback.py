@@ -58,6 +58,7 @@ def test_a_stall_is_explained_and_opens_where_its_exchange_breaks_off(mistake: s
     assert ("is lost" in verdict.reason) <= any(each.is_lost for each in shown)
 
 
+@pytest.mark.system
 def test_a_leader_that_waits_for_a_crashed_follower_is_shown_at_the_last_vote() -> None:
     with mock.patch.object(case_run, "RECOVERY_DEADLINE_S", 1.5):
         exercise = judge(wrong_program("quorum of all")).exercise

@@ -164,11 +164,13 @@ def test_invalid_runs_have_rows_with_the_reason(tmp_path: Path) -> None:
     assert len(rows) == 2
 
 
+@pytest.mark.system
 def test_a_single_run_is_drawn_on_axes_that_can_be_chosen(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(("jpaxos",), clients=(10,), repeats=1))
     assert unknown_choices(runs_page.layout(ResultIndex(tmp_path), "?folders=one")) == []
 
 
+@pytest.mark.system
 def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> None:
     """If every row is marked, no row is."""
     runs = runs_of(("jpaxos",), clients=(16_000, 17_000)).assign(duration_s=9.0, warmup_s=0.0)
@@ -241,6 +243,7 @@ def test_failed_runs_of_two_folders_have_separate_rows(tmp_path: Path) -> None:
     assert len({row["id"] for row in rows}) == len(rows) == 4
 
 
+@pytest.mark.system
 def test_an_exported_table_of_runs_with_faults_has_the_waits_of_clients(tmp_path: Path) -> None:
     runs = runs_of(clients=(10,), repeats=3).assign(faults="1 kill host leader", leaderless_s=0.2)
     write_results(tmp_path / "one", runs)
