@@ -52,7 +52,7 @@ from actors.protocols.verdict.safety_check import (
 )
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
-from actors.runtime.tracing.trace import Trace
+from actors.runtime.tracing.raw_trace import RawTrace
 from actors.services.registry import SERVICES
 
 SETTLE_TIMEOUT_S = 10.0
@@ -91,7 +91,7 @@ class Cluster:
         """The actors of the run, through which this class calls their methods by name."""
         self._measured: dict[tuple[NodeId, int], tuple[MetricsTable, CpuInterval]] = {}
         """The latest measurements, by actor and process. A restarted actor has a new process."""
-        self._traces: dict[tuple[NodeId, int], Trace] = {}
+        self._raw_traces: dict[tuple[NodeId, int], RawTrace] = {}
         self._clocks = ClockOffsets(self._group, config.dilation)
         self._results: dict[NodeId, ClientResults] = {}
         self._events: list[EventRow] = []
@@ -208,7 +208,7 @@ class Cluster:
             window_start_s=self._postponed_start_s,
             unsent={client: results.unsent for client, results in clients if results.unsent},
             verdict=verdict,
-            traces=list(map(self._clocks.align, self._traces.values())),
+            traces=[self._clocks.align(each.sampled()) for each in self._raw_traces.values()],
         )
 
     def _cpu_of_harness(self) -> CpuInterval:
@@ -356,11 +356,12 @@ class Cluster:
         """Collect the measurements of actors, so that a later pause or kill cannot lose them."""
         running = self._group.running(addresses)
         processes = {address: self._group.members[address].process for address in running}
-        answers, traces = await asyncio.gather(
-            self._group.call_all(running, "measurements"), self._group.call_all(running, "trace")
+        answers, raw_traces = await asyncio.gather(
+            self._group.call_all(running, "measurements"),
+            self._group.call_all(running, "raw_trace"),
         )
-        for trace in filter(None, traces.values()):
-            self._traces[trace.node, processes[trace.node]] = trace
+        for raw_trace in filter(None, raw_traces.values()):
+            self._raw_traces[raw_trace.node, processes[raw_trace.node]] = raw_trace
         for address, measured in answers.items():
             self._measured[address, processes[address]] = measured
         clients = [address for address in running if address.role == "client_actor"]

@@ -43,8 +43,8 @@ from actors.runtime.host_meter import HostMeter
 from actors.runtime.journal import RecordFile
 from actors.runtime.machine import clock_id
 from actors.runtime.node_runner import NodeRunner
+from actors.runtime.tracing.raw_trace import RawTrace
 from actors.runtime.tracing.sampling_tracer import SamplingTracer
-from actors.runtime.tracing.trace import Trace
 from actors.services.registry import SERVICES
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
@@ -107,12 +107,14 @@ class NodeActor(RunActor):
         if self._config.is_limited and self._me.role != "client_actor":
             limits = self._create_limits()
             self._runner = LimitedNodeRunner(*arguments, limits=limits)
-            self._tracer = SamplingTracer(self._me, self._clock.now, limits.pending_execution_s)
+            self._tracer = SamplingTracer(
+                self._me, self._config, self._clock.now, limits.pending_execution_s
+            )
         else:
             self._runner = NodeRunner(*arguments)
             # Without dilation, skipping the wrapper saves a call per milestone.
             now = time.monotonic if self._config.dilation == 1 else self._clock.now
-            self._tracer = SamplingTracer(self._me, now, None)
+            self._tracer = SamplingTracer(self._me, self._config, now, None)
         self._tracer.attach_to(self._node)
         self._clean_up.push_async_callback(self._runner.close)
         self._delay_links({})
@@ -166,9 +168,9 @@ class NodeActor(RunActor):
         with suppress(TimeoutError):
             await self.connect(endpoints, timeout_s)
 
-    async def trace(self) -> Trace:
-        """Return the sampled milestones so far, on this actor's clock."""
-        return self._tracer.trace()
+    async def raw_trace(self) -> RawTrace:
+        """Return the recorded milestones so far, on this actor's clock."""
+        return self._tracer.raw_trace()
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
         """Delay messages between hosts, or `DROP` them. All other links are restored."""

@@ -33,7 +33,7 @@ from actors.protocols.types import NodeId, ReplicaId, Role, describe_error
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 from actors.runtime.metrics import MetricsTable
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
-from actors.runtime.tracing.trace import Trace
+from actors.runtime.tracing.raw_trace import RawTrace
 from actors.transport.transport import TransportAddress
 
 _log = logging.getLogger(__name__)
@@ -146,8 +146,8 @@ class RunActor:
         """Return the metrics since `start_measuring`, and the CPU used before it and now."""
         return self._runner.metrics.table(), (self._cpu_used_before, self._cpu_used())
 
-    async def trace(self) -> Trace | None:
-        """Return the sampled milestones so far. External systems have none."""
+    async def raw_trace(self) -> RawTrace | None:
+        """Return the recorded milestones so far. External systems have none."""
         return None
 
     async def clock_id(self) -> str:

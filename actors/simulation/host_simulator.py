@@ -108,10 +108,10 @@ class HostSimulator(Simulator):
         port = Port(self.process(address), self._create_limits(address, node))
         self._ports[address] = port
         execution_s = port.limits.pending_execution_s if port.limits else None
-        tracer = SamplingTracer(address, lambda: self.now, execution_s)
+        tracer = SamplingTracer(address, self._config, lambda: self.now, execution_s)
         tracer.attach_to(node)
         if address in self._tracers:  # The former tracer would keep its replica's state alive.
-            self._crashed_traces.append(self._tracers[address].trace())
+            self._crashed_traces.append(self._tracers[address].raw_trace().sampled())
         self._tracers[address] = tracer
         if self.speeds and port.limits is not None:
             port.limits.set_speeds(address.number, self.speeds)
@@ -221,7 +221,9 @@ class HostSimulator(Simulator):
 
     def traces(self) -> list[Trace]:
         """Return the sampled milestones of each incarnation of each node."""
-        return self._crashed_traces + [tracer.trace() for tracer in self._tracers.values()]
+        return self._crashed_traces + [
+            tracer.raw_trace().sampled() for tracer in self._tracers.values()
+        ]
 
     def _store_metrics(self, address: NodeId) -> None:
         port = self._ports.pop(address, None)

@@ -147,7 +147,9 @@ class ClientSessions:
         """Send replies to all requests, including requests admitted by another host."""
         self._answered += replies.count
         if replies.count == 1:
-            self._send(self._client_actor_of[replies.clients.item()], replies)
+            client_actor, frame = self._client_actor_of[replies.clients.item()], replies.encode()
+            self._out.tracer.mark(REPLIED, frame)
+            self._out.send(NodeId("client_actor", client_actor), Replies(frame))
             return
         for client_actor, rows in self._group_by_client_actor(replies):
             self._send(client_actor, rows)

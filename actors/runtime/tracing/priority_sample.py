@@ -22,23 +22,34 @@ from actors.runtime.tracing.trace import NO_MARKS, Marks, clients_of, is_traced,
 KEPT_MARKS = 32_768
 """How many marks survive thinning, which happens at twice this size. A mark takes 27 bytes."""
 
+OPEN_MARKS_MAX = 8192
+"""Limits the sampled clients, each of which has an open request with a few marks."""
+
 
 class PrioritySample:
-    """The sampled marks of one node."""
+    """The sampled marks of one node. Nothing changes in place, so a shallow copy is a snapshot."""
 
     def __init__(self) -> None:
         self.threshold_s = 0.0
-        self._client_share = 1.0
+        self.client_share = 1.0
         self._closed: list[tuple[Marks, Floats]] = []  # With the priority of each mark.
         self._open = NO_MARKS
         self._open_since: Floats = np.empty(0)  # For each open mark, when its span began.
 
-    @property
-    def open_marks(self) -> int:
-        """The number of marks of open requests."""
-        return len(self._open_since)
+    def add(self, marks: Marks, client_share: float) -> None:
+        """Add the next marks. Keep `client_share` of the clients, or less if too many are open."""
+        self._restrict_clients(client_share)
+        self._prioritise(marks.take(is_traced(clients_of(marks.request), self.client_share)))
+        while len(self._open_since) > OPEN_MARKS_MAX:
+            self._restrict_clients(self.client_share / 2)
 
-    def add(self, new_marks: Marks) -> None:
+    def contents(self) -> tuple[Marks, Floats]:
+        """Return all marks and their priorities, which are infinite for open requests."""
+        marks, priorities_s = self._merge_closed()
+        open_priorities_s = np.full(len(self._open_since), np.inf)
+        return Marks.concatenate((marks, self._open)), np.append(priorities_s, open_priorities_s)
+
+    def _prioritise(self, new_marks: Marks) -> None:
         """Add marks, and drop the requests whose priority turns out to be too low."""
         if not len(new_marks.at):
             return
@@ -56,26 +67,20 @@ class PrioritySample:
         self._open, self._open_since = marks.take(is_open), since.repeat(marks_per_request)[is_open]
         kept = np.flatnonzero(~is_open & (priorities_s > self.threshold_s))
         if len(kept):
-            self._closed.append((marks.take(kept), priorities_s[kept]))
+            self._closed = [*self._closed, (marks.take(kept), priorities_s[kept])]
         if sum(len(priorities) for _, priorities in self._closed) > 2 * KEPT_MARKS:
             self._thin()
 
-    def restrict_clients(self, share: float) -> None:
+    def _restrict_clients(self, share: float) -> None:
         """Drop all clients outside the traced `share`."""
-        if share == self._client_share:
+        if share >= self.client_share:
             return
-        self._client_share = share
+        self.client_share = share
         stays = is_traced(clients_of(self._open.request), share)
         self._open, self._open_since = self._open.take(stays), self._open_since[stays]
         marks, priorities_s = self._merge_closed()
         stays = is_traced(clients_of(marks.request), share)
         self._closed = [(marks.take(stays), priorities_s[stays])]
-
-    def contents(self) -> tuple[Marks, Floats]:
-        """Return all marks and their priorities, which are infinite for open requests."""
-        marks, priorities_s = self._merge_closed()
-        open_priorities_s = np.full(self.open_marks, np.inf)
-        return Marks.concatenate((marks, self._open)), np.append(priorities_s, open_priorities_s)
 
     def _thin(self) -> None:
         marks, priorities_s = self._merge_closed()

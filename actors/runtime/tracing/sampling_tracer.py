@@ -1,49 +1,51 @@
-"""Records the milestones of one node, at a small cost per batch and in bounded memory.
+"""Records the milestones of one node, in bounded memory and without long pauses.
 
-The hot path only appends a batch to a list. Code that runs once per message finds the CPU's caches
-cold, so each later step handles many batches at once:
+A node only filters: it appends the marks of its `TracedClients` to a backlog.
 
-1. `_extract_ids` copies their request ids, and releases the batches.
-2. `_filter` keeps the requests of the *traced clients*. At first these are all clients. Their share
-   shrinks while tracing would cost too much.
-3. `_sample` passes these requests to the `PrioritySample`.
+- A single request is filtered at once. An untraced one costs only a table lookup.
+- A larger batch needs array operations, which are slow if they run once per message. So it is held.
+  `_extract_ids` copies the ids of many batches, and `_filter_batches` filters them together.
+
+The backlog is sampled after the run (`RawTrace`). Only a node with a full backlog samples it
+itself, one block at a time. All marks of a block were recorded before those of the next.
 """
 
+import struct
+from collections import deque
 from collections.abc import Callable
+from copy import copy
 
 import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.clients.arrivals import Floats
 from actors.protocols.clients.client_pool import Load
+from actors.protocols.config import WorkloadConfig
 from actors.protocols.milestones import DUE, REPLIED, Milestone, Traceable, Tracer
-from actors.protocols.request_batch import U32s
+from actors.protocols.request_batch import HEADER_BYTES, REQUEST_HEADER_BYTES, U32s
 from actors.protocols.types import NodeId, ReplicaId
 from actors.runtime.tracing.id_buffer import IdBuffer
 from actors.runtime.tracing.priority_sample import PrioritySample
-from actors.runtime.tracing.trace import Marks, Trace, is_traced, request_ids
+from actors.runtime.tracing.raw_trace import MARK, RawTrace, decode_marks, encode_marks
+from actors.runtime.tracing.trace import CLIENT_PERIOD, is_traced
+from actors.runtime.tracing.traced_clients import TracedClients
 
 HELD_BYTES = 1 << 19
 """How many bytes of batches wait for `_extract_ids`."""
 
-BUFFERED_REQUESTS = 131_072
-BUFFERED_BATCHES = 1024
-"""Filtering begins at either limit."""
+BUFFERED_REQUESTS = 65_536
+BUFFERED_BATCHES = 256
+"""Filtering begins at either limit. More would pause the node for longer."""
 
-_BYTES_PER_BATCH = 256
-"""Added to the size of each held batch, which bounds the number of tiny ones."""
+BLOCK_BYTES = 4096 * MARK.size
+"""The size at which a block joins the backlog."""
 
-BLOCK_MARKS = 8192
-"""How many marks are sampled together. More would pause the node for too long."""
+BACKLOG_BYTES = 4_000_000
 
-TRACED_PER_BATCH = 8
-"""How many requests per batch are traced on average. More add little: they share its milestones."""
-
-SPARE_MARKS = 8192
-"""How many marks a node may trace beyond that average, so that a burst costs no traced clients."""
-
-OPEN_MARKS_MAX = 8192
-"""Limits the traced clients, each of which has an open request with a few marks."""
+_read_head = struct.Struct("<I4xH6x").unpack_from
+"""Returns a batch's request count and its first client modulo `CLIENT_PERIOD`."""
+_ONLY_ID = slice(HEADER_BYTES, HEADER_BYTES + REQUEST_HEADER_BYTES)
+_encode_mark = MARK.pack
 
 
 class SamplingTracer(Tracer):
@@ -54,26 +56,32 @@ class SamplingTracer(Tracer):
     """
 
     def __init__(
-        self, address: NodeId, clock: Callable[[], float], execution_s: Callable[[], float] | None
+        self,
+        address: NodeId,
+        config: WorkloadConfig,
+        clock: Callable[[], float],
+        execution_s: Callable[[], float] | None,
     ) -> None:
         self._address = address
         self._host = address.number
         self._clock = clock
+        self._created_at = clock()
         self._execution_s = execution_s
         self._load: Load | None = None
-        self._client_share = 1.0
+        self._traced = TracedClients(config.clients, config.replicas)
+        self._is_traced = self._traced.table
         self._held: list[bytes] = []
-        self._room_bytes = HELD_BYTES
+        self._held_bytes = 0
         self._ids = IdBuffer()
         # One entry per batch, until it is filtered. Tuples would keep the garbage collector busy.
         self._milestones: list[Milestone] = []
         self._hosts: list[ReplicaId] = []
         self._times: list[float] = []
         self._arrivals: list[tuple[U32s, U32s, Floats]] = []
-        self._block: list[Marks] = []
-        self._block_marks = 0
-        self._allowance = SPARE_MARKS
-        self._kept = PrioritySample()
+        self._block = bytearray()
+        self._charged_bytes = 0  # The part of the block that `_traced` has counted.
+        self._backlog: deque[bytes] = deque()
+        self._sample = PrioritySample()
 
     def attach_to(self, node: object) -> None:
         """Trace a node. One that reports no milestones leaves an empty trace."""
@@ -86,90 +94,98 @@ class SamplingTracer(Tracer):
         self, milestone: Milestone, batch: bytes, host: ReplicaId = 0, at: float | None = None
     ) -> None:
         """Record that a batch passes a milestone."""
+        try:
+            count, client = _read_head(batch)
+        except struct.error:
+            return  # It is too short to hold a request.
+        if count == 1 and not self._is_traced[client]:
+            return
         if at is None:
             host, at = self._host, self._clock()
-            if milestone == REPLIED and self._execution_s is not None:
+            if self._execution_s is not None and milestone == REPLIED:
                 at += self._execution_s()
+        if count == 1:
+            self._block += _encode_mark(batch[_ONLY_ID], milestone, host, at)
+            if len(self._block) >= BLOCK_BYTES:
+                self._flush()
+            return
         self._held.append(batch)
         self._milestones.append(milestone)
         self._hosts.append(host)
         self._times.append(at)
-        self._room_bytes -= len(batch) + _BYTES_PER_BATCH
-        if self._room_bytes < 0:
+        self._held_bytes += len(batch)
+        if len(self._times) >= BUFFERED_BATCHES:
+            self._flush()
+        elif self._held_bytes >= HELD_BYTES:
             self._extract_ids()
-            if self._ids.requests >= BUFFERED_REQUESTS or len(self._times) >= BUFFERED_BATCHES:
-                self._filter()
-            if self._block_marks >= BLOCK_MARKS:
-                self._sample()
+            if self._ids.requests >= BUFFERED_REQUESTS:
+                self._flush()
 
     def mark_due(self, clients: U32s, sequences: U32s, due_at: Floats) -> None:
         """Record when the open-loop requests that were just sent had arrived."""
-        self._arrivals.append((clients, sequences, due_at))
+        if len(clients) > 1:
+            self._arrivals.append((clients, sequences, due_at))
+            if len(self._arrivals) >= BUFFERED_BATCHES:
+                self._flush()
+        elif self._is_traced[clients.item() % CLIENT_PERIOD]:
+            request = clients.tobytes() + sequences.tobytes()
+            self._block += _encode_mark(request, DUE, -1, due_at.item())
 
-    def trace(self) -> Trace:
-        """Return the sample so far. Tracing continues."""
-        self._extract_ids()
-        self._filter()
-        self._sample()
-        return Trace(
+    def raw_trace(self) -> RawTrace:
+        """Return the marks so far, without sampling them. Tracing continues."""
+        self._flush()
+        return RawTrace(
             self._address,
-            *self._kept.contents(),
-            self._kept.threshold_s,
-            self._client_share,
+            copy(self._sample),
+            (*self._backlog, bytes(self._block)),
+            self._traced.share,
             self._load.started_at if self._load else 0.0,
         )
 
+    def _flush(self) -> None:
+        """Move all buffered marks to the block, and a full block to the backlog."""
+        self._charge((len(self._block) - self._charged_bytes) // MARK.size)
+        if self._times:
+            self._filter_batches()
+        if self._arrivals:
+            self._filter_arrivals()
+        if len(self._block) >= BLOCK_BYTES:
+            self._backlog.append(bytes(self._block))
+            self._block.clear()
+            while sum(map(len, self._backlog)) > BACKLOG_BYTES:
+                self._sample.add(decode_marks(self._backlog.popleft()), self._traced.share)
+        self._charged_bytes = len(self._block)
+
     def _extract_ids(self) -> None:
         self._ids.extend(self._held)
-        self._held, self._room_bytes = [], HELD_BYTES
+        self._held, self._held_bytes = [], 0
 
-    def _filter(self) -> None:
-        """Move the buffered requests of traced clients to the block."""
+    def _filter_batches(self) -> None:
+        self._extract_ids()
         counts, clients, sequences = self._ids.take()
-        rows = self._traced_rows(clients, len(counts))
+        rows = self._traced_rows(clients)
         traced = rows.searchsorted(counts.cumsum())
         traced[1:] = traced[1:] - traced[:-1]  # Per batch.
-        marks = Marks(
-            request_ids(clients[rows], sequences[rows]),
+        self._block += encode_marks(
+            clients[rows],
+            sequences[rows],
             np.frombuffer(bytes(self._milestones), np.int8).repeat(traced),
             np.fromiter(self._hosts, np.int16).repeat(traced),
             np.fromiter(self._times, np.float64).repeat(traced),
         )
-        self._add_to_block(marks)
         self._milestones, self._hosts, self._times = [], [], []
-        if self._arrivals:
-            self._filter_arrivals()
-
-    def _traced_rows(self, clients: U32s, batches: int) -> NDArray[np.intp]:
-        """Return the rows of traced clients. Trace fewer clients if the rows are too many."""
-        allowance = self._allowance + TRACED_PER_BATCH * batches
-        mask = is_traced(clients, self._client_share)
-        if np.count_nonzero(mask) > allowance:
-            while np.count_nonzero(mask) > TRACED_PER_BATCH * batches:
-                self._client_share /= 2
-                mask = is_traced(clients, self._client_share)
-        rows = np.flatnonzero(mask)
-        self._allowance = min(SPARE_MARKS, allowance - len(rows))
-        return rows
 
     def _filter_arrivals(self) -> None:
         clients, sequences, due_at = map(np.concatenate, zip(*self._arrivals, strict=True))
-        rows = np.flatnonzero(is_traced(clients, self._client_share))
-        requests = request_ids(clients[rows], sequences[rows])
-        milestones, no_hosts = np.full(len(rows), DUE, np.int8), np.full(len(rows), -1, np.int16)
-        self._add_to_block(Marks(requests, milestones, no_hosts, due_at[rows]))
+        rows = self._traced_rows(clients)
+        self._block += encode_marks(clients[rows], sequences[rows], DUE, -1, due_at[rows])
         self._arrivals = []
 
-    def _add_to_block(self, marks: Marks) -> None:
-        if len(marks.at):
-            self._block.append(marks)
-            self._block_marks += len(marks.at)
+    def _traced_rows(self, clients: U32s) -> NDArray[np.intp]:
+        """Charge for the rows of traced clients, and return those that are still traced then."""
+        rows = np.flatnonzero(is_traced(clients, self._traced.share))
+        self._charge(len(rows))
+        return rows[is_traced(clients[rows], self._traced.share)]
 
-    def _sample(self) -> None:
-        """Pass the block on to the sample. Trace fewer clients if too many requests are open."""
-        self._kept.add(Marks.concatenate(self._block))
-        self._block, self._block_marks = [], 0
-        self._kept.restrict_clients(self._client_share)
-        while self._kept.open_marks > OPEN_MARKS_MAX:
-            self._client_share /= 2
-            self._kept.restrict_clients(self._client_share)
+    def _charge(self, marks: int) -> None:
+        self._traced.charge(marks, self._clock() - self._created_at)

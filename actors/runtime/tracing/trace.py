@@ -13,6 +13,9 @@ from actors.protocols.types import NodeId
 RequestIds = NDArray[np.uint64]
 """The client in the high 32 bits, and the sequence number in the low ones."""
 
+CLIENT_PERIOD = 1 << 16
+"""`is_traced` depends only on a client's id modulo this, so a small table can replace it."""
+
 
 class Marks(NamedTuple):
     """A table with one row per request and milestone that it has passed."""
@@ -68,7 +71,7 @@ def is_traced(clients: U32s, share: float) -> NDArray[np.bool_]:
 
     Fibonacci hashing spreads them evenly over the ids, and so over client actors and hosts.
     """
-    return clients * np.uint32(0x9E37_79B9) < np.uint32(share * 0xFFFF_FFFF)
+    return clients * np.uint32(0x9E37 * CLIENT_PERIOD) < np.uint32(share * 0xFFFF_FFFF)
 
 
 def uniform_hash(requests: RequestIds) -> Floats:

@@ -8,7 +8,7 @@ import pytest
 import paxoscope
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.registry import replicated_protocols
-from actors.runtime.tracing import priority_sample, sampling_tracer
+from actors.runtime.tracing import priority_sample, sampling_tracer, traced_clients
 from actors.runtime.tracing.sampling_tracer import SamplingTracer
 from actors.simulation.run import simulate_run
 from experiments.results.phases import ALL, SLOWEST
@@ -40,9 +40,9 @@ def one_round_trip_with(**changes_ms: float) -> object:
 def small_samples(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make short runs drop most requests, as long ones do."""
     monkeypatch.setattr(priority_sample, "KEPT_MARKS", 200)
-    monkeypatch.setattr(sampling_tracer, "HELD_BYTES", 16_384)
+    monkeypatch.setattr(sampling_tracer, "BACKLOG_BYTES", 8000)
     monkeypatch.setattr(sampling_tracer, "BUFFERED_BATCHES", 64)
-    monkeypatch.setattr(sampling_tracer, "BLOCK_MARKS", 100)
+    monkeypatch.setattr(sampling_tracer, "BLOCK_BYTES", 2000)
 
 
 @pytest.mark.parametrize("protocol", IDLE_PHASES_MS)
@@ -181,15 +181,22 @@ def test_a_needless_retransmission_is_no_client_wait(workload: dict[str, object]
 
 
 @pytest.mark.long
+@pytest.mark.parametrize(
+    "system",
+    [
+        {"protocol": "spaxos", "profile": "srds12", "clients": 2000, "slow_hosts": "1 cpu 25%"},
+        {"protocol": "multipaxos", "clients": 100, "window": 10, "network_delay_ms": 0.5},
+    ],
+    ids=["batched", "unbatched"],
+)
 def test_a_thinned_sample_agrees_with_tracing_every_request(
-    monkeypatch: pytest.MonkeyPatch,
+    system: dict[str, object], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    settings = {"protocol": "spaxos", "profile": "srds12", "clients": 2000, "duration_s": 3}
-    settings |= {"slow_hosts": "1 cpu 25%", "faults": "1 kill host leader"}
+    settings = system | {"duration_s": 3, "faults": "1 kill host leader"}
     sampled = run(**settings)
     monkeypatch.setattr(priority_sample, "KEPT_MARKS", 10**9)
-    monkeypatch.setattr(sampling_tracer, "TRACED_PER_BATCH", 10**9)
-    monkeypatch.setattr(sampling_tracer, "OPEN_MARKS_MAX", 10**9)
+    monkeypatch.setattr(traced_clients, "SPARE_MARKS", 10**9)
+    monkeypatch.setattr(priority_sample, "OPEN_MARKS_MAX", 10**9)
     complete = run(**settings)
     assert (
         3 * sampled.tables["phases"]["samples"].sum() < complete.tables["phases"]["samples"].sum()
