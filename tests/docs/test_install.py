@@ -1,4 +1,4 @@
-"""uv installs from where pip would, or pip installs."""
+"""uv installs from where pip would, or pip installs. Nothing is installed or contacted here."""
 
 import os
 from pathlib import Path
@@ -8,28 +8,50 @@ import pytest
 
 from docs.start import install
 
-LISTING = """\
-:env:.index-url='https://second.example/simple'
-global.index-url='https://first.example/simple'
-global.find-links='\\n/wheels\\n/more'
-install.constraint='mine.txt'
-download.no-binary=':all:'
-global.timeout='60'
-"""
+pytestmark = pytest.mark.system
+
+USER, SYSTEM = "https://user.invalid/simple", "https://system.invalid/simple"
 
 
-def test_uv_is_told_the_settings_of_pip_with_their_precedence() -> None:
-    variables = install.for_uv(install.pip_settings(LISTING))
-    assert variables["UV_DEFAULT_INDEX"] == "https://second.example/simple"
-    assert variables["UV_FIND_LINKS"] == "/wheels,/more"
-    assert variables["UV_CONSTRAINT"] == "constraints.txt mine.txt"
+def uv_environment(top: Path, config: str = "", **variables: str) -> dict[str, str] | None:
+    """Return what uv gets if the user's pip.conf ends with `config`; None if pip installs."""
+    for folder, text in {"etc": SYSTEM, "cluster-home": f"{USER}\n{config}"}.items():
+        (top / folder / "pip").mkdir(parents=True)
+        (top / folder / "pip/pip.conf").write_text(f"[global]\nindex-url = {text}\n")
+    variables |= {"XDG_CONFIG_DIRS": f"{top}/etc", "XDG_CONFIG_HOME": f"{top}/cluster-home"}
+    with (
+        patch.dict(os.environ, variables, HOME=str(top), clear=True),
+        patch.object(install.subprocess, "call", return_value=0) as call,
+    ):
+        assert install.main(".") == 0
+    return call.call_args.kwargs["env"] if call.call_args.args[0][2] == "uv" else None
 
 
-def test_a_setting_that_uv_is_not_told_leaves_the_work_to_pip() -> None:
-    assert install.for_uv(install.pip_settings(f"{LISTING}global.no-index='true'")) is None
+def test_an_empty_variable_and_the_system_file_do_not_override_the_user(tmp_path: Path) -> None:
+    assert uv_environment(tmp_path, PIP_INDEX_URL="")["UV_DEFAULT_INDEX"] == USER
 
 
-@pytest.mark.system
+def test_uv_is_told_the_options_of_pip_with_their_precedence(tmp_path: Path) -> None:
+    config = "find-links =\n /wheels\n /more\ntimeout = 60\nquiet = 2\nno-cache-dir = true\n"
+    config += "[install]\nconstraint = mine.txt\n[download]\nno-binary = :all:"
+    told = uv_environment(tmp_path, config, PIP_INDEX_URL=SYSTEM, PIP_EXTRA_INDEX_URL=USER)
+    assert (told["UV_DEFAULT_INDEX"], told["UV_INDEX"]) == (SYSTEM, USER)
+    assert told["UV_FIND_LINKS"] == "/wheels,/more"
+    assert told["UV_CONSTRAINT"] == "constraints.txt mine.txt"
+
+
+def test_uv_adds_no_index_of_its_own(tmp_path: Path) -> None:
+    told = uv_environment(tmp_path, UV_INDEX=SYSTEM, UV_EXTRA_INDEX_URL=SYSTEM)
+    assert SYSTEM not in told.values()
+    assert told["UV_NO_CONFIG"]
+
+
+@pytest.mark.sampled(every=3)
+@pytest.mark.parametrize("config", ["only-binary = :all:", "no-index = true", "malformed"])
+def test_an_option_that_uv_is_not_told_leaves_the_work_to_pip(tmp_path: Path, config: str) -> None:
+    assert uv_environment(tmp_path, config) is None
+
+
 def test_pip_installs_if_uv_fails(monkeypatch) -> None:
     commands = []
 
@@ -40,25 +62,3 @@ def test_pip_installs_if_uv_fails(monkeypatch) -> None:
     monkeypatch.setattr(install.subprocess, "call", call)
     assert install.main(".") == 0
     assert (commands[-1][2], commands[-1][-1]) == ("pip", ".")
-
-
-@pytest.mark.system
-@pytest.mark.sampled(every=2)
-@pytest.mark.parametrize("source", ["file", "variable"])
-def test_a_quiet_pip_still_passes_its_index_to_uv(tmp_path: Path, source: str) -> None:
-    config = "[install]\nindex-url = https://private.example\n"
-    environment = {"XDG_CONFIG_HOME": str(tmp_path), "XDG_CONFIG_DIRS": str(tmp_path)}
-    if source == "file":
-        config += "[global]\nquiet = 2\n"
-    else:
-        environment["PIP_QUIET"] = "1"
-    (tmp_path / "pip").mkdir()
-    (tmp_path / "pip/pip.conf").write_text(config)
-    told = {}
-    with (
-        patch.dict(os.environ, environment, clear=True),
-        patch.object(install, "_install_with_uv", lambda _, variables: told.update(variables)),
-        patch.object(install, "_pip_install"),
-    ):
-        install.main(".")
-    assert told["UV_DEFAULT_INDEX"] == "https://private.example"
