@@ -34,6 +34,8 @@ class ListedSweep(Struct):
 
     name: str
     title: str
+    own_title: str
+    """The title that the user has saved, or ""."""
     default_title: str
     note: str
     parent: str
@@ -126,6 +128,7 @@ class SweepList:
         return ListedSweep(
             name=printable(name),
             title=notes.title or default_title,
+            own_title=notes.title,
             default_title=default_title,
             note=notes.note,
             parent=notes.parent,

@@ -15,7 +15,7 @@ from dashboards.app.result_index import ResultIndex, printable
 from dashboards.app.sweep_list import SweepList
 from experiments.errors import InputError
 from experiments.results.storage import trash
-from experiments.results.storage.notes import read_notes, update_notes
+from experiments.results.storage.notes import StaleEditError, edit_notes, read_notes
 
 PATH = "/activity/sweeps"
 """A new top-level route would rule out a proxy prefix of the same name."""
@@ -27,8 +27,10 @@ _SUMMARIES_MAX = 4
 class _Body(msgspec.Struct):
     name: str = ""
     names: list[str] = []
-    title: str = ""
-    note: str = ""
+    title: str | None = None
+    note: str | None = None
+    previous: dict[str, str] = {}
+    """The title and the note from which an edit started."""
     id: str = ""
 
 
@@ -78,6 +80,8 @@ class _Routes:
                 raise InputError(reason)
             with activity.changing_folders:
                 return _json(changes[action](body) or {})
+        except StaleEditError as error:
+            return _json({"error": str(error), "saved": error.saved}, 409)
         except (InputError, msgspec.DecodeError, UnicodeDecodeError) as error:
             return _json({"error": printable(str(error))}, 400)
         except OSError as error:
@@ -92,7 +96,12 @@ class _Routes:
 
     def _edit(self, body: _Body) -> None:
         folder = self._results.root / self._listed(body.name)
-        update_notes(folder, title=" ".join(body.title.split()), note=body.note.strip())
+        texts = {}
+        if body.title is not None:
+            texts["title"] = " ".join(body.title.split())
+        if body.note is not None:
+            texts["note"] = body.note.strip()
+        edit_notes(folder, texts, body.previous)
 
     def _delete(self, body: _Body) -> object:
         (row,) = self._list.rows([self._listed(body.name)])

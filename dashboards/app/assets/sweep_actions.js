@@ -7,7 +7,7 @@ globalThis.paxoscopeSweeps = {
         const post = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
         const response = await (action ? fetch(`${address}/${action}`, post) : fetch(address));
         const answer = await response.json().catch(() => ({ error: `The server answered ${response.status}.` }));
-        if (answer.error) throw new Error(answer.error);
+        if (answer.error) throw new Error(answer.error, { cause: answer });
         return answer;
     },
 

@@ -23,16 +23,27 @@
         dialog.onmousedown = ({ target }) => target === dialog && dialog.close(); // The backdrop.
     }
 
-    sweeps.edit = ({ name, title, default_title, note }) => {
-        const titleInput = element("input", { value: title === default_title ? "" : title, placeholder: default_title });
+    // Show what another tab has saved, so that the user can merge it into their own text.
+    function savedText([key, value]) {
+        const properties = { value, readOnly: true, rows: key === "note" ? 4 : 1, placeholder: "(empty)" };
+        return element("label", {}, `Saved ${key}`, element("textarea", properties));
+    }
+
+    sweeps.edit = ({ name, own_title: title, default_title, note }) => {
+        const titleInput = element("input", { value: title, placeholder: default_title });
         const noteInput = element("textarea", { value: note, rows: 6, placeholder: "What did you change, and why?" });
         const problem = element("p", { role: "alert", className: "problem" });
+        const conflicts = element("div");
+        const typed = () => ({ title: titleInput.value, note: noteInput.value });
+        const previous = { title, note };
+        const untouched = typed(); // Inputs normalize line breaks, so this may differ from `previous`.
         const form = element(
             "form",
             {},
             element("label", {}, "Title", titleInput),
             element("label", {}, "Note", noteInput),
             problem,
+            conflicts,
             element(
                 "footer",
                 {},
@@ -48,10 +59,17 @@
         form.onsubmit = async (event) => {
             event.preventDefault();
             try {
-                await sweeps.change("edit", { name, title: titleInput.value, note: noteInput.value });
+                const changes = Object.entries(typed()).filter(([key, text]) => text !== untouched[key]);
+                await sweeps.change("edit", { name, previous, ...Object.fromEntries(changes) });
                 dialog.close();
             } catch (error) {
                 problem.textContent = error.message;
+                const saved = error.cause?.saved;
+                if (!saved) return;
+                problem.append(" Copy what you need from the saved text, then save again to replace it.");
+                conflicts.replaceChildren(...Object.entries(saved).map(savedText));
+                Object.assign(previous, saved);
+                Object.assign(untouched, saved);
             }
         };
     };

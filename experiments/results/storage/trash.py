@@ -3,18 +3,21 @@
     .trash/<id>/<folder>        the sweep, unchanged
     .trash/<id>/.origin.json    its former path, relative to the root
 
-The id is the time of deletion in ns. No move follows a symbolic link.
+The id is the time of deletion in ns. No move follows a symbolic link or takes a running sweep
+along, and a failed deletion leaves no entry.
 """
 
 import os
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from itertools import islice
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 import msgspec
 
 from experiments.errors import InputError
+from experiments.results.storage import progress_file
 from experiments.results.storage.atomic_files import make_folder, replace_file
 from experiments.results.storage.journal import JOURNAL_FILE, Journal
 from experiments.results.storage.side_files import read_side_file
@@ -33,18 +36,24 @@ class Deleted(NamedTuple):
 
 
 def delete(root: Path, name: str) -> Deleted:
-    """Move a result folder to the trash. Raise InputError if a sweep is writing it, or OSError."""
+    """Move a result folder to the trash, with everything in it.
+
+    Raise InputError if a sweep is running in or below it, or OSError.
+    """
     folder = _sweep_path(root, name)
     entry = _without_links(root, TRASH_FOLDER) / str(time.time_ns())
-    try:
-        with Journal(folder) as lock:
+    with ExitStack() as locks:
+        journal = _lock(locks, folder, root)
+        _lock_nested_sweeps(locks, folder, root)
+        try:
             make_folder(entry)
             replace_file(entry / _ORIGIN_FILE, msgspec.json.encode(name))
             moved = folder.rename(entry / folder.name)
-            if lock.is_empty:  # The lock file has moved, so `Journal` cannot remove it.
-                (moved / JOURNAL_FILE).unlink()
-    except BlockingIOError as error:
-        raise InputError(f"{name} is running. Stop it first.") from error
+        except OSError:
+            _remove_entry(entry)
+            raise
+        if journal.is_empty:  # The lock file has moved, so `Journal` cannot remove it.
+            (moved / JOURNAL_FILE).unlink()
     return Deleted(entry.name, name, moved)
 
 
@@ -58,9 +67,7 @@ def restore(root: Path, deleted_id: str) -> None:
         raise InputError(f"Another folder is now named {deleted.name}. Delete or move it first.")
     make_folder(folder.parent)
     deleted.folder.rename(folder)
-    with suppress(OSError):  # `contents` ignores an entry without a sweep.
-        (deleted.folder.parent / _ORIGIN_FILE).unlink()
-        deleted.folder.parent.rmdir()
+    _remove_entry(deleted.folder.parent)
 
 
 def contents(root: Path) -> list[Deleted]:
@@ -78,6 +85,36 @@ def contents(root: Path) -> list[Deleted]:
             if os.path.isdir(folder):
                 found.append(Deleted(deleted_id, name, folder))
     return found
+
+
+def _lock_nested_sweeps(locks: ExitStack, folder: Path, root: Path) -> None:
+    """Lock the journals below a folder. Raise InputError if a command is running there."""
+    for path, _, files in islice(os.walk(folder), 1, None):
+        nested = Path(path)
+        if JOURNAL_FILE in files:
+            _lock(locks, nested, root)
+        # A command holds no lock between two suites, or while it follows a job.
+        progress = progress_file.load(nested)
+        if progress and time.time() - progress.updated_at_s < progress_file.STALE_AFTER_S:
+            raise _running_error(nested, root)
+
+
+def _lock(locks: ExitStack, folder: Path, root: Path) -> Journal:
+    try:
+        return locks.enter_context(Journal(folder))
+    except BlockingIOError as error:
+        raise _running_error(folder, root) from error
+
+
+def _running_error(folder: Path, root: Path) -> InputError:
+    return InputError(f"{folder.relative_to(root)} is running. Stop it first.")
+
+
+def _remove_entry(entry: Path) -> None:
+    """Remove an entry that holds no sweep. If that fails, `contents` ignores it."""
+    with suppress(OSError):
+        (entry / _ORIGIN_FILE).unlink(missing_ok=True)
+        entry.rmdir()
 
 
 def _sweep_path(root: Path, name: str) -> Path:

@@ -1,6 +1,8 @@
 """The sweep list: what it shows, and who may edit, delete and restore which folders."""
 
+import errno
 import shutil
+import time
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +16,7 @@ from experiments.form import destination, origins
 from experiments.overview.headline import headline
 from experiments.results.storage import progress_file, store, trash
 from experiments.results.storage.journal import Journal
-from experiments.results.storage.notes import LENGTHS_MAX, NOTES_FILE
+from experiments.results.storage.notes import LENGTHS_MAX, NOTES_FILE, Notes, read_notes
 from tests.support.page_content import graphs, texts
 from tests.support.pages.dashboard_server import PUBLIC
 
@@ -80,6 +82,26 @@ def test_an_edit_changes_only_the_notes(results: ResultIndex, client: FlaskClien
     assert files(results.root) == before
 
 
+def test_stale_edits_of_different_fields_merge_and_those_of_one_field_are_refused(
+    results: ResultIndex, client: FlaskClient
+) -> None:
+    stale = {"name": "before", "previous": {"title": "", "note": ""}}
+    assert post(client, "edit", **stale, note="first") == {}
+    assert post(client, "edit", **stale, note="first") == {}, "a retry is no conflict"
+    refused = post(client, "edit", **stale, title="refused", note="second")
+    assert refused["saved"] == {"note": "first"}
+    assert post(client, "edit", **stale, title="LAN", note="") == {}
+    assert read_notes(results.root / "before") == Notes("LAN", "first")
+
+
+def test_only_someone_who_has_seen_a_note_can_clear_it(client: FlaskClient) -> None:
+    post(client, "edit", name="before", note="first")
+    post(client, "edit", name="before", title="LAN", note="")
+    assert listed(client)["before"]["note"] == "first"
+    post(client, "edit", name="before", note="", previous={"note": "first"})
+    assert listed(client)["before"]["note"] == ""
+
+
 def test_a_deleted_sweep_is_reported_as_gone_and_is_restored_unchanged(
     results: ResultIndex, client: FlaskClient
 ) -> None:
@@ -110,6 +132,34 @@ def test_a_running_sweep_is_not_deleted(
     finally:
         results.background.close()
     assert not trash.contents(results.root)
+
+
+def test_a_sweep_is_not_deleted_while_another_runs_inside_it(
+    results: ResultIndex, client: FlaskClient
+) -> None:
+    nested = shutil.copytree(results.root / "after", results.root / "before/more/retry")
+    with Journal(nested):
+        assert "before/more/retry" in post(client, "delete", name="before")["error"]
+    for age_s, answer in ((0, "error"), (60, "id")):  # Between two suites, and then killed.
+        progress = progress_file.Progress(
+            suite="s", runs=2, ended=1, failed=0, remaining_s=1, updated_at_s=time.time() - age_s
+        )
+        progress_file.write(nested, progress)
+        assert answer in post(client, "delete", name="before")
+
+
+@pytest.mark.parametrize("step", ["replace", "rename"])
+def test_a_failed_deletion_leaves_nothing_in_the_trash(
+    results: ResultIndex, client: FlaskClient, monkeypatch: pytest.MonkeyPatch, step: str
+) -> None:
+    def fail(*_: object) -> None:
+        raise OSError(errno.EXDEV, "Invalid cross-device link")
+
+    before = files(results.root)
+    monkeypatch.setattr(Path, step, fail)
+    assert "error" in post(client, "delete", name="before")
+    assert not list((results.root / trash.TRASH_FOLDER).iterdir())
+    assert files(results.root) == before
 
 
 def test_nothing_moves_into_or_out_of_the_root(results: ResultIndex, tmp_path: Path) -> None:
