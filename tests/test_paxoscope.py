@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, get_type_hints
 
 import numpy as np
+import pandas as pd
 import pytest
 
 import paxoscope
@@ -234,6 +235,22 @@ def suite(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     Path("small.toml").write_text(SUITE, encoding="utf-8")
     return Path("small.toml")
+
+
+@pytest.mark.long
+def test_new_resumed_and_loaded_results_follow_the_order_and_measure_of_the_suite(
+    suite: Path,
+) -> None:
+    suite.write_text(f'measure = "bytes_per_request"\n{SUITE}')
+    settings = {"protocol": ["spaxos", "jpaxos"], "clients": 2, "parallel": 1}
+    new, resumed = (paxoscope.run(suite, **settings) for _ in range(2))
+    loaded = paxoscope.load(new.folder)
+    for results in (new, resumed):
+        pd.testing.assert_frame_equal(results.runs, loaded.runs)
+        pd.testing.assert_frame_equal(results.table(), loaded.table())
+    for table in (new.table(), new.with_baseline(resumed).table()):
+        assert table.loc[0, ["case", "protocol"]].tolist() == ["near", "spaxos"]
+        assert table.attrs["measure"] == "bytes_per_request"
 
 
 @pytest.mark.long

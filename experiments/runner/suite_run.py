@@ -54,7 +54,7 @@ class Finished(NamedTuple):
     """The suite. If it searched for peaks, it has the settings that the searches have found."""
     folder: Path
     stored: pd.DataFrame
-    """All rows of the folder, also those of other settings."""
+    """All rows of the folder as any reader gets them, also those of other settings."""
     rows: Mapping[str, Run]
     """The row of each run of the suite, by the run_id that this version gives the run."""
     is_complete: bool
@@ -205,7 +205,8 @@ class Command:
             lacks_trials = suite.peak and PeakPlan(suite, results.well_placed_rows()).ready()
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
-            return Finished(plan.suite, folder, results.table(), rows, is_complete)
+            stored = store.all_runs(folder) if results.outcomes() else results.table()
+            return Finished(plan.suite, folder, stored, rows, is_complete)
 
     def drive(
         self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver] = ()
