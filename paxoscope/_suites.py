@@ -12,6 +12,7 @@ from experiments.form.rerun import warn_of_other_hardware
 from experiments.overview.study import Study
 from experiments.overview.sweep_pair import SweepPair
 from experiments.results.storage import store
+from experiments.results.storage.completeness import is_finished
 from experiments.runner.suite_run import load_runnable, run_suite
 from experiments.signals import signals_as_exceptions
 from experiments.suite.overrides import Setting, from_python
@@ -99,7 +100,8 @@ def load(folder: str | PathLike[str]) -> Results:
         folder: A result folder, written by `run` or `paxoscope run`.
 
     Returns:
-        The `Results` of the whole folder, including runs with earlier settings.
+        The `Results` of the whole folder, including runs with earlier settings. They are falsy if
+        the sweep is unfinished.
 
     Raises:
         ResultsError: The folder has no readable results.
@@ -109,7 +111,8 @@ def load(folder: str | PathLike[str]) -> Results:
         >>> results.points.to_csv("points.csv", index=False)
     """
     path = store.result_folder(expand_home(folder))
-    return Results(path, store.runs(path))
+    is_complete = is_finished(path)  # First, because the sweep may finish meanwhile.
+    return Results(path, store.runs(path), is_complete=is_complete)
 
 
 def compare(
@@ -133,7 +136,7 @@ def compare(
 
     Returns:
         A `Comparison`. It is falsy if a point is worse in `b`, or has valid runs in `a` but
-        only failed runs in `b`.
+        only failed runs in `b`. It is also falsy if either sweep is unfinished.
 
     Raises:
         InputError: The two have no point in common, or a folder cannot be read.
@@ -149,4 +152,5 @@ def compare(
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
     baseline, current = (Study(each.runs, each.folder) for each in (before, after))
-    return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold)
+    unfinished = [name for name, each in (("A", before), ("B", after)) if not each.is_complete]
+    return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold, unfinished)

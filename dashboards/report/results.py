@@ -65,7 +65,8 @@ class Results:
         self.is_complete = is_complete
         """Whether all runs of the suite are there.
 
-        Runs are missing if, for example, your protocol file was edited during the sweep.
+        Runs are missing if the sweep is running or was interrupted, or if your protocol file was
+        edited during it.
         """
 
     def __bool__(self) -> bool:

@@ -78,7 +78,7 @@ class Comparison:
     """The comparison of two result sets, A and B, point by point.
 
     `paxoscope.compare` returns this. It is falsy if a point is worse in B, or is lost, which means
-    that A has valid runs of it and all runs of B failed.
+    that A has valid runs of it and all runs of B failed. It is also falsy if a side is unfinished.
     """
 
     points: pd.DataFrame
@@ -91,16 +91,25 @@ class Comparison:
     """The settings, code, versions and machine that differ between A and B."""
     threshold_percent: float
     """The largest tolerated regression, in percent."""
+    unfinished: tuple[str, ...] = ()
+    """The sides, "A" or "B", whose sweep is still running or stopped early."""
 
     @classmethod
-    def of(cls, runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold_percent: float) -> Self:
+    def of(
+        cls,
+        runs_a: pd.DataFrame,
+        runs_b: pd.DataFrame,
+        threshold_percent: float,
+        unfinished: Sequence[str] = (),
+    ) -> Self:
         """Compare two tables of runs. Raise InputError if they have no point in common."""
         if not (isinstance(threshold_percent, Real) and 0 <= threshold_percent < math.inf):
             raise ArgumentError("threshold", threshold_percent, "must be a number from 0")
         points = compare(runs_a, runs_b, threshold_percent / 100)
         if reason := why_not_comparable(points, runs_a, runs_b):
-            raise InputError(f"A and B have no point in common{reason}")
-        return cls(points, changes(runs_a, runs_b), threshold_percent)
+            causes = "".join(f"; {side} is unfinished" for side in unfinished)
+            raise InputError(f"A and B have no point in common{reason}{causes}")
+        return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished))
 
     @property
     def regressions(self) -> pd.DataFrame:
@@ -109,14 +118,19 @@ class Comparison:
 
     @property
     def summary(self) -> str:
-        """One sentence that says how many points have each verdict."""
+        """A line that says how many points have each verdict, and one per unfinished side."""
         counts = self.points["verdict"].value_counts()
         total = counted(len(self.points), "point")
         tallies = [f"{counts[verdict]} {verdict}" for verdict in VERDICTS if verdict in counts]
-        return f"{total}: {', '.join(tallies)} (threshold {self.threshold_percent:g}%)."
+        lines = [f"{total}: {', '.join(tallies)} (threshold {self.threshold_percent:g}%)."]
+        lines += [
+            f"{side} is unfinished, so the comparison fails. Resume its sweep, or let it finish."
+            for side in self.unfinished
+        ]
+        return "\n".join(lines)
 
     def __bool__(self) -> bool:
-        return self.regressions.empty
+        return self.regressions.empty and not self.unfinished
 
     def __repr__(self) -> str:
         worse = self.regressions["verdict"] + ": " + self.regressions["point"]

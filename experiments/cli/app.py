@@ -578,7 +578,7 @@ def compare(
         ),
     ] = 5.0,
 ) -> int:
-    """Compare two result folders. Exit with 1 if B is worse."""
+    """Compare two result folders. Exit with 1 if B is worse, or either is unfinished."""
     from experiments.cli import compare as command
 
     return command.run(folder_a, folder_b, threshold)

@@ -27,6 +27,7 @@ from experiments.overview.sweep_pair import SweepPair
 from experiments.results.estimates.estimate import MISSING_VALUE
 from experiments.results.measures import MEASURES
 from experiments.results.storage import store
+from experiments.results.storage.completeness import is_finished
 from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal
 
@@ -42,11 +43,13 @@ _Point = Mapping[Hashable, Any]
 
 
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
-    """Compare two result folders and print the result; return 1 if B is worse, else 0."""
-    a, b = (Study(store.runs(each), store.result_folder(each)) for each in (folder_a, folder_b))
+    """Print the comparison of two folders; return 1 if B is worse or either is unfinished."""
+    folders = {"A": store.result_folder(folder_a), "B": store.result_folder(folder_b)}
+    unfinished = [name for name, folder in folders.items() if not is_finished(folder)]
+    a, b = (Study(store.runs(folder), folder) for folder in folders.values())
     pair = SweepPair.of(a, b)
     runs_a, runs_b = pair.runs_to_judge
-    compared = comparison.Comparison.of(runs_a, runs_b, threshold_percent)
+    compared = comparison.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
     console = Terminal(width=_WIDTH)
     for section in (
         _render_header({"A": (a, runs_a), "B": (b, runs_b)}),
@@ -57,7 +60,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
         _render_summary(compared),
     ):
         console.print(section)
-    return 0 if compared else EXIT_FAILED  # A `Comparison` is true if B has no regressions.
+    return 0 if compared else EXIT_FAILED
 
 
 def _render_header(sides: Mapping[str, tuple[Study, pd.DataFrame]]) -> RenderableType:

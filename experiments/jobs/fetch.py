@@ -19,9 +19,11 @@ from experiments.jobs.job_results import results_of
 from experiments.results.storage import store
 from experiments.results.storage.progress_file import (
     PROGRESS_FILE,
+    UNFINISHED_FILE,
     Progress,
     ProgressFile,
     mark_finished,
+    mark_unfinished,
 )
 from experiments.signals import with_hint
 from experiments.terminal import Terminal, visible
@@ -73,13 +75,21 @@ def _download(
     if download is None:
         print(f"{job.submission_id}: no run has finished")
         return False
-    if job.status == JobStatus.SUCCEEDED:  # An interrupted local run may have left it unfinished.
+    if _has_tried_all_runs(job, client):
         mark_finished(folder)
+    elif download.runs:  # Otherwise, another command may have completed the folder.
+        mark_unfinished(folder)
     size_mb = download.size_bytes / 1e6
     print(visible(f"results: {folder} ({download.runs} runs fetched, {size_mb:.1f} MB)"))
     if download.is_reportable and on_results:
         on_results(folder)
     return True
+
+
+def _has_tried_all_runs(job: JobDetails, client: RayJobClient) -> bool:
+    if job.driver_exit_code == EXIT_FAILED:  # Either some runs failed, or the sweep itself.
+        return UNFINISHED_FILE not in client.list_result_files(job)
+    return bool(job.status == JobStatus.SUCCEEDED)
 
 
 def stop(job_id: str, address: str) -> None:

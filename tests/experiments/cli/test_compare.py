@@ -6,7 +6,10 @@ import pandas as pd
 import pytest
 from typer.testing import CliRunner, Result
 
+import paxoscope
 from experiments.cli.app import app
+from experiments.results.storage.progress_file import mark_unfinished
+from experiments.results.storage.reproduction_files import OPTIONS_FILE
 from tests.dashboards.result_set import failed, runs_of
 
 RUNS = runs_of(clients=(1, 100))
@@ -197,3 +200,24 @@ def test_sets_without_a_common_combination_of_settings_are_refused(tmp_path: Pat
 def test_sets_without_valid_runs_in_common_are_refused(tmp_path: Path) -> None:
     result = compared(tmp_path, RUNS.assign(outcome="no quorum"), RUNS)
     assert_refused(result, "no point in common with valid runs in both")
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("side", ["B", "A"])
+@pytest.mark.system
+def test_an_unfinished_sweep_is_named_and_fails(tmp_path: Path, side: str) -> None:
+    a, b = folder(tmp_path / "A", RUNS), folder(tmp_path / "B", RUNS)
+    mark_unfinished(tmp_path / side)
+    result, comparison = invoke(a, b), paxoscope.compare(a, b)
+    assert (result.exit_code, bool(comparison), comparison.unfinished) == (1, False, (side,))
+    assert f"{side} is unfinished" in result.stdout
+
+
+def test_a_suite_is_unfinished_with_its_reproduction_but_with_no_other_parent(
+    tmp_path: Path,
+) -> None:
+    suite = folder(tmp_path / "suite", RUNS)
+    mark_unfinished(tmp_path)
+    assert paxoscope.load(suite)
+    (tmp_path / OPTIONS_FILE).write_text("{}")
+    assert not paxoscope.load(suite)

@@ -5,11 +5,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from ray.job_submission import JobStatus
 
 from experiments.jobs.job_results import REPRODUCTION_KEY
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.reproduction import figures
-from experiments.results.storage import store
+from experiments.results.storage import progress_file, store
+from experiments.results.storage.completeness import is_finished
 from experiments.results.storage.store import ResultsWriter
 from experiments.suite import Suite, shipped_suites
 from tests.support.fake_job_client import JOB, FakeClient, invoke
@@ -106,3 +108,19 @@ def test_options_of_the_other_kind_of_job_are_refused(
     result = invoke("submit", name, option)
     assert (result.exit_code, client.submitted) == (2, {})
     assert option.partition("=")[0] in result.stderr
+
+
+@pytest.mark.parametrize(("status", "code"), [(JobStatus.RUNNING, None), (JobStatus.FAILED, 1)])
+def test_fetched_results_are_unfinished_until_the_job_has_tried_all_runs(
+    client: FakeClient, there: Path, monkeypatch: pytest.MonkeyPatch, status: str, code: int | None
+) -> None:
+    job = client.job(JOB)
+    monkeypatch.setattr(client, "job", lambda _: job)
+    job.status, job.driver_exit_code = status, code
+    progress_file.mark_unfinished(there)
+    invoke("fetch", JOB)
+    assert not is_finished(HERE / "s")
+    job.status, job.driver_exit_code = JobStatus.FAILED, 1  # A run has failed.
+    progress_file.mark_finished(there)
+    invoke("fetch", JOB)
+    assert is_finished(HERE / "s")
