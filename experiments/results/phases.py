@@ -24,8 +24,9 @@ PHASES = (
           "from sending the batch until the serving host knows that it is stable"),
     Phase("phase_ms_ordering", "Ordering",
           "from when the batch is stable, or else sent, until the host learns the decision"),
-    Phase("phase_ms_execution", "Execution",
-          "from the decision until the reply is ready, including the wait for earlier batches"),
+    Phase("phase_ms_execution", "In-order execution",
+          "from the decision until the reply is ready, including the wait for earlier batches "
+          "and missing payloads"),
     Phase("phase_ms_to_client", "To client",
           "from when the reply is ready until the client has it, including the outbound queue"),
 )  # fmt: skip
