@@ -20,8 +20,7 @@ from experiments.results.bottlenecks.host_resources import (
 from experiments.results.bottlenecks.limit_detection import doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
 from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, is_unsustainable
-from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
-from experiments.results.metrics.host_usage import usage_by_host
+from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, usage_for_capacities
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.rows import Run, is_real
 from experiments.results.word_lists import listed
@@ -42,7 +41,7 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
 
     `run` is a row of the table of runs, and `counters` are the counters of that run.
     """
-    usage = usage_by_host(counters, *measured_window(run))
+    usage = usage_for_capacities(run, counters)
     capacities = limits_of(run)
     sentences: list[str] = []
     if not capacities:

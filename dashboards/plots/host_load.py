@@ -19,14 +19,17 @@ from dashboards.plots.layout import place_settings
 from dashboards.style import theme
 from experiments.overview import setting_words
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
-from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
+from experiments.results.bottlenecks.unequal_hosts import (
+    capacities_by_host,
+    slow_resources,
+    usage_for_capacities,
+)
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.variation import matching
 from experiments.results.estimates.intervals import interval
 from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
-from experiments.results.metrics.host_usage import usage_by_run
-from experiments.results.rows import Point, as_point, as_run, cell, runs_in
+from experiments.results.rows import Point, Run, as_point, as_run, cell, runs_in
 from experiments.results.storage.joined_runs import measurements_of
 
 _HEIGHT_PIXELS = 330
@@ -79,7 +82,7 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     none was counted, the busier link. `runs` are `compared_runs`, and `counters` are theirs.
     """
     capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
-    hosts = usage_by_run(runs, counters).merge(runs[["run_id", "protocol"]], on="run_id")
+    hosts = pd.concat([_usage_of(run, counters) for run in runs_in(runs)], ignore_index=True)
     own = _of_each_host(runs, counters).reindex(pd.MultiIndex.from_frame(hosts[["run_id", "host"]]))
     own = own.set_axis(hosts.index)
     hosts = hosts.assign(slow_host=hosts["host"].where(own["is_slow"], -1))
@@ -106,6 +109,11 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     table = table.sort_values(list(_ROLE), ascending=[True, False, True])
     names = " or ".join(table["resource"].unique())
     return HostLoad(names, unit, table)
+
+
+def _usage_of(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    usage = usage_for_capacities(run, counters[counters["run_id"] == run["run_id"]])
+    return usage.assign(run_id=run["run_id"], protocol=run["protocol"])
 
 
 def _of_each_host(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:

@@ -35,7 +35,7 @@ from experiments.results.bottlenecks.limits import (
 from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.estimates.precision import Floats
-from experiments.results.metrics.host_usage import USAGE, usage_by_host
+from experiments.results.metrics.host_usage import USAGE, usage_by_host, usage_by_role
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.results.metrics.node_usage import usage_by_node
 from experiments.results.model.capacity import (
@@ -94,7 +94,9 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     span = config.warmup_s, config.duration_s
     by_actor = sums_in_window(counters, *span, by="actor", columns=_COUNTERS)
     host_of_actor = counters.groupby("actor")["host"].first()
-    hosts = usage_by_host(counters, *span).set_index("host")
+    # Slow hosts and real nodes have limits of their own, so their usage cannot follow the leader.
+    usage = usage_by_role if config.is_limited and not config.slow_hosts else usage_by_host
+    hosts = usage(counters, *span).set_index("host")
     # A run in slow motion takes `dilation` times its duration in real time.
     physical_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
     nodes = _nodes(config, counters)

@@ -11,6 +11,7 @@ from actors.protocols.speeds import HostSpeeds, Speeds
 from experiments.results.bottlenecks.host_resources import capacities
 from experiments.results.bottlenecks.limits import Limit, Place
 from experiments.results.estimates.points import REAL_LIMITS
+from experiments.results.metrics.host_usage import usage_by_host, usage_by_role
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
 from experiments.results.rows import Run, as_run
@@ -40,6 +41,12 @@ def slow_resources(run: Run, counters: pd.DataFrame) -> list[Limit]:
         for resource, name in SPEED_OF_RESOURCE.items()
         if getattr(speeds[host], name) < 1
     ]
+
+
+def usage_for_capacities(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the usage to divide by `capacities_by_host`. Only equal hosts can swap roles."""
+    usage = usage_by_host if slow_resources(run, counters) else usage_by_role
+    return usage(counters, *measured_window(run))
 
 
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:

@@ -13,7 +13,7 @@ from experiments.suite.run_config import RunConfig
 def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.DataFrame) -> float:
     """Return by which share the slowest replica fell short; nan if that is not measured.
 
-    `hosts` is the `usage_by_host` of the run.
+    `hosts` is the `usage_by_role` of the run.
     """
     if "written_bytes" in counters:  # Only the clients of a real system count these.
         samples = in_window(counters, config.warmup_s, config.duration_s)

@@ -24,6 +24,57 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     leader, or several. `cpu_cores` is nan if no CPU was counted, as in virtual time without
     modelled CPU. A last column, `messages_per_s_out`, is nan for external systems.
     """
+    samples = _without_deposed_leaders(counters[counters["host"] >= 0])
+    usage = _usage(samples, warmup_s, duration_s)
+    led = usage["leads"]
+    longest_lead = 0.0 if _has_several_leaders(samples) else led.max()
+    # Of several hosts that have led equally long, the first counts.
+    is_leader = led.eq(longest_lead) & ~led.duplicated() & (longest_lead > 0)
+    return usage.assign(leads=is_leader).reset_index(drop=True)
+
+
+def usage_by_role(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
+    """Return `usage_by_host`, except that the leader's row counts each host while it leads.
+
+    That host swaps rows with the longest leader until it has a successor, so totals are unchanged.
+    Samples do not show when in a bin the leader changed. Such a bin's usage is therefore divided
+    among the rows in the same proportions as the rest of the window.
+    """
+    hosts = usage_by_host(counters, warmup_s, duration_s)
+    if not hosts["leads"].any():
+        return hosts
+    longest = hosts.loc[hosts["leads"], "host"].item()
+    samples = counters[counters["host"] >= 0]
+    leaders = _leader_by_bin(samples)
+    if leaders.eq(longest).all():
+        return hosts
+    host, leader = samples["host"], samples["bin"].map(leaders)
+    row = host.mask(host == longest, leader).mask(host == leader, longest)
+    is_handover = samples["bin"].map(leaders.diff().abs() > 0)
+    swapped = _usage(samples.assign(host=row.mask(is_handover, -1)), warmup_s, duration_s)
+    columns = [*USAGE, "messages_per_s_out"]
+    settled = swapped[columns].reindex(hosts["host"], fill_value=0.0).set_axis(hosts.index)
+    hosts.update(settled / settled.sum() * hosts[columns].sum())
+    return hosts
+
+
+def leader_samples(counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the samples of leading replicas, without those of a leader that has a successor."""
+    leading = counters[counters["leads"] > 0]
+    if "view" not in counters or _has_several_leaders(_without_deposed_leaders(counters)):
+        return leading
+    return leading[~_has_older_view(leading)]
+
+
+def _leader_by_bin(samples: pd.DataFrame) -> "pd.Series[int]":
+    """Return the latest host to have led by the end of each bin, or else the first leader."""
+    by_groups_led = leader_samples(samples).sort_values("leads", kind="stable")
+    leaders = by_groups_led.groupby("bin")["host"].last()
+    return leaders.reindex(sorted(samples["bin"].unique())).ffill().bfill().astype(int)
+
+
+def _usage(samples: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
+    """Return the columns of `usage_by_host`, indexed by host, with `leads` as a sample count."""
     modelled_column_of = {
         "cpu_s": "modelled_cpu_s",
         "network_bytes_out": "modelled_bytes_out",
@@ -36,11 +87,9 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
         *modelled_column_of,
         *modelled_column_of.values(),
     ]
-    sent_messages = [key for key in counters.columns if key.startswith("network_messages_out.")]
+    sent_messages = [key for key in samples.columns if key.startswith("network_messages_out.")]
     columns += ["interface_bytes_out", "interface_bytes_in", *sent_messages]
-    host_samples = _without_deposed_leaders(counters[counters["host"] >= 0])
-    sums = sums_in_window(host_samples, warmup_s, duration_s, by="host", columns=columns)
-    longest_lead = 0.0 if _has_several_leaders(host_samples) else sums["leads"].max()
+    sums = sums_in_window(samples, warmup_s, duration_s, by="host", columns=columns)
     # An interface also counts headers and acknowledgements, which take their share of a link.
     is_alone = (sums["own_node"] > 0) & ~(sums["has_clients"] > 0)
     for direction in ("out", "in"):
@@ -51,18 +100,16 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
         sums[modelled] if sums[modelled].any() else sums[real]
         for real, modelled in modelled_column_of.items()
     )
-    # Of several hosts that have led equally long, the first counts.
-    is_leader = sums["leads"].eq(longest_lead) & ~sums["leads"].duplicated() & (longest_lead > 0)
     return pd.DataFrame(
         {
             "host": sums.index.astype(int),
-            "leads": is_leader,
+            "leads": sums["leads"],
             "cpu_cores": (cpu_s if cpu_s.any() else math.nan) / duration_s,
             "network_mbit_s_out": bytes_out * 8e-6 / duration_s,
             "network_mbit_s_in": bytes_in * 8e-6 / duration_s,
             "messages_per_s_out": sums[sent_messages].sum(axis=1, min_count=1) / duration_s,
         }
-    ).reset_index(drop=True)
+    )
 
 
 def _without_deposed_leaders(samples: pd.DataFrame) -> pd.DataFrame:
@@ -73,9 +120,12 @@ def _without_deposed_leaders(samples: pd.DataFrame) -> pd.DataFrame:
     """
     if "view" not in samples or "recovering" in samples:
         return samples
+    return samples.assign(leads=samples["leads"].mask(_has_older_view(samples), 0.0))
+
+
+def _has_older_view(samples: pd.DataFrame) -> "pd.Series[bool]":
     highest_view = samples.groupby("bin")["view"].max().cummax()
-    is_deposed = samples["view"] < samples["bin"].map(highest_view)
-    return samples.assign(leads=samples["leads"].mask(is_deposed, 0.0))
+    return samples["view"] < samples["bin"].map(highest_view)
 
 
 def _has_several_leaders(counters: pd.DataFrame) -> bool:

@@ -14,7 +14,7 @@ NETWORK_COSTS = (
 
 
 def network_costs(hosts: pd.DataFrame, throughput_rps: float) -> dict[str, float]:
-    """Return the `NETWORK_COSTS` of a run from its `usage_by_host`; nan where none was counted."""
+    """Return the `NETWORK_COSTS` of a run from its `usage_by_role`; nan where none was counted."""
     sent_per_s = {
         "bytes_per_request": hosts["network_mbit_s_out"] * 1e6 / 8,
         "messages_per_request": hosts["messages_per_s_out"],

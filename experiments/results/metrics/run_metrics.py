@@ -32,11 +32,10 @@ from experiments.results.metrics.failover import (
 )
 from experiments.results.metrics.follower_lag import follower_lag_share
 from experiments.results.metrics.health import Tables
-from experiments.results.metrics.host_usage import USAGE, usage_by_host
+from experiments.results.metrics.host_usage import leader_samples, usage_by_role
 from experiments.results.metrics.latency_tables import percentiles
 from experiments.results.metrics.lateness import lateness_ms
 from experiments.results.metrics.measurement_window import in_window, replies_by_bin, sums_in_window
-from experiments.results.metrics.network_cost import network_costs
 from experiments.results.metrics.node_usage import node_columns
 from experiments.results.metrics.offered_load import overloaded
 from experiments.results.metrics.p99_interval import (
@@ -45,6 +44,7 @@ from experiments.results.metrics.p99_interval import (
     p99_interval_share,
 )
 from experiments.results.metrics.redundancy import redundancy
+from experiments.results.metrics.role_costs import role_costs
 from experiments.results.metrics.served_clients import starved_share
 from experiments.results.metrics.stopping_rule import judged
 from experiments.results.metrics.window_latency import (
@@ -129,7 +129,7 @@ def _actor_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         **node_columns(config, counters),
         "dropped": float(counts.reindex(["frames_dropped", "modelled_messages_dropped"]).sum()),
         "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
-        "window_full_share": _window_full_share(config, samples),
+        "window_full_share": _window_full_share(config, counters),
         "dissemination_full_share": _dissemination_full_share(config, samples),
         "disk_busy_share": _disk_busy_share(config, counters),
         "lag_ms": max(lags_ms.values(), default=math.nan),
@@ -158,20 +158,10 @@ def _fault_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
 
 def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -> dict[str, float]:
     """Return what the leader's host used and the others on average, also for each request."""
-    span = config.warmup_s, config.duration_s
-    hosts = usage_by_host(counters, *span)
-    leader = hosts[hosts["leads"]].mean()
-    mean_follower = hosts[~hosts["leads"]].mean()
-    # One core that is busy for the whole window spends so many µs on each request.
-    us_per_core = quotient(1e6 * config.duration_s, completed)
+    hosts = usage_by_role(counters, config.warmup_s, config.duration_s)
     return {
         "follower_lag_share": follower_lag_share(config, counters, hosts),
-        "cpu_us_per_request": float(hosts["cpu_cores"].sum(min_count=1)) * us_per_core,
-        "cpu_us_per_request_leader_host": float(leader["cpu_cores"]) * us_per_core,
-        "cpu_us_per_request_other_hosts": float(mean_follower["cpu_cores"]) * us_per_core,
-        **network_costs(hosts, completed / config.duration_s),
-        **{f"{column}_leader_host": float(leader[column]) for column in USAGE},
-        **{f"{column}_other_hosts": float(mean_follower[column]) for column in USAGE},
+        **role_costs(hosts, completed / config.duration_s),
     }
 
 
@@ -256,7 +246,7 @@ def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:
     """
     if not {"leads", "open_instances"} <= set(counters.columns):
         return math.nan
-    leaders = counters[counters["leads"] > 0]
+    leaders = in_window(leader_samples(counters), config.warmup_s, config.duration_s)
     return float((leaders["open_instances"] >= config.window).mean())
 
 

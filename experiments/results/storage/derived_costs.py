@@ -1,4 +1,4 @@
-"""Derives the network cost per request from the counters of runs that were stored without it."""
+"""Derives costs from the counters of runs that were stored without them, or with wrong ones."""
 
 from contextlib import suppress
 from functools import lru_cache
@@ -6,19 +6,28 @@ from pathlib import Path
 
 import pandas as pd
 
-from experiments.results.metrics.host_usage import usage_by_host
+from experiments.results.metrics.host_usage import usage_by_role
 from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.metrics.network_cost import NETWORK_COSTS, network_costs
+from experiments.results.metrics.network_cost import NETWORK_COSTS
+from experiments.results.metrics.role_costs import role_costs
 from experiments.results.rows import runs_in
 from experiments.results.storage.table_files import ResultsError, read_table, to_pandas
 from experiments.results.storage.table_list import digests_of, table_path
 
+_VERSIONS_WITH_ONE_LEADER = r"0\.([0-6]\.|7\.0$)"
+"""These charged a whole window to the host that led longest."""
 
-def with_network_costs(runs: pd.DataFrame, folder: Path) -> pd.DataFrame:
-    """Return runs with their `NETWORK_COSTS`. They stay nan if the counters cannot be read."""
-    lacking = runs[runs["bytes_per_request"].isna() & (runs["throughput_rps"] > 0)]
+
+def with_derived_costs(runs: pd.DataFrame, folder: Path) -> pd.DataFrame:
+    """Return runs with their `NETWORK_COSTS`, and with `role_costs` that follow a leader change.
+
+    A run stays as it is if its counters cannot be read.
+    """
+    versions = runs.reindex(columns=["paxoscope_version"])["paxoscope_version"].astype(str)
+    is_wrong = versions.str.match(_VERSIONS_WITH_ONE_LEADER) & (runs["leader_changes"] > 0)
+    outdated = runs[(runs["bytes_per_request"].isna() | is_wrong) & (runs["throughput_rps"] > 0)]
     costs = {}
-    for index, run in zip(lacking.index, runs_in(lacking), strict=True):
+    for index, run in zip(outdated.index, runs_in(outdated), strict=True):
         digest = digests_of(run["checksums"])["counters"]
         # Readers of the counters report a damaged file or a missing column.
         with suppress(ResultsError, KeyError):
@@ -33,6 +42,7 @@ def with_network_costs(runs: pd.DataFrame, folder: Path) -> pd.DataFrame:
         return runs
     derived = pd.DataFrame.from_dict(costs, orient="index")
     filled = runs.fillna({column: derived[column] for column in NETWORK_COSTS})
+    filled.update(derived[is_wrong[derived.index]])
     return filled.copy()  # As one block: pandas warns of many.
 
 
@@ -41,4 +51,4 @@ def _costs(
     folder: Path, run_id: str, digest: str, window: tuple[float, float], throughput_rps: float
 ) -> dict[str, float]:
     counters = to_pandas(read_table(table_path(folder, "counters", run_id), folder, digest))
-    return network_costs(usage_by_host(counters, *window), throughput_rps)
+    return role_costs(usage_by_role(counters, *window), throughput_rps)

@@ -51,7 +51,7 @@ from experiments.results.placements import invalidate_misplaced, misplaced_ids, 
 from experiments.results.rows import Run, runs_in
 from experiments.results.storage import journal, presentations, table_files
 from experiments.results.storage.atomic_files import make_folder, replace_file, replace_files
-from experiments.results.storage.derived_costs import with_network_costs
+from experiments.results.storage.derived_costs import with_derived_costs
 from experiments.results.storage.journal import JOURNAL_FILE, Journal
 from experiments.results.storage.table_files import digest, parse, read_file, reading, to_pandas
 from experiments.results.storage.table_list import digests_of, table_path
@@ -246,7 +246,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     is_older = table["revision"] < BALANCED_SINCE
     table["group_leaders"] = table["group_leaders"].mask(is_older, former_values).astype(str)
     presentations.load(folder)  # The labels and colours of the user's protocols.
-    table = with_limits(_in_normal_form(with_network_costs(table, folder)))
+    table = with_limits(_in_normal_form(with_derived_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.
         suite_order.remember(table, read_suite(folder))
     return table
