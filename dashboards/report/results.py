@@ -116,7 +116,8 @@ class Results:
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
         - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
         - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.
-        - `p99_interval_share`: the relative half-width of a single run's 95% interval for the p99.
+        - `p99_interval_low_ms` and `p99_interval_high_ms`: a single run's 95% interval for the p99.
+          `p99_interval_share` gives the p99's precision as one relative half-width.
 
         Raise `InputError` if no run is valid, or if the subject or measure does not apply.
 

@@ -149,6 +149,8 @@ class Study:
         own += [REGION, "lower_bound_percentile"]
         whole = points.drop(columns=own, errors="ignore")
         split = whole.join(regions.set_index(keys)[own], on=keys, how="inner")
+        # The ends of a run's p99 interval describe all regions together.
+        split[["p99_interval_low_ms", "p99_interval_high_ms"]] = math.nan
         split.attrs = points.attrs
         return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 

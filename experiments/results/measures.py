@@ -166,6 +166,7 @@ DIAGNOSTICS = (
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
     "starved_share", "clock_error_ms", "p99_interval_share", "compaction_cycle_s",
+    "p99_interval_low_ms", "p99_interval_high_ms",
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
 )  # fmt: skip

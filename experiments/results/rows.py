@@ -77,6 +77,8 @@ class RunOrPoint(SettingColumns, _Measures):
     lower_bound_percentile: float
     unanswered: float
     p99_interval_share: float
+    p99_interval_low_ms: float
+    p99_interval_high_ms: float
     compaction_cycle_s: float
     unrecovered: float
     outage: str

@@ -11,7 +11,6 @@ fit, and more runs end before they converge.
 """
 
 import argparse
-import math
 import time
 from itertools import count
 from statistics import mean
@@ -80,11 +79,10 @@ def _check(config: RunConfig) -> list[bool]:
     print(f"  {duration_s:6g} s: {long['latency_ms_p99']:.4g} ms")
     verdicts = []
     for run in runs:
-        p99_ms, share = run["latency_ms_p99"], run["p99_interval_share"]
-        excess = abs(math.log(p99_ms / long["latency_ms_p99"])) - math.log1p(share)
-        verdicts.append(round(excess, 6) <= 0)
+        low_ms, high_ms = run["p99_interval_low_ms"], run["p99_interval_high_ms"]
+        verdicts.append(low_ms - 1e-6 <= long["latency_ms_p99"] <= high_ms + 1e-6)
         verdict = "covers" if verdicts[-1] else "MISSES"
-        print(f"  {run['window_s']:6g} s: {p99_ms:.4g} ms ±{share:.0%} {verdict}", flush=True)
+        print(f"  {run['window_s']:6g} s: {low_ms:.4g} to {high_ms:.4g} ms {verdict}", flush=True)
     return verdicts
 
 

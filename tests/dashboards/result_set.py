@@ -329,6 +329,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         **dict.fromkeys(("unrecovered", "skipped_faults"), 0.0),
         **dict.fromkeys(("follower_lag_share", "starved_share", "imbalance_loss_share"), np.nan),
         **dict.fromkeys(("p99_interval_share", "compaction_cycle_s"), np.nan),
+        **dict.fromkeys(("p99_interval_low_ms", "p99_interval_high_ms"), np.nan),
         "uneven_leaders": "",
         "paxoscope_version": "0.1.0",
         "python_version": "3.11.9",

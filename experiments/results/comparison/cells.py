@@ -59,8 +59,15 @@ class Cell(NamedTuple):
         """The estimate with the interval that tables show: over the repeats, or within one run."""
         if not self.has_wide_run_interval:
             return self.estimate
-        value, factor = self.estimate.value, 1 + self.point["p99_interval_share"]
-        return self.estimate._replace(low=value / factor, high=value * factor)
+        point, value = self.point, self.estimate.value
+        if math.isnan(point.get("p99_interval_low_ms", math.nan)):
+            # Older runs and single regions have only the half-width.
+            factor = 1 + point["p99_interval_share"]
+            low, high = max(value / factor, point["latency_ms_p50"]), value * factor
+        else:
+            low, high = point["p99_interval_low_ms"], point["p99_interval_high_ms"]
+        # Unanswered requests count towards the p99, but are in no block.
+        return self.estimate._replace(low=min(low, value), high=max(high, value))
 
     @property
     def has_number(self) -> bool:

@@ -47,7 +47,8 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
     columns["warnings"] = " ".join(dict.fromkeys(name for each in cells for name in each.warnings))
     columns["repeats"] = row.highest["repeats"]
     columns["overloaded"] = any(each.point["overloaded"] > 0 for each in cells)
-    columns["p99_interval_share"] = row.cell(P99).point["p99_interval_share"]
+    for key in ("p99_interval_share", "p99_interval_low_ms", "p99_interval_high_ms"):
+        columns[key] = row.cell(P99).point.get(key, math.nan)
     return columns
 
 

@@ -187,6 +187,8 @@ def _with_caveats(
         "unrecovered": "max",
         "outage": "max",
         "p99_interval_share": "max",
+        "p99_interval_low_ms": "min",
+        "p99_interval_high_ms": "max",
         "compaction_cycle_s": "max",
     }
     for key, aggregation in aggregations.items():

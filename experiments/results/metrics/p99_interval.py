@@ -5,6 +5,7 @@ into a few long *blocks*, and only whole blocks count as independent samples (ba
 """
 
 import math
+from collections.abc import Sequence
 
 import numpy as np
 from numpy.typing import NDArray
@@ -37,28 +38,39 @@ def blocks_of(latencies: Latencies, window: range, count: int) -> Counts:
     return blocks
 
 
-def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = math.nan) -> float:
-    """Return the relative 95% half-width of the p99; nan unless two blocks have replies.
+def p99_interval_s(
+    latencies: Latencies, window: range, cycle_s: float = math.nan
+) -> tuple[float, float]:
+    """Return the ends of the p99's 95% interval; nan unless two blocks have replies.
 
-    It is the wider of two intervals. *Sectioning* uses the spread of the blocks' own p99s, and
-    misses a cliff just above the p99. *Woodruff's method* turns the spread of the blocks' tail
-    shares into an interval of ranks, and cannot reach beyond the slowest request.
-
-    Each block spans a compaction cycle of `cycle_s`, if the window has at least two.
+    A run has seen the latencies below its p99, so the lower end is one of its own percentiles. But
+    it may have missed the long busy periods above, and then its blocks agree on too low a p99. So
+    the upper end also gives the tail's length, p99 - median, the relative error of the share of the
+    slowest 10%. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
     """
-    cycles = len(window) * BIN_S / cycle_s
-    blocks = blocks_of(latencies, window, round(cycles) if 2 <= cycles < BLOCKS else BLOCKS)
-    blocks = blocks[blocks.any(axis=1)]
+    blocks = _independent_blocks(latencies, window, cycle_s)
+    if len(blocks) < 2:
+        return math.nan, math.nan
+    median_s, p99_s = (percentile_s(blocks.sum(axis=0), percent) for percent in (50, 99))
+    low_s, high_s = _woodruff_s(blocks)
+    share = max(_TAIL_SHARES)
+    stretched_s = median_s + (p99_s - median_s) * math.exp(_tail_margin(blocks, share) / share)
+    high_s = max(high_s, p99_s * math.exp(_sectioning(blocks)), stretched_s)
+    rounding = math.exp(BUCKET_WIDTH)
+    return max(median_s, low_s / rounding), high_s * rounding
+
+
+def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = math.nan) -> float:
+    """Return the p99's precision as one relative half-width; nan unless two blocks have replies.
+
+    It is the farthest that `_sectioning` or `_woodruff_s` reaches on either side.
+    """
+    blocks = _independent_blocks(latencies, window, cycle_s)
     if len(blocks) < 2:
         return math.nan
-    whole = blocks.sum(axis=0)
-    p99_s = percentile_s(whole, 99)
-    factor = float(student_t_975(len(blocks) - 1)) / math.sqrt(len(blocks) * (len(blocks) - 1))
-    sectioning = factor * math.hypot(*(_deviation(block, 99, p99_s) for block in blocks))
-
-    ranks = factor * max(_tail_spread(blocks, share) for share in _TAIL_SHARES)
-    woodruff = max(_distance(whole, end, p99_s) for end in (99 - ranks, min(100, 99 + ranks)))
-    return math.expm1(max(sectioning, woodruff) + BUCKET_WIDTH)
+    p99_s = percentile_s(blocks.sum(axis=0), 99)
+    woodruff = max(abs(math.log(end_s / p99_s)) for end_s in _woodruff_s(blocks))
+    return math.expm1(max(_sectioning(blocks), woodruff) + BUCKET_WIDTH)
 
 
 def changes_without_a_third(
@@ -79,22 +91,45 @@ def changes_without_a_third(
     return throughput, latency
 
 
-def _tail_spread(blocks: Counts, share: float) -> float:
-    """Return how unevenly the blocks hold the slowest `share` of all requests, in percent.
+def _independent_blocks(latencies: Latencies, window: range, cycle_s: float) -> Counts:
+    """Return the blocks with replies. Each spans a compaction cycle, if there are at least two."""
+    cycles = len(window) * BIN_S / cycle_s
+    blocks = blocks_of(latencies, window, round(cycles) if 2 <= cycles < BLOCKS else BLOCKS)
+    return blocks.compress(blocks.any(axis=1), axis=0)
 
-    This root sum of squares is rescaled to a tail of 1%, by the ratio of the binomial deviations.
-    """
+
+def _sectioning(blocks: Counts) -> float:
+    """Return the margin of log(p99) from the blocks' own p99s. It misses a cliff just above."""
+    p99_s = percentile_s(blocks.sum(axis=0), 99)
+    return _margin([_deviation(block, 99, p99_s) for block in blocks])
+
+
+def _woodruff_s(blocks: Counts) -> tuple[float, float]:
+    """Return the latencies at the p99's lowest and highest plausible rank (Woodruff's method)."""
+    # Each margin is rescaled to a tail of 1%, by the ratio of the binomial deviations.
+    ranks = 100 * max(
+        _tail_margin(blocks, share) * math.sqrt(0.01 * 0.99 / (share * (1 - share)))
+        for share in _TAIL_SHARES
+    )
+    whole = blocks.sum(axis=0)
+    return percentile_s(whole, 99 - ranks), percentile_s(whole, min(100, 99 + ranks))
+
+
+def _tail_margin(blocks: Counts, share: float) -> float:
+    """Return the margin of the slowest `share` of requests, from how unevenly blocks hold them."""
     whole = blocks.sum(axis=0)
     is_tail = whole.cumsum() - whole >= (1 - share) * whole.sum()
-    percents = 100 * blocks[:, is_tail].sum(axis=1) / blocks.sum(axis=1)
-    return math.hypot(*percents - percents.mean()) * math.sqrt(0.01 * 0.99 / (share * (1 - share)))
+    shares = blocks[:, is_tail].sum(axis=1) / blocks.sum(axis=1)
+    return _margin(list(shares - shares.mean()))
+
+
+def _margin(deviations: Sequence[float]) -> float:
+    """Return the 95% half-width of a mean, given each block's deviation from it."""
+    count = len(deviations)
+    standard_error = math.hypot(*deviations) / math.sqrt(count * (count - 1))
+    return float(student_t_975(count - 1)) * standard_error
 
 
 def _deviation(histogram: Counts, percent: float, latency_s: float) -> float:
-    """Return the `_distance` without the half bucket that may be rounding."""
-    return max(0.0, _distance(histogram, percent, latency_s) - BUCKET_WIDTH / 2)
-
-
-def _distance(histogram: Counts, percent: float, latency_s: float) -> float:
-    """Return the absolute log ratio of a percentile to a latency."""
-    return abs(math.log(percentile_s(histogram, percent) / latency_s))
+    """Return the absolute log ratio of a percentile to a latency, less half a bucket's rounding."""
+    return max(0.0, abs(math.log(percentile_s(histogram, percent) / latency_s)) - BUCKET_WIDTH / 2)

@@ -41,6 +41,7 @@ from experiments.results.metrics.offered_load import overloaded
 from experiments.results.metrics.p99_interval import (
     THIRDS,
     changes_without_a_third,
+    p99_interval_s,
     p99_interval_share,
 )
 from experiments.results.metrics.redundancy import redundancy
@@ -177,12 +178,15 @@ def _window_error_metrics(
     latencies = latency[["bin", "bucket", "count"]].to_numpy(np.int64).T
     throughput_change, p99_change = changes_without_a_third(latencies, window, 99)
     cycle_s = compaction_cycle_s(config, metrics["throughput_rps"])
-    interval_share = p99_interval_share(latencies, window, cycle_s)
     is_transient = config.faults or metrics["overloaded"] > 0 or cycle_s > config.duration_s
+    steady = range(0) if is_transient else window
+    low_s, high_s = p99_interval_s(latencies, steady, cycle_s)
     return {
         "throughput_error_share": throughput_change,
         "p99_error_share": p99_change,
-        "p99_interval_share": math.nan if is_transient else interval_share,
+        "p99_interval_share": p99_interval_share(latencies, steady, cycle_s),
+        "p99_interval_low_ms": 1e3 * low_s,
+        "p99_interval_high_ms": 1e3 * high_s,
         "compaction_cycle_s": cycle_s,
     }
 

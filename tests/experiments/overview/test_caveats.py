@@ -110,6 +110,19 @@ def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
     assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]
 
 
+def test_a_p99_has_its_own_ends_and_an_older_one_starts_at_the_median() -> None:
+    runs = PAIR.assign(
+        run_length="until_steady",
+        latency_ms_p50=120.0,
+        latency_ms_p99=200.0,
+        p99_interval_share=3.0,
+        p99_interval_low_ms=[190, float("nan")],
+        p99_interval_high_ms=[900, float("nan")],
+    )
+    shown = [numbers(row.cells[-1].note) for row in texts_of(runs).rows]
+    assert shown == [["190", "900"], ["120", "800"]]
+
+
 def test_a_fix_extends_an_axis_instead_of_replacing_it() -> None:
     axes = {"replicas": [3, 5], "arrival_rate_rps": [100.0, 200.0]}
     runs = without_noise(sweep_of(**axes)).assign(limited_by="offered rate")

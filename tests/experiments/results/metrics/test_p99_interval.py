@@ -5,9 +5,14 @@ import math
 import numpy as np
 import pytest
 
-from actors.protocols.clients.latency_histogram import percentile_s
+from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
 from experiments.planning import margins
-from experiments.results.metrics.p99_interval import Latencies, blocks_of, p99_interval_share
+from experiments.results.metrics.p99_interval import (
+    Latencies,
+    blocks_of,
+    p99_interval_s,
+    p99_interval_share,
+)
 from experiments.results.metrics.stopping_rule import StoppingRule
 from tests.support.queues import queued, replay
 from tests.support.simulated import measure, point
@@ -24,8 +29,8 @@ def covers(latencies: Latencies, window: range | None, utilization: float) -> bo
     # The latency of an M/M/1 queue is exponential, with the spare capacity as its rate.
     assert window
     true_s = math.log(100) / (RATE_RPS / utilization - RATE_RPS)
-    p99_s = percentile_s(blocks_of(latencies, window, 1)[0], 99)
-    return abs(math.log(p99_s / true_s)) <= math.log1p(p99_interval_share(latencies, window))
+    low_s, high_s = p99_interval_s(latencies, window)
+    return low_s <= true_s <= high_s
 
 
 @pytest.mark.parametrize("utilization", [0.2, 0.7])
@@ -44,6 +49,20 @@ def test_stopping_at_a_narrow_interval_keeps_its_coverage(utilization: float) ->
     )
 
 
+@pytest.mark.system
+def test_short_runs_that_miss_the_long_busy_periods_still_cover_the_true_p99() -> None:
+    assert sum(covers(mm1(seed, 0.75, 3500), range(5, 15), 0.75) for seed in range(400)) >= 372
+
+
+def test_the_interval_holds_the_p99_and_never_starts_below_the_median() -> None:
+    rng = np.random.default_rng(0)
+    for bins in rng.integers(2, 12, 200):
+        rows = [np.arange(30) % bins, rng.integers(400, 700, 30), 10 ** rng.integers(0, 4, 30)]
+        (whole,) = blocks_of(np.array(rows), range(bins), 1)
+        low_s, high_s = p99_interval_s(np.array(rows), range(bins))
+        assert percentile_s(whole, 50) <= low_s <= percentile_s(whole, 99) < high_s < math.inf
+
+
 def test_a_long_window_has_a_narrow_interval() -> None:
     assert p99_interval_share(mm1(0, 0.5, 210_000), range(1000)) < 0.1
 
@@ -54,6 +73,8 @@ def test_a_cliff_just_above_the_p99_is_inside_the_interval() -> None:
     rows = [(number, 400, 10_000 - count) for number, count in enumerate(slow)]
     rows += [(number, 528, count) for number, count in enumerate(slow)]
     assert p99_interval_share(np.array(rows).T, range(5)) >= 9
+    ends_s = p99_interval_s(np.array(rows).T, range(5))
+    assert ends_s == pytest.approx(bucket_value_s(np.array([400, 528])), rel=0.02)
 
 
 def test_three_equal_compaction_cycles_have_a_narrow_interval() -> None:
@@ -77,3 +98,6 @@ def test_the_interval_of_a_busy_uplink_covers_its_long_run_p99(
     runs = [measure(**hosts, clients=200, arrival_rate_rps=55, seed=seed) for seed in range(10)]
     errors = [abs(math.log(run["latency_ms_p99"] / 203.5)) for run in runs]
     assert (errors <= np.log1p([run["p99_interval_share"] for run in runs])).sum() >= 9
+    assert (
+        sum(run["p99_interval_low_ms"] < 203.5 < run["p99_interval_high_ms"] for run in runs) >= 9
+    )
