@@ -95,6 +95,17 @@ def are_apart(places: NDArray[np.float64]) -> bool:
     return len(places) < 2 or bool(np.diff(places).min() >= np.ptp(places) / _TICKS_MAX)
 
 
+def spaced_ticks(values: NDArray[np.float64], *, is_log: bool) -> list[float]:
+    """Return ascending values as ticks, without those that would crowd the previous label."""
+    values = values[values > 0] if is_log else values
+    places = np.log(values) if is_log else values
+    kept: list[int] = []
+    for index, place in enumerate(places):
+        if not kept or place - places[kept[-1]] >= np.ptp(places) / _TICKS_MAX:
+            kept.append(index)
+    return [float(values[index]) for index in kept]
+
+
 def place_in_grid(index: int, columns: int) -> Place:
     """Return the place of a panel in a grid that is filled row by row. `index` counts from 0."""
     row, column = divmod(index, columns)

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from dashboards.plots.builders import spaced_ticks
 from dashboards.plots.curves import Curve
 from dashboards.plots.facets import can_share, setting_axis
 from dashboards.plots.grid import Json, wrapped
@@ -75,7 +76,7 @@ def _scale(layout: Layout) -> Json:
     is_log = usual.is_log and values[0] > 0 if layout.view.log_x is None else layout.view.log_x
     axis = replace(usual, is_log=is_log).fitted(values, is_setting=True)
     title = setting_words.heading(layout.x, layout.points["service"])
-    ticks = axis.get("tickvals") or values[values > 0 if is_log else slice(None)].tolist()
+    ticks = axis.get("tickvals") or spaced_ticks(values, is_log=is_log)
     texts = list(setting_words.value_texts(layout.x, ticks, layout.points).values())
     unit, *other_units = {text.partition(" ")[2] for text in texts}
     if unit and not other_units:
