@@ -29,7 +29,7 @@ class Corpus(NamedTuple):
         verdicts = enumerate(map(judge, self.cases), 1)
         misses = [f"line {line}: {reason}" for line, reason in verdicts if reason is not None]
         print(f"{len(misses)} of {len(self.cases)} cases miss", *misses, sep="\n")
-        assert len(misses) <= self.misses_max
+        assert len(misses) <= self.misses_max, f"recorded misses: {self.misses_max}; now: {misses}"
 
 
 def scored_on(name: str, *, misses: int, of: int) -> pytest.MarkDecorator:

@@ -91,6 +91,7 @@ def wrong_recommendation(need: Settings, folder: Path) -> str | None:
 
 
 @pytest.mark.long
+@pytest.mark.timeout(1800)  # It takes minutes of CPU, which other tests share.
 @scored_on("questions", misses=0, of=3)
 def test_the_recommended_design_is_the_least_that_meets_the_need(
     corpus: Corpus, tmp_path_factory: pytest.TempPathFactory

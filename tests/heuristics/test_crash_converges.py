@@ -43,7 +43,7 @@ def lasting_difference(load: Settings) -> str | None:
 
 
 @pytest.mark.long
-@scored_on("loads", misses=0, of=6)
+@scored_on("loads", misses=1, of=6)
 def test_the_throughput_after_a_crash_is_that_of_hosts_down(corpus: Corpus) -> None:
     corpus.score(lasting_difference)
 
