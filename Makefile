@@ -44,7 +44,7 @@ test-system: .venv/ready ## Ray faults, test beds, etcd, browsers, the manual's 
 test-long: packages ## What the two goals above leave out: fresh seeds, all variants and long commands
 	@$(MAKE) --no-print-directory ssh
 	$(BIN)/$(call tests,long and not alone,long) --long --durations=20 --numprocesses=3; others=$$?; \
-		$(BIN)/$(call tests,long and alone,long-alone) --long && exit $$others
+		$(BIN)/$(call tests,alone,long-alone) --long && exit $$others
 
 test-mutants: .venv/ready ## For releases: the checker must find every deliberate bug
 	$(BIN)/$(call tests,release,mutants) --long --numprocesses=auto --dist=load tests/actors/checker
@@ -69,7 +69,7 @@ test-oldest: chromium .venv/ready ## The oldest Python, with the oldest direct d
 test-newest: chromium .venv/ready ## The newest Python, with the newest dependencies
 	$(call test_with,newest,$(NEWEST_PYTHON),highest)
 
-# Tracing slows processes down, so that tests in real time would fail. Those are the ones that are retried.
+# `flaky` marks the Ray, test bed and browser tests, which coverage would slow too much.
 coverage: .venv/ready ## Which lines and branches the tests without Ray and browser reach
 	rm -rf build/coverage
 	$(BIN)/coverage run -m $(call tests,not flaky,coverage) --numprocesses=2 --ignore=tests/test_end_to_end.py

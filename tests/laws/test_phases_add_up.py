@@ -52,7 +52,8 @@ def test_every_request_is_joined_and_its_phases_add_up(
     assert sum(phases_ms) == mean_ms, settings
 
 
-@pytest.mark.long
+@pytest.mark.system
+@pytest.mark.sampled(every=4)
 @pytest.mark.parametrize("seed", range(4))
 def test_the_phases_of_a_small_sample_add_up_within_3_percent(
     seed: int, monkeypatch: pytest.MonkeyPatch

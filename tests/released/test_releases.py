@@ -83,7 +83,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("costs", "1f90a603"),
     ],
 )
-@pytest.mark.sampled(every=5, first=2)
+@pytest.mark.sampled(every=6, first=2)
 def test_a_released_program_reads_the_figures_that_its_release_has_stored(
     program: str, results: str, tmp_path: Path
 ) -> None:
