@@ -1,20 +1,26 @@
 """Has a leader wait for followers that fall behind, if `lagging_replicas` is `wait`.
 
 A quorum decides without its slowest replica. To wait for that replica anyway, the leader limits the
-batches that a follower has not acknowledged (`progress`), like `Inflights` in etcd's raft.
+batches that a follower has not acknowledged (`progress`), like `Inflights` in etcd's raft. Each
+responsive follower sets a *ceiling* on the batches in the log. A silent one sets none, so a crash
+costs at most a timeout.
 
-The leader does not wait for a silent follower, so a crash costs at most a timeout. A follower that
-returns may be far beyond the limit. The leader then slows down until it has caught up.
+1. Once a follower has caught up, the lag bound holds, whatever happened before. Its ceiling is then
+   `acknowledged + bound`, in which no earlier ceiling appears.
+2. A follower beyond the bound slows the leader down, but need not work off its lag first. Its
+   ceiling starts at what the leader has executed, and rises by `CATCH_UP_SHARE` per acknowledged
+   batch. It does not matter how the lag arose.
+3. Flow-control state lives for one leadership. Only a leader has ceilings, and only from its
+   current view.
 """
 
-from bisect import bisect_right
-from collections import deque
 from math import inf
-from operator import attrgetter
 from typing import NamedTuple
 
+from actors.protocols.log.batch_counts import BatchCounts
 from actors.protocols.log.context import Context, Part
-from actors.protocols.types import Instance, ReplicaId
+from actors.protocols.log.log import Log
+from actors.protocols.types import Instance, ReplicaId, View
 
 CATCH_UP_SHARE = 0.5
 """The share of its speed that a leader keeps for clients while it lets a follower catch up."""
@@ -23,27 +29,11 @@ _REPORTS_PER_LAG = 4
 """How often a follower reports within the lag that it may have. Heartbeats would be too rare."""
 
 
-class _Prefix(NamedTuple):
-    """The instances below `end`, and the number of batches in them."""
-
-    end: Instance
-    batches: int
-
-
-class _Credit(NamedTuple):
-    """A follower's progress, and the `position` from which its lag counts.
-
-    They differ only while a follower that has returned catches up.
-    """
+class _Ceiling(NamedTuple):
+    """The `batches` that the log may hold, given what a follower has `acknowledged`."""
 
     acknowledged: Instance
-    position: float
-
-    def advanced_to(self, acknowledged: Instance) -> "_Credit":
-        if acknowledged < self.acknowledged:  # A late vote. No instance may earn credit twice.
-            return self
-        earned = CATCH_UP_SHARE * (acknowledged - self.acknowledged)
-        return _Credit(acknowledged, max(acknowledged, self.position + earned))
+    batches: float
 
 
 class FlowControl(Part):
@@ -52,7 +42,7 @@ class FlowControl(Part):
     In Mencius, each replica is both. `open_batches` may be under way in the whole system.
     """
 
-    def __init__(self, context: Context, open_batches: int) -> None:
+    def __init__(self, context: Context, log: Log, open_batches: int) -> None:
         super().__init__(context)
         config = context.config
         self.is_on = config.lagging_replicas == "wait"
@@ -60,57 +50,60 @@ class FlowControl(Part):
         lag_batches = config.execution_backlog_max // 2
         self._report_batches = max(1, lag_batches // _REPORTS_PER_LAG)
         # A report is up to two round trips old: one for the decision, and one for the report.
-        self._lag_batches_max = lag_batches + 2 * open_batches
+        # The bound also covers the open proposals.
+        self._bound_batches = lag_batches + 3 * open_batches
         self._open_batches = open_batches
-        self._recent = deque([_Prefix(0, 0)], maxlen=self._lag_batches_max + 2)
-        """The executed prefixes, from the one that each follower must have acknowledged."""
-        self._credits: dict[ReplicaId, _Credit] = {}  # Only the awaited followers have one.
-        self._slowest: float = inf
+        self._executed = BatchCounts(log, config.retained_log_bytes_max, self._bound_batches)
         self._reported_batches = 0
-
-    @property
-    def must_wait(self) -> bool:
-        """Whether a follower is too far behind this replica."""
-        return self._slowest < self._recent[0].end
+        self._led_view: View | None = None
+        self._ceilings: dict[ReplicaId, _Ceiling] = {}
 
     @property
     def batches_max(self) -> int:
         """How many batches the log may hold, counted from its start and with open proposals."""
-        reached = bisect_right(self._recent, self._slowest, key=attrgetter("end"))
-        if not reached:
-            return 0
-        return self._recent[reached - 1].batches + self._lag_batches_max + self._open_batches
+        lowest = min((ceiling.batches for ceiling in self._ceilings.values()), default=inf)
+        return int(min(lowest, self._executed.total + self._bound_batches))
+
+    @property
+    def must_wait(self) -> bool:
+        """Whether the log lacks room for the open batches of all proposers."""
+        return self._executed.total + self._open_batches > self.batches_max
 
     def has_room(self, unexecuted: int) -> bool:
         """Return whether a leader with this many unexecuted proposals may make another."""
-        return self._recent[-1].batches + unexecuted < self.batches_max
+        return self._executed.total + unexecuted < self.batches_max
 
     def record_executed(self, executed: Instance, batches: int) -> None:
         """Record that this replica has executed the instances below one, with so many batches."""
-        if batches > self._recent[-1].batches:
-            self._recent.append(_Prefix(executed, batches))
-            while self._recent[1].batches <= batches - self._lag_batches_max:
-                self._recent.popleft()
+        self._executed.record(executed, batches)
 
-    def read_reports(self, now: float) -> None:
-        """Find the slowest follower that is responsive."""
-        if self.is_on:
-            self._credits = {
-                follower: self._credit_of(follower, now)
+    def read_reports(self, led_view: View | None, now: float) -> None:
+        """Update the ceilings. `led_view` is the view that this replica leads, if any."""
+        if led_view != self._led_view:
+            self._led_view, self._ceilings = led_view, {}
+        if self.is_on and led_view is not None:
+            self._ceilings = {
+                follower: self._ceiling_of(follower, now)
                 for _, follower in self._others
                 if self._peers.is_responsive(follower, now)
             }
-            self._slowest = min((each.position for each in self._credits.values()), default=inf)
 
-    def _credit_of(self, follower: ReplicaId, now: float) -> _Credit:
-        """Return a follower's new credit. A follower that returns starts right at the limit."""
-        acknowledged = self._peers[follower].acknowledged(now)
-        credit = self._credits.get(follower) or _Credit(acknowledged, self._recent[0].end)
-        return credit.advanced_to(acknowledged)
+    def _ceiling_of(self, follower: ReplicaId, now: float) -> _Ceiling:
+        """Return a follower's new ceiling, by rule 1 or 2."""
+        executed, bound = self._executed, self._bound_batches
+        reported = self._peers[follower].acknowledged(now)
+        last = self._ceilings.get(follower, _Ceiling(reported, 0))
+        acknowledged = max(reported, last.acknowledged)  # A late vote must not count a batch twice.
+        batches = executed.below(acknowledged)
+        if executed.total - batches <= bound:
+            return _Ceiling(acknowledged, batches + bound)
+        earned = CATCH_UP_SHARE * (batches - executed.below(last.acknowledged))
+        room = max(0, last.batches - executed.total) + earned
+        return _Ceiling(acknowledged, executed.total + min(room, bound))
 
     def take_due_report(self) -> bool:
         """Return whether this replica reports its progress now."""
-        batches = self._recent[-1].batches
+        batches = self._executed.total
         is_due = batches >= self._reported_batches + self._report_batches
         if is_due:
             self._reported_batches = batches

@@ -104,7 +104,7 @@ class LeaderLog(Learner):
         self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
         disseminated = config.dissemination_window * config.replicas
         self._flow_control = FlowControl(
-            context, config.window if payloads is None else disseminated
+            context, self.log, config.window if payloads is None else disseminated
         )
         self._answers_reads = config.reads_from != "log"
         self._preferred_leader: PreferredLeader | None = None
@@ -269,6 +269,7 @@ class LeaderLog(Learner):
             self._recovery.send_queries(now)
         else:
             self._leadership.start(now)
+            self._update_flow_control(now)
 
     @property
     def is_recovering(self) -> bool:
@@ -330,19 +331,21 @@ class LeaderLog(Learner):
             raise self._refusal(sender, message)
         if self._recovery.in_progress and kind not in _ALLOWED_WHILE_RECOVERING:
             return
-        view = self._consensus.view
+        view, was_leader = self._consensus.view, self._consensus.is_leader
         if not is_relayed and kind not in _SENT_WHILE_RECOVERING:
             self.peers[sender.number].heard_at = now
         self._handlers[kind](sender.number, message, now)
         if self._consensus.view > view:
             self._leadership.check(now)
+        if self._consensus.is_leader != was_leader:
+            self._update_flow_control(now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Do not rely on a replica whose connection has broken. Suspect such a leader soon."""
         if peer in self._others:
             self.peers[peer.number].is_disconnected = True
             self._leadership.on_crash(peer.number, now)
-            self._flow_control.read_reports(now)
+            self._update_flow_control(now)
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         self._consensus.observe_view(message.view, sender)
@@ -350,16 +353,19 @@ class LeaderLog(Learner):
         self._record_progress(sender, message)
         self.peers[sender].is_disconnected = False
         self._leadership.on_alive(sender, message, now)
-        self._flow_control.read_reports(now)
+        self._update_flow_control(now)
 
     def _on_heartbeat(self, now: float) -> None:
         self._truncate()
         self._measure_lag(now)
         self._leadership.on_heartbeat(now)
-        self._flow_control.read_reports(now)
+        self._update_flow_control(now)
         self.reads.on_heartbeat(now)
         if self._preferred_leader is not None:
             self._preferred_leader.on_heartbeat(self.executed, now)
+
+    def _update_flow_control(self, now: float) -> None:
+        self._flow_control.read_reports(self.view if self.is_leader else None, now)
 
     def _on_timeout_now(self, sender: ReplicaId, message: TimeoutNow, now: float) -> None:
         """Start an election at once, because the leader hands over its leadership."""

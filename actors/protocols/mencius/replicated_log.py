@@ -70,7 +70,7 @@ class MenciusLog(Learner):
         """This replica as the owner of its instances."""
         self.revocation = Revocation(context, self.log)
         self.lost_owners = LostOwners(context, self)
-        self._flow_control = FlowControl(context, config.window * config.replicas)
+        self._flow_control = FlowControl(context, self.log, config.window * config.replicas)
         self._stored_undecided: Instance = 0  # The journal has the decisions below it.
         self._reported_undecided: Instance = 0  # The first undecided one at the last heartbeat.
         self._handlers |= {
@@ -162,7 +162,7 @@ class MenciusLog(Learner):
         self._measure_lag(now)
         self.log.drop_decided_ranges()
         self.lost_owners.on_heartbeat(now)
-        self._flow_control.read_reports(now)
+        self._flow_control.read_reports(self.view, now)
         undecided = self.log.first_undecided
         if undecided < min(self.log.end, self._reported_undecided + len(self.peers)):
             self.owner.repeat_no_ops(self._others)  # The log has not advanced by a whole turn.
@@ -172,7 +172,7 @@ class MenciusLog(Learner):
         self.catch_up.record_peer_progress(sender, message.undecided, now)
         self._record_progress(sender, message)
         self.lost_owners.on_alive(sender, message, now)
-        self._flow_control.read_reports(now)
+        self._flow_control.read_reports(self.view, now)
 
     def _on_catch_up_response(
         self, sender: ReplicaId, message: CatchUpResponse, now: float
