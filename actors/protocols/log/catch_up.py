@@ -12,6 +12,9 @@ others while decisions are in flight, so it does not query at once. It is in one
 
 While proposals arrive without a gap, the missing values are in the leader's send queue. Fetching
 them would bring each value twice, so a replica waits until a probe shows that they are lost.
+
+Ids are cheap to receive twice, and the replica's own clients wait for them. So a log of ids fetches
+whatever is still missing after one wait, and a delayed link is never much worse than a cut one.
 """
 
 from math import inf
@@ -29,9 +32,10 @@ CATCH_UP = "catch_up"
 class CatchUp(Part):
     """Requests missed decisions, and answers such requests."""
 
-    def __init__(self, context: Context, log: Log) -> None:
+    def __init__(self, context: Context, log: Log, *, values_are_ids: bool) -> None:
         super().__init__(context)
         self._log = log
+        self._values_are_ids = values_are_ids
         delay_ms = context.config.catch_up_delay_ms
         self._queries = Retransmitter[str](CATCH_UP, delay_ms, self._peers, self._out)
         """Holds the state, under the key `CATCH_UP`, and sets the timer of a wait or a query.
@@ -69,7 +73,7 @@ class CatchUp(Part):
         self._in_order_until = now + self._peers.suspect_s if is_in_order else -inf
 
     def _expects_proposals(self, leader: ReplicaId, now: float) -> bool:
-        return leader != self._me and now < self._in_order_until
+        return not self._values_are_ids and leader != self._me and now < self._in_order_until
 
     def record_peer_progress(self, replica: ReplicaId, undecided: Instance, now: float) -> None:
         """Record that `replica` knows all decisions below `undecided`."""
@@ -90,7 +94,7 @@ class CatchUp(Part):
 
     def on_timer(self, leader: ReplicaId, now: float) -> None:
         """Send a query, unless decisions arrive without one."""
-        if self._log.first_undecided > self._progress_mark:
+        if self._has_kept_up():
             self._wait(now)
             return
         # There is at most one entry. It lists the replicas for which the wait or the query has
@@ -103,6 +107,12 @@ class CatchUp(Part):
             if self._queries.is_queried(CATCH_UP) or any(peer in overdue for peer in senders):
                 self._burst.reset()
                 self._request(ahead, now)
+
+    def _has_kept_up(self) -> bool:
+        """Return whether enough decisions have arrived to begin the wait anew."""
+        if self._values_are_ids and not self._queries.is_queried(CATCH_UP):
+            return self._log.first_undecided >= self._target
+        return self._log.first_undecided > self._progress_mark
 
     def _ahead(self, leader: ReplicaId) -> list[ReplicaId]:
         """Return the replicas that have decided more, in ring order, but the leader last."""

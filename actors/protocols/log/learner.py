@@ -75,7 +75,7 @@ class Learner:
         """The first instance that this replica has not executed."""
         self.unacknowledged = 0
         """Decided instances that the slowest replica had not acknowledged at the last heartbeat."""
-        self.catch_up = CatchUp(context, log)
+        self.catch_up = CatchUp(context, log, values_are_ids=payloads is not None)
         self._me = self.peers.me
         self._others = other_replicas(self._me, config.replicas)
         self._executor = executor

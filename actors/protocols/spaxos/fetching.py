@@ -4,9 +4,15 @@ A replica first waits for `fetch_delay_ms`, and while the payloads may be in fli
 wait if it is not connected to their coordinator's host. For each origin, at most one `Burst` of
 queries is in flight.
 
-Probes cannot show that a payload is lost, because a coordinator has its own connections. If it
-delivers a payload that was fetched, its connection is only slow, and each further query would waste
-the link. So the replica stops fetching while that coordinator's payloads arrive without a gap.
+Probes cannot show that a payload is lost, because a coordinator has its own connections. A late
+payload is *announced* once the replica of its own host has acknowledged it. That acknowledgement
+takes the same link, so it overtakes a payload in a send queue, but not one that is merely delayed.
+
+1. A delayed link is never much worse than a cut one. A payload that is not announced is fetched
+   after one wait, whatever its coordinator delivers meanwhile.
+2. A saturated link gets no payload twice. A payload that arrives after its announcement reveals a
+   send queue. Announced payloads are then not fetched, until one is skipped or none has been
+   overtaken for `suspect_timeout_ms`.
 
 A `Retransmitter` times the waits and the queries by origin, and chooses whom to ask next.
 
@@ -73,9 +79,8 @@ class Fetcher:
         self._decided: defaultdict[int, int] = defaultdict(int)  # The same, of the decided ones.
         self._gaps: dict[int, Gap] = {}  # By origin.
         self._bursts: defaultdict[int, Burst] = defaultdict(partial(Burst, config))  # By origin.
-        self._requested: defaultdict[int, int] = defaultdict(int)  # The highest one, by origin.
-        self._in_order_until: dict[int, float] = {}
-        """The origins whose payloads were fetched needlessly, and when their next one is due."""
+        self._queue_seen_until: dict[int, float] = {}
+        """By origin, until when its last overtaken payload counts as evidence of a send queue."""
         self._queries = Retransmitter[int](FETCH, config.fetch_delay_ms, peers, out)
 
     def on_decided(self, batch: BatchId, now: float) -> None:
@@ -100,46 +105,58 @@ class Fetcher:
     def on_disseminated(self, origin: int, sequence: int, now: float) -> None:
         """Record that another host's coordinator has sent a payload, before it is stored."""
         if sequence > self._held[origin] + 1:
-            self._in_order_until.pop(origin, None)
-        elif sequence <= self._requested[origin] or self._is_delivering(origin, now):
-            self._in_order_until[origin] = now + self._peers.suspect_s
+            self._queue_seen_until.pop(origin, None)
+        elif sequence <= self._announced(origin):
+            self._queue_seen_until[origin] = now + self._peers.suspect_s
 
-    def _is_delivering(self, origin: int, now: float) -> bool:
-        """Return whether an origin's missing payloads are probably in its send queue."""
-        if now >= self._in_order_until.get(origin, now):
+    def _has_queue(self, origin: int, now: float) -> bool:
+        """Return whether an origin's coordinator is working off a send queue to this replica."""
+        if now >= self._queue_seen_until.get(origin, now):
             return False
         return not self._peers[host_of_origin(origin, len(self._peers))].is_disconnected
 
+    def _announced(self, origin: int) -> int:
+        """Return the sequence up to which an origin's own host has acknowledged its batches."""
+        return self._stability.held[host_of_origin(origin, len(self._peers))][origin]
+
+    def _is_queued(self, origin: int, now: float) -> bool:
+        """Return whether an origin's first missing payload is probably in its send queue."""
+        return self._announced(origin) > self._held[origin] and self._has_queue(origin, now)
+
     def on_stored(self, sender: NodeId, origin: int, sequence: int, now: float) -> None:
         """Record that a payload has arrived. Continue at once if it completes a response."""
-        gap = self._gaps.get(origin)
-        if gap is not None and sequence == gap.awaited:
-            is_response = sender.role == "replica" and self._queries.is_queried(origin)
-            if is_response:
-                self._queries.complete(origin, now)
-                self._bursts[origin].end(now)
-            if (
-                is_response
-                and self._held[origin] < gap.last
-                and not self._is_delivering(origin, now)
-            ):
-                self._fetch(origin, gap.last, now, first=sender.number)
-            else:
+        if (gap := self._gaps.get(origin)) is not None:
+            held = self._held[origin]
+            if sender.role == "replica" and self._queries.is_queried(origin):
+                self._on_response(sender.number, origin, sequence, now)
+            elif held >= gap.awaited and max(held, self._announced(origin)) >= gap.last:
                 self._wait(origin, now)
-        elif gap is not None and sender.role == "replica" and self._queries.is_queried(origin):
-            self._queries.record_part(origin, now)
         self.on_known(origin, sequence, now)
+
+    def _on_response(self, sender: ReplicaId, origin: int, sequence: int, now: float) -> None:
+        gap = self._gaps[origin]
+        if sequence != gap.awaited:
+            self._queries.record_part(origin, now)
+            return
+        self._queries.complete(origin, now)
+        self._bursts[origin].end(now)
+        if self._held[origin] < gap.last and not self._is_queued(origin, now):
+            self._fetch(origin, gap.last, now, first=sender)
+        else:
+            self._wait(origin, now)
 
     def on_timer(self, now: float) -> None:
         """Request the batches that are overdue."""
         for origin, gap in list(self._gaps.items()):
-            if self._held[origin] >= gap.awaited:  # A snapshot covers it.
+            held = self._held[origin]
+            is_delayed = self._announced(origin) <= held < gap.last
+            if held >= gap.awaited and not is_delayed:  # By payloads, or by a snapshot.
                 self._wait(origin, now)
         for origin, _ in self._queries.due(now):
             self._bursts.pop(origin, None)
             if self._queries.is_queried(origin) and self._may_be_lost(origin, now):
                 self._pause(origin)
-            elif self._is_delivering(origin, now):
+            elif self._is_queued(origin, now):
                 self._wait(origin, now)
             else:
                 self._fetch(origin, self._known[origin], now)
@@ -167,7 +184,7 @@ class Fetcher:
         self._forget(origin)
         if self._held[origin] < self._known[origin] and len(self._peers) > 1:
             host = host_of_origin(origin, len(self._peers))
-            if self._peers.is_connected(host, now) or self._is_delivering(origin, now):
+            if self._peers.is_connected(host, now) or self._has_queue(origin, now):
                 self._gaps[origin] = Gap(self._held[origin] + 1, self._known[origin])
                 self._queries.expect(origin, now)
             else:
@@ -207,7 +224,6 @@ class Fetcher:
         ]
         assert sequences[0] == start, (origin, start, sequences)
         self._gaps[origin] = Gap(sequences[-1], last)
-        self._requested[origin] = max(self._requested[origin], sequences[-1])
         self.fetched += len(sequences)
         for offset in range(0, len(sequences), per_query):
             self._out.send(receiver, BatchQuery(origin, sequences[offset : offset + per_query]))

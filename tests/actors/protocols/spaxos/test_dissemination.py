@@ -367,17 +367,39 @@ def test_unanswered_queries_back_off() -> None:
 
 
 def test_nothing_is_fetched_while_missing_batches_arrive() -> None:
-    """Delayed payloads arrive one after the other."""
+    """Their host's acknowledgement has overtaken them, so they are in a send queue."""
     local = LocalReplica()
-    local.ack(2, 100, 0, 0)
+    local.ack(0, 100, 0, 0)
     for sequence in range(1, 10):
         local.payload(0, sequence)
-        assert fetch_times(local, 0.09) == []
+        assert fetch_times(local, 0.5) == []
+    assert fetch_times(local, 0.7), "the queue has been silent for `suspect_timeout_ms`"
+
+
+def test_late_payloads_do_not_postpone_the_query_if_their_whole_link_is_delayed() -> None:
+    local = LocalReplica()
+    local.ack(2, 100, 0, 0)
+    local.now = 0.09
+    local.payload(0, 1)
+    local.ack(0, 1, 0, 0)
     assert fetch_times(local, 0.05) == [0.01]
+
+
+@pytest.mark.parametrize(("announced", "is_fetched"), [(1, True), (2, False)])
+def test_an_overtaken_payload_stops_the_queries_only_for_announced_ones(
+    announced: int, is_fetched: bool
+) -> None:
+    local = LocalReplica()
+    local.ack(0, 1, 0, 0)
+    local.payload(0, 1)
+    local.ack(0, announced, 0, 0)
+    local.ack(2, 2, 0, 0)
+    assert bool(fetch_times(local, 0.5)) == is_fetched
 
 
 def test_progress_of_one_origin_does_not_delay_the_query_for_another() -> None:
     local = LocalReplica()
+    local.ack(0, 100, 0, 0)
     local.ack(2, 100, 0, 100)
     local.now = 0.09
     local.payload(0, 1)
