@@ -5,6 +5,7 @@ Each batch has one request, and a link carries 50 requests/s.
 
 import pytest
 
+from actors.protocols.speeds import speeds_of_hosts
 from tests.support.watched_system import WatchedSystem
 
 pytestmark = pytest.mark.system
@@ -79,3 +80,43 @@ def test_a_host_regains_its_group_behind_a_saturated_uplink(protocol: str) -> No
     system.world.run(14)
     assert [host.gauges()["leads"] for host in system.replicas.values()] == [1, 1, 1]
     assert system.watch(3).throughput_rps >= 0.9 * healthy.throughput_rps
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_the_bound_holds_after_a_follower_has_caught_up_by_a_snapshot(protocol: str) -> None:
+    system = WatchedSystem(
+        **WAIT, protocol=protocol, crash_model="full", retained_log_bytes_max=500_000
+    )
+    system.world.run(1)
+    system.crash(1)
+    system.world.run(10)
+    system.restart(1)
+    system.world.run(4)
+    system.world.set_speeds(speeds_of_hosts("1 link 25%", 3, 0))
+    assert system.watch(10).lag_batches <= 32 // 2 + 3 * (6 if protocol == "spaxos" else 2)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_a_new_leader_serves_clients_although_the_old_one_left_a_follower(protocol: str) -> None:
+    settings = WAIT | {"client_timeout_ms": 4000}  # Clients find a new leader at their retry timer.
+    system = WatchedSystem(**settings, protocol=protocol, replicas=5, slow_hosts="2 link 25%")
+    system.world.run(1)
+    system.cut(0, 2)
+    system.world.run(20)
+    system.crash(0)
+    assert system.watch(10).stall_s < 3
+
+
+@pytest.mark.sampled(every=3)
+@pytest.mark.parametrize("link", [(0, 1), (1, 0), (1, 2)])
+def test_no_request_of_s_paxos_waits_for_a_delayed_link(link: tuple[int, int]) -> None:
+    load = {"request_bytes": 100, "clients": 300, "arrival_rate_rps": 100}
+    system = WatchedSystem(**HOSTS | load, protocol="spaxos")
+    system.slow(*link, 0.9)
+    system.world.run(3)
+    for clients in system.clients:
+        clients.stop()
+    system.world.run(0.4)
+    assert system.outstanding == 0
