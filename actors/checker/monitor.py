@@ -10,7 +10,6 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.quorums import Quorums
 from actors.protocols.registry import ReplicaNode, quorums_of
 from actors.protocols.types import BatchId, Instance, ReplicaId
 from actors.simulation.process import DrainObserver, Process
@@ -54,10 +53,7 @@ class Monitor:
         """What the replicas have done, in order. Steps that a crash undoes are left out."""
         self.proposals: list[Proposal] = []
         """The proposed batches. It stays empty unless the log orders the ids of batches."""
-        quorums = quorums_of(config)
-        # Some quorum systems, such as grids, arrange their members by the regions of the hosts.
-        in_regions = getattr(quorums, "in_regions", None)
-        self.quorums: Quorums = in_regions(config) if config.regions and in_regions else quorums
+        self.quorums = quorums_of(config)
         """The quorums that the protocol declares."""
         self._config = config
         self._clock = clock

@@ -323,7 +323,10 @@ def quorums_of(config: Config) -> Quorums:
         2
     """
     protocol = protocol_of(config)
-    return (protocol.quorums if protocol else Majority)(config.group_size)
+    quorums = (protocol.quorums if protocol else Majority)(config.group_size)
+    # Some quorum systems, such as grids, arrange their members by the regions of the hosts.
+    in_regions: Callable[[Config], Quorums] | None = getattr(quorums, "in_regions", None)
+    return in_regions(config) if config.regions and in_regions else quorums
 
 
 def protocol_of(config: Config) -> Protocol | None:

@@ -11,8 +11,10 @@ from actors.checker.recorder import Recorder
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.registry import quorums_of
 from actors.protocols.relays.compartmentalized import RegionalGrid
 from actors.protocols.relays.pigpaxos import split
+from actors.simulation.network import Network
 from actors.simulation.run import simulate_run
 from actors.simulation.system import System
 
@@ -75,6 +77,18 @@ def test_the_checker_holds_replicas_in_regions_to_the_grid_that_they_use() -> No
     recorder = Recorder(config, lambda: 0.0)
     used = System(config, recorder=recorder).replicas[0].ordering.quorums
     assert recorder.history().quorums.columns == used.columns
+
+
+@pytest.mark.parametrize("column", [0, 1])
+def test_a_leader_in_regions_stays_while_it_reaches_a_declared_column(column: int) -> None:
+    """The checker cuts all other links of a leader, and then expects it to stay."""
+    config = WorkloadConfig(protocol="compartmentalized", replicas=5, regions="aws-2021", clients=1)
+    system = System(config, Network(0.02, 0.02))
+    for host in {1, 2, 3, 4} - {*quorums_of(config).columns[column]}:
+        system.cut(0, host)
+    system.world.run(3 * config.suspect_timeout_ms / 1e3)
+    assert {status.view for status in system.statuses.values()} == {0}
+    assert system.completed > 0
 
 
 @pytest.mark.sampled(every=5)
