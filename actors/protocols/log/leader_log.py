@@ -350,7 +350,7 @@ class LeaderLog(Learner):
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         self._consensus.observe_view(message.view, sender)
         self._on_progress_report(sender, message, now)
-        self._record_progress(sender, message)
+        self._record_progress(sender, message, now)
         self.peers[sender].is_disconnected = False
         self._leadership.on_alive(sender, message, now)
         self._update_flow_control(now)
@@ -413,7 +413,7 @@ class LeaderLog(Learner):
     def _on_recovery_query(self, sender: ReplicaId, message: RecoveryQuery, now: float) -> None:
         if not self._epochs.learn(sender, message.epoch):
             return  # Sent by a former incarnation.
-        self._log_retention.record_contact(sender, now)
+        self.record_query(sender, now)
         # A late copy may arrive when its sender has rejoined, and leads a later view.
         if sender == self.leader and message.epoch > self._consensus.leader_epoch:
             self._consensus.leader_epoch = message.epoch

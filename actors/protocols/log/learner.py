@@ -124,6 +124,10 @@ class Learner:
         restored, self._has_restored = self._has_restored, False
         return restored
 
+    def record_query(self, sender: ReplicaId, now: float) -> None:
+        """Record that a replica still depends on what this one retains (`retention`)."""
+        self._log_retention.record_query(sender, now)
+
     def _held_payloads(self) -> list[int]:
         return [] if self._payloads is None else self._payloads.held_up_to()
 
@@ -155,12 +159,12 @@ class Learner:
             return RemoteProtocolError(f"{sender} is not another replica")
         return RemoteProtocolError(f"{sender} sends {type(message).__name__} to a replica")
 
-    def _record_progress(self, sender: ReplicaId, message: Alive) -> None:
+    def _record_progress(self, sender: ReplicaId, message: Alive, now: float) -> None:
         """Record how far a replica has executed, and drop what it no longer needs."""
         peer = self.peers[sender]
         peer.executed = max(peer.executed, message.executed)
         self._snapshots.release(sender, message.executed)
-        if self._log_retention.record_progress(sender, message.executed, self.executed):
+        if self._log_retention.record_progress(sender, message.executed, self.executed, now):
             self._snapshots.keep_only(self._log_retention.receivers)
         self._truncate()
 
@@ -177,7 +181,8 @@ class Learner:
 
     # --- Catch-up and snapshots ---
 
-    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, _: float) -> None:
+    def _on_catch_up_query(self, sender: ReplicaId, message: CatchUpQuery, now: float) -> None:
+        self.record_query(sender, now)
         self.catch_up.on_query(sender, message, self.view)
 
     def _on_catch_up_response(

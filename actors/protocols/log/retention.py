@@ -6,7 +6,9 @@ snapshot, and so on for ever. etcd and TiKV had the same fault, and also pause t
 - A source that sends a snapshot retains more than `retained_log_bytes_max`: twice the size of the
   snapshot, and `frame_bytes_max` for the round trips. That suffices if the writes take up to half
   of the receiver's link. Several receivers share the largest of these reserves.
-- The reserve ends when the receiver has caught up, or has been silent for `suspect_timeout_ms`.
+- The reserve ends when the receiver has caught up, and has sent no query for `suspect_timeout_ms`.
+  A receiver behind a cut link catches up with each response, but needs the log again for the next.
+- It also ends when the receiver has been silent for `suspect_timeout_ms`.
   The receiver of a large snapshot may be silent for longer, because it sends nothing while it
   restores and stores the snapshot. The source keeps no snapshot beyond its reserve.
 - If a reserve overflows, the transfer starts again. That needs no backoff: each new snapshot
@@ -35,7 +37,7 @@ class _Reserve:
     size_bytes: int
     goal: Instance
     """The receiver has caught up if its next heartbeat reports that it has executed up to here."""
-    contact_at: float
+    queried_at: float
     """When the receiver's last query arrived. A recovering replica sends no heartbeats."""
     silence_max_s: float
     """How long the receiver may send nothing before this reserve ends."""
@@ -69,13 +71,15 @@ class Retention(Part):
         self._update_reserved_bytes()
         self._out.wake_by(RETENTION, now + silence_max_s)
 
-    def record_contact(self, receiver: ReplicaId, now: float) -> None:
-        """Record that a recovering replica is up."""
+    def record_query(self, receiver: ReplicaId, now: float) -> None:
+        """Record that a replica is up, and still depends on this one."""
         if receiver in self._reserves:
-            self._reserves[receiver].contact_at = now
+            self._reserves[receiver].queried_at = now
 
-    def record_progress(self, receiver: ReplicaId, reported: Instance, executed: Instance) -> bool:
-        """End the reserve if the receiver is no further behind than one heartbeat.
+    def record_progress(
+        self, receiver: ReplicaId, reported: Instance, executed: Instance, now: float
+    ) -> bool:
+        """End the reserve if the receiver is at most one heartbeat behind, without queries.
 
         The receiver has executed the instances below `reported`, and this replica those below
         `executed`. Return whether a reserve has ended.
@@ -83,7 +87,7 @@ class Retention(Part):
         reserve = self._reserves.get(receiver)
         if reserve is None:
             return False
-        if reported < reserve.goal:
+        if reported < reserve.goal or now < reserve.queried_at + self._peers.suspect_s:
             reserve.goal = executed
             return False
         del self._reserves[receiver]
@@ -93,7 +97,7 @@ class Retention(Part):
     def on_timer(self, now: float) -> None:
         """End the reserves of silent receivers."""
         for receiver, reserve in list(self._reserves.items()):
-            heard_at = max(reserve.contact_at, self._peers[receiver].heard_at)
+            heard_at = max(reserve.queried_at, self._peers[receiver].heard_at)
             ends_at = heard_at + reserve.silence_max_s
             if now < ends_at:
                 self._out.wake_by(RETENTION, ends_at)

@@ -170,7 +170,7 @@ class MenciusLog(Learner):
 
     def _on_alive(self, sender: ReplicaId, message: Alive, now: float) -> None:
         self.catch_up.record_peer_progress(sender, message.undecided, now)
-        self._record_progress(sender, message)
+        self._record_progress(sender, message, now)
         self.lost_owners.on_alive(sender, message, now)
         self._flow_control.read_reports(self.view, now)
 

@@ -80,6 +80,7 @@ class SPaxosReplica(OrderingLayer):
             if is_current:
                 self._dissemination.on_ack(sender.number, message, now)
         elif type(message) is BatchQuery and sender.role == "replica":
+            self.ordering.record_query(sender.number, now)
             dropped = self._fetcher.on_query(sender.number, message)
             if dropped is not None:
                 self.ordering.send_log_truncated(sender.number, dropped)
