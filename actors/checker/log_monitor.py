@@ -10,7 +10,7 @@ sources of steps:
 - The log of a replica has its decisions. Each becomes a `LearnRecord`, however it was learned.
 
 If a protocol orders the ids of batches, as S-Paxos does, the monitor also records which replicas
-store each batch when it is proposed.
+store each batch when it is proposed, and any copy that a replica still counts after a restart.
 """
 
 from collections import deque
@@ -22,7 +22,7 @@ from typing import cast
 
 from actors.checker.monitor import LogStep, Monitor, Proposal
 from actors.checker.raft_specification import RaftSpecification
-from actors.checker.specification import VOUCHING, Rejoin, ReplicatedLogSpecification
+from actors.checker.specification import VOUCHING, LostCopy, Rejoin, ReplicatedLogSpecification
 from actors.protocols.config import ReadsFrom, WorkloadConfig
 from actors.protocols.log.durable_state import (
     AcceptRecord,
@@ -91,6 +91,8 @@ class _Incarnation:
     """For each promise and vote that waits for the disk, the proposal that goes ahead of it."""
     responders: set[tuple[ReplicaId, int]] = field(default_factory=set)
     """The replicas whose responses to its recovery have arrived, each with its incarnation."""
+    known_incarnations: list[int] = field(default_factory=list)
+    """The incarnation numbers that it knew at its last drain."""
 
     def note_responses(self) -> None:
         """Fill `responders` from now on."""
@@ -200,6 +202,8 @@ class PaxosMonitor(Monitor):
         for effect in effects:
             if isinstance(effect, Send) and type(effect.message) in self._noted_messages:
                 self._note_message(watched, effect.message)
+        if self._config.crash_model == "epoch" and effects:
+            self._observe_holders(watched)
         # After a postponed drain, the next one has the messages of several events.
         watched.has_newer_steps = writes == "unwritten"
         watched.is_synced = writes == "synced"
@@ -259,6 +263,28 @@ class PaxosMonitor(Monitor):
             holders = (host for host in replicas if self._stores_batch(host, batch, leader))
             enough = tuple(islice(holders, self._config.majority))
             self.proposals.append(Proposal(self._clock(), leader, message.instance, batch, enough))
+
+    def _observe_holders(self, watched: _Incarnation) -> None:
+        """Record the lost copies that a replica counts, if it has just learned of a restart.
+
+        Such a copy leads to an unstable proposal only if it happens to complete a quorum.
+        """
+        replica = watched.replica
+        if not isinstance(replica, SPaxosReplica):
+            return
+        known = replica._epochs.vector()
+        if known == watched.known_incarnations:
+            return
+        watched.known_incarnations = known
+        for holder, held in enumerate(replica._stability.held):
+            current = [
+                cast(SPaxosReplica, each.replica)
+                for each in self._incarnations[holder]
+                if each.ordering.journal.epoch >= known[holder]
+            ]
+            for batch in map(BatchId._make, enumerate(held)):
+                if batch.sequence and not any(each.has_payload(batch) for each in current):
+                    self.steps.append(LogStep(self._clock(), watched.host, LostCopy(holder, batch)))
 
     def _stores_batch(self, host: ReplicaId, batch: BatchId, leader: ReplicaId) -> bool:
         """Return whether a replica stores a batch.

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 
 from actors.checker.history import ExecutionLog, History, Invocation, Response
 from actors.checker.monitor import LogStep
-from actors.checker.specification import Rejoin
+from actors.checker.specification import LostCopy, Rejoin
 from actors.checker.tags import Request
 from actors.checker.violations import Fact, Violation, proof_of
 from actors.protocols.groups.group import Group
@@ -118,7 +118,7 @@ def facts_of_wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) ->
                     promises[step.host] = step
             case PromiseRecord() | StartRecord():
                 promises[step.host] = step
-    concerns_all = isinstance(wrong.record, AcceptRecord | AcceptNoOpsRecord | Rejoin)
+    concerns_all = isinstance(wrong.record, AcceptRecord | AcceptNoOpsRecord | Rejoin | LostCopy)
     relevant = [step for step in promises.values() if concerns_all or step.host == wrong.host]
     return list(_describe_steps([*relevant, *votes[-VOTES_MAX:], wrong]))
 
@@ -190,6 +190,8 @@ def _describe_steps(steps: Sequence[LogStep]) -> Iterator[Fact]:
 
 
 def _describe_other(step: object) -> str:
+    if isinstance(step, LostCopy):
+        return str(step)
     if isinstance(step, Rejoin):
         return f"rejoins with current responses of replicas {members(step.responders)}"
     return f"{'sends' if isinstance(step, Message) else 'stores'} {outline(step)}"

@@ -23,8 +23,8 @@ from actors.simulation.process import WriteState
 class _Snapshot(msgspec.Struct, array_like=True, omit_defaults=True):
     state: bytes
     commands: list[bytes]
-    is_reversed: bool = False
-    """Whether the last command comes first."""
+    rotation: int = 0
+    """How many commands were moved from the front to the end."""
 
 
 _SNAPSHOT_DECODER = msgspec.msgpack.Decoder(_Snapshot)
@@ -94,7 +94,7 @@ class RecordedService:
         except msgspec.MsgspecError as error:
             raise RemoteProtocolError(f"not a snapshot with its commands: {error}") from error
         state = decoded.state
-        commands = decoded.commands[::-1] if decoded.is_reversed else decoded.commands
+        commands = _rotated(decoded.commands, -decoded.rotation)
         now = self._clock()
         how = "restarts from a checkpoint" if now == self._started_s else "installs a snapshot"
         self._restores.append(Fact(now, f"{how} of {len(commands)} requests"))
@@ -162,6 +162,9 @@ class VaryingService(RecordedService):
     has_canonical_snapshots = False
 
     def _snapshot(self) -> _Snapshot:
-        if zlib.crc32(repr(self._clock()).encode()) % 2:
-            return super()._snapshot()
-        return _Snapshot(self.state(), self.commands[::-1], is_reversed=True)
+        rotation = zlib.crc32(repr(self._clock()).encode()) % max(1, len(self.commands))
+        return _Snapshot(self.state(), _rotated(self.commands, rotation), rotation)
+
+
+def _rotated(commands: list[bytes], count: int) -> list[bytes]:
+    return commands[count:] + commands[:count]

@@ -165,6 +165,14 @@ LOW_LIMITS = MANY_INSTANCES | {
 }
 """Settings with which a hundred requests are far more than any node may hold."""
 
+FULL_BACKLOGS = LOW_LIMITS | {
+    "pending_requests_max": (1, 65536),
+    "journal_bytes_max": (500, 1 << 20),
+    "retained_log_bytes_max": 4000,  # A snapshot would empty the backlog.
+    "heartbeat_interval_ms": 10,  # Only heartbeats tell a recovering replica of decisions.
+}
+"""Settings with which a replica that lacks a batch follows the log until it reaches its limits."""
+
 ONE_KEY = {"service": "kv", "kv_keys": 1}
 """Settings with which all requests conflict, so that a stale read shows."""
 

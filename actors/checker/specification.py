@@ -36,7 +36,7 @@ from actors.protocols.messages import (
 )
 from actors.protocols.quorums import Quorums, bits
 from actors.protocols.spaxos.messages import BatchAck, BatchStatus
-from actors.protocols.types import Instance, ReplicaId, View, leader_of
+from actors.protocols.types import BatchId, Instance, ReplicaId, View, leader_of
 
 LEASE_SHARE = 0.8
 """The share of a lease that a leader relies on."""
@@ -55,6 +55,17 @@ class Rejoin(NamedTuple):
 
     responders: int
     """The others that have responded, and have not restarted since as far as it knows."""
+
+
+class LostCopy(NamedTuple):
+    """A replica counts a copy of a batch, although it knows of the restart that has erased it."""
+
+    holder: ReplicaId
+    batch: BatchId
+
+    def __str__(self) -> str:
+        origin, sequence = self.batch
+        return f"counts replica {self.holder} as a holder of batch {sequence} of origin {origin}"
 
 
 class ReplicatedLogSpecification:
@@ -83,9 +94,11 @@ class ReplicatedLogSpecification:
         self._first_undecided: Instance = 0
 
     def broken_by(
-        self, replica: ReplicaId, step: AnyRecord | Message | Rejoin, at_s: float = 0.0
+        self, replica: ReplicaId, step: AnyRecord | Message | Rejoin | LostCopy, at_s: float = 0.0
     ) -> str:
         """Apply a step of a replica. Return the first rule that it breaks, or an empty string."""
+        if isinstance(step, LostCopy):
+            return f"{step}, although it knows of its restart"
         if isinstance(step, Rejoin):
             is_quorum = self._quorums.can_promise(step.responders)
             return "" if is_quorum else "rejoins without a quorum of current responses"

@@ -394,7 +394,7 @@ def check(
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
             "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
             "groups-restarts, late-answers, out-of-sequence, lagging, balancing, successor, "
-            "transfers, detours, lasting, swarm, or all in turn. "
+            "transfers, detours, lasting, starved, swarm, or all in turn. "
             "The plots are adversarial scenarios.",
         ),
     ] = "all",

@@ -6,6 +6,7 @@ The probe knows the internals of JPaxos and S-Paxos. It does not change the case
 """
 
 from collections.abc import Iterator, Sequence
+from copy import copy
 from enum import StrEnum
 from itertools import combinations
 
@@ -15,6 +16,8 @@ from actors.protocols.groups.nodes import replicas_by_group
 from actors.protocols.log.replica import LogReplica
 from actors.protocols.messages import Message, kind_of
 from actors.protocols.registry import PROTOCOLS
+from actors.protocols.spaxos.messages import BatchPayload, BatchQuery
+from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.spaxos.steps import OrderingLayer
 from actors.protocols.status import log_of
 from actors.protocols.types import NodeId
@@ -45,6 +48,12 @@ class Feature(StrEnum):
     FULL_WINDOW = "full window"
     FULL_QUEUE = "full request queue"
     WAIT = "leader waits"
+    FETCH = "payload fetch"
+    PAUSED_FETCH = "paused fetch"
+    NEW_ORIGIN = "restarted coordinator"
+    FULL_DISSEMINATION = "full dissemination window"
+    FULL_PAYLOADS = "full payload backlog"
+    FULL_IDS = "full id backlog"
 
 
 Pair = frozenset[Feature]
@@ -56,7 +65,13 @@ _EXCLUSIVE = {
 }
 """These pairs need two values of one setting."""
 
+_OF_DISSEMINATION = {
+    *(Feature.FETCH, Feature.PAUSED_FETCH, Feature.NEW_ORIGIN),
+    *(Feature.FULL_DISSEMINATION, Feature.FULL_PAYLOADS, Feature.FULL_IDS),
+}
+
 _OF_MESSAGE = {
+    BatchQuery: Feature.FETCH,
     messages.CatchUpResponse: Feature.CATCH_UP,
     messages.SnapshotChunk: Feature.SNAPSHOT,
     messages.RecoveryQuery: Feature.RECOVERY,
@@ -70,6 +85,8 @@ def valid_pairs(protocol: str) -> list[Pair]:
     absent = {feature for reads, feature in _OF_READS.items() if reads not in declared.reads_from}
     if not declared.can_form_groups:
         absent.add(Feature.GROUPS)
+    if not declared.orders_ids:
+        absent |= _OF_DISSEMINATION
     pairs = map(Pair, combinations(Feature, 2))
     return [pair for pair in pairs if not pair & absent and pair not in _EXCLUSIVE]
 
@@ -92,6 +109,16 @@ def _is_held_back(leader: LogReplica) -> bool:
     if isinstance(leader, OrderingLayer) and (proposed := leader._proposed_or_ordered):
         return sum(each.size for each in proposed.values()) >= log.batches_max
     return not log._flow_control.has_room(log._consensus.next_instance - log.executed)
+
+
+def _of_backlog(replica: SPaxosReplica) -> Iterator[Feature]:
+    backlog = copy(replica._dissemination.backlog)  # `_lags` changes it.
+    if replica._fetcher.paused:
+        yield Feature.PAUSED_FETCH
+    if backlog.payloads.unexecuted_bytes > backlog.bytes_max and backlog._lags(replica._now):
+        yield Feature.FULL_PAYLOADS
+    if len(backlog.queue) > backlog.queue_max:
+        yield Feature.FULL_IDS
 
 
 class _Probe:
@@ -120,6 +147,8 @@ class _Probe:
                 self._active.add(Feature.CHUNKS)
             case messages.Prepare() if self._world.now > 0:  # Not the first leader's.
                 self._active.add(Feature.ELECTION)
+            case BatchPayload(origin=origin) if origin >= self._config.replicas:
+                self._active.add(Feature.NEW_ORIGIN)
         return delays_s
 
     def _end_interval(self) -> None:
@@ -149,6 +178,10 @@ class _Probe:
         for address, node in self._world.nodes.items():
             if address.role == "coordinator":
                 yield from self._of_queue(node.gauges())
+                if node.gauges()["unstable_batches"] >= config.dissemination_window:
+                    yield Feature.FULL_DISSEMINATION
+            elif isinstance(node, SPaxosReplica):
+                yield from _of_backlog(node)
 
     def _of_logs(self) -> Iterator[Feature]:
         for host in self._system.replicas.values():

@@ -19,6 +19,7 @@ from actors.protocols.log.snapshot_transfer import SnapshotId, SnapshotTransfer
 from actors.protocols.messages import LogTruncated, Message, SnapshotChunk
 from actors.protocols.spaxos.backlog import Backlog
 from actors.protocols.spaxos.fetching import Fetcher
+from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.types import NodeId, ReplicaId
 
 
@@ -90,6 +91,14 @@ def ids_kept_without_limit(self: Backlog, *arguments: Any) -> None:
     """A replica that cannot fetch a batch queues all later decisions."""
     ids_kept_without_limit.original(self, *arguments)
     self.queue_max = 1 << 30
+
+
+@mutant(SPaxosReplica.on_message, "starved", protocols=SPAXOS)
+def ids_kept_while_recovering(self: SPaxosReplica, *arguments: Any) -> None:
+    """A recovering replica that cannot fetch a batch queues all later decisions (epoch)."""
+    limit = self._dissemination.backlog.queue_max
+    self._queue_max = 1 << 30 if self.ordering.is_recovering else limit
+    ids_kept_while_recovering.original(self, *arguments)
 
 
 @mutant(SnapshotTransfer.keep_only, "snapshots", "plots", protocols=BOTH)

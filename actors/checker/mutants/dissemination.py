@@ -95,6 +95,16 @@ def former_holder_counted(_self: Stability, _replica: ReplicaId) -> None:
     """A batch counts as stored by a replica that lost it in a crash (epoch)."""
 
 
+@mutant(Stability.reset_replica, "epoch", "plots-epoch", "swarm", protocols=SPAXOS)
+def former_holder_of_a_new_origin(self: Stability, replica: ReplicaId) -> None:
+    """A restarted replica still counts for the batches of restarted coordinators (epoch)."""
+    held = self.held[replica]
+    former_holder_of_a_new_origin.original(self, replica)
+    for origin in range(len(self.held), len(held)):
+        if held[origin]:
+            self.record(replica, origin, held[origin])
+
+
 @mutant(IncarnationVector.learn_all, "plots-epoch", protocols=SPAXOS, replicas=(5,))
 def restarts_not_passed_on(self: IncarnationVector, sender: ReplicaId, epochs: list[int]) -> bool:
     """A replica learns of a restart only from the restarted replica (epoch)."""

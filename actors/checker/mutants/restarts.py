@@ -283,7 +283,7 @@ def snapshot_cut_short(
     return snapshot
 
 
-@mutant(StateSnapshot.identify, "swarm", protocols=BOTH + RAFT, replicas=(3,))
+@mutant(StateSnapshot.identify, "transfers", protocols=BOTH + RAFT)
 def snapshots_spliced(self: StateSnapshot) -> SnapshotId:
     """A replica joins the chunks of two snapshots that were taken after equally many batches."""
     return SnapshotId(self.batches)

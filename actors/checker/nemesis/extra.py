@@ -11,11 +11,13 @@ from actors.checker.attacks.delays import DelayAttacks
 from actors.checker.attacks.load import LoadAttacks
 from actors.checker.attacks.owners import OwnerAttacks
 from actors.checker.attacks.steps import Interval
-from actors.checker.faults import Fault
+from actors.checker.faults import FAULTS_S, Fault
 from actors.checker.nemesis.general import PHASE_S, GeneralScenarios
 from actors.checker.nemesis.scenario import Catalogue
+from actors.checker.nemesis.swarm import Mix
 from actors.checker.settings import (
     BACKPRESSURE,
+    FULL_BACKLOGS,
     GROUPS,
     LONG_SNAPSHOTS,
     LONG_TIMEOUTS,
@@ -209,8 +211,9 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         varies_snapshots=True,
     )
     def transfers(self) -> Iterator[Fault]:
-        """Snapshot chunks are lost and reordered, and another source takes over."""
-        return self._long_attack(self._source_changes)
+        """Snapshot chunks are lost and reordered, the source changes, and a transfer pauses."""
+        self.faults_s = 18 * self._timeout_s
+        return self._in_sequence([self._source_changes(), self._idle_transfer_pauses()])
 
     @EXTRA.add(
         **STEADY_LOAD | {"retained_log_bytes_max": (1000, 1 << 20)},
@@ -221,13 +224,15 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         """A follower returns under load. It must catch up, although some links stay cut."""
         follower, *others = self._rng.sample(self._hosts[1:], len(self._hosts) - 1)
         self._minority = [follower]
+        links = []
         # It keeps its links to the leader, because in Raft nobody else repairs its log.
         for other in others[: self._rng.randint(1, len(others))]:
             mute, deaf = (follower, other), (other, follower)
-            self._lasting_cuts += self._rng.choice(([mute], [mute], [deaf], [mute, deaf]))
+            links += self._rng.choice(([mute], [mute], [deaf], [mute, deaf]))
         yield self._partition([follower], self._others(follower), after_s=self._draw_time() / 2)
         if self._any_may_crash:  # With `epoch`, it would need the cut links to recover.
             yield from self._maybe_reboot(follower, self._draw_time())
+        yield from self._cut_after_repair(links)
 
     @EXTRA.add(**LOW_LIMITS, network=timely_network, outlasts_limits=True)
     def lasting(self) -> Iterator[Fault]:
@@ -235,3 +240,21 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         if self._rng.random() < 0.25:
             return self._batch_lost_with_its_host()
         return self._host_stays_behind()
+
+    @EXTRA.add(
+        **FULL_BACKLOGS,
+        crash_model=("epoch", "full"),
+        network=timely_network,
+        outlasts_limits=True,
+        suits=lambda protocol: protocol.orders_ids,
+    )
+    def starved(self) -> Iterator[Fault]:
+        """A host learns decisions but cannot fetch their batches, during restarts and elections."""
+        host = self._draw_host()
+        self.faults_s = 8 * self._timeout_s
+        yield from self._starve(host)
+        yield from self._maybe_reboot(host, self._draw_time())
+        kinds = [(kind, self._timeout_s) for kind in (self._election, *self._kinds_of_crashes())]
+        yield from self._faults_of(Mix(kinds, span_s=2 * FAULTS_S), self._rng.randint(1, 4))
+        if self._rng.random() < 0.5:
+            yield from self._lose_a_minority()

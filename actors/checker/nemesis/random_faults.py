@@ -1,14 +1,17 @@
 """The parts that scenarios consist of: presets, choices among attacks, and lasting cuts."""
 
 import random
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import chain, permutations
+from math import inf
 
 from actors.checker.faults import FAULTS_S, Draw, Fault
 from actors.checker.nemesis.harms import Kind
 from actors.checker.nemesis.swarm import SwarmFaults
-from actors.protocols.types import ReplicaId
+from actors.protocols.messages import RecoveryQuery, Replies, SnapshotQuery
+from actors.protocols.spaxos.messages import BatchQuery
+from actors.protocols.types import NodeId, ReplicaId, other_replicas
 from actors.simulation.system import System
 
 
@@ -44,6 +47,9 @@ class RandomFaults(SwarmFaults):
     def _draw_attacks(self, *kinds: Draw, at_most: int = 1) -> Iterator[Fault]:
         """Draw one or more attacks. Each begins when the previous one has ended."""
         attacks = (self._rng.choice(kinds)() for _ in range(self._rng.randint(1, at_most)))
+        yield from self._in_sequence(attacks)
+
+    def _in_sequence(self, attacks: Iterable[Iterator[Fault]]) -> Iterator[Fault]:
         for number, fault in enumerate(chain.from_iterable(attacks)):
             yield fault._replace(follows=number > 0)
 
@@ -88,15 +94,52 @@ class RandomFaults(SwarmFaults):
             yield self._partition([host], unreached, one_way=True, after_s=2 * at_s)
         yield self._force_election(self._draw_host(), 3 * at_s)
 
+    def _idle_transfer_pauses(self) -> Iterator[Fault]:
+        """Mute the receiver of a snapshot repeatedly, until its source drops the snapshot.
+
+        The clients are silent, so the source's next snapshot has the same state.
+        """
+        host = self._draw_host()
+        others = self._others(host)
+        timeout_s = self._system.config.suspect_timeout_ms / 1e3
+        yield self._partition([host], others, when=self._is_sent(Replies))
+        yield self._fault(self._silence_clients(10 * timeout_s), None, 3 * timeout_s, 0.0)
+        yield self._heal(timeout_s)
+        for _ in range(3):
+            for _ in range(self._rng.randint(2, 4)):
+                yield self._wait("chunks are requested", self._is_sent(SnapshotQuery))
+            yield self._partition([host], others, one_way=True)
+            yield self._heal(self._rng.uniform(1.0, 1.3) * timeout_s)
+
+    def _starve(self, host: ReplicaId) -> Iterator[Fault]:
+        """Let a host miss the batches of another one, and lose its queries for them.
+
+        With `epoch`, it cannot recover either. But it still learns decisions.
+        """
+        yield self._lose_batches(self._rng.choice(self._others(host)), [host])
+        replica, others = NodeId("replica", host), other_replicas(host, len(self._hosts))
+        links = f"from {replica}", lambda _: {(replica, other) for other in others}
+        for kind in (BatchQuery, RecoveryQuery):
+            harm = self._filter(links, [kind], 1.0, inf, loses=True)
+            yield Fault(0.0, f"lose all {kind.__name__} from {replica}", partial(harm.begin, host))
+
     # --- Links that stay cut ---
 
     def _lose_a_minority(self) -> Iterator[Fault]:
         """Cut a minority off for good. Its hosts may also crash, and restart behind the cut."""
         self._minority = self._rng.sample(self._hosts, self._rng.randint(1, self._down_max))
-        self._lasting_cuts = self._draw_cuts_of(self._minority)
+        links = self._draw_cuts_of(self._minority)
         for host in self._minority:
             if self._rng.random() < 0.4:
                 yield self._crash(host, self._draw_time())
+        yield from self._cut_after_repair(links)
+
+    def _cut_after_repair(self, links: list[tuple[ReplicaId, ReplicaId]]) -> Iterator[Fault]:
+        """Plan the lasting cuts as a fault, so that a failing case lists them and can skip them."""
+        if links:
+            words = ", ".join(f"{sender} to {receiver}" for sender, receiver in sorted({*links}))
+            act = partial(self._lasting_cuts.extend, links)
+            yield Fault(0.0, f"after the repair, cut the links {words}", act)
 
     def _draw_cuts_of(self, minority: list[ReplicaId]) -> list[tuple[ReplicaId, ReplicaId]]:
         """Draw links to or from a minority. The other hosts stay connected."""

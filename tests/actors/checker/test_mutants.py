@@ -134,6 +134,8 @@ def test_every_mutant_is_found(mutant: Mutant) -> None:
         ("snapshot-kept-for-a-dead-receiver", "spaxos"),
         ("lost-batch-queried-for-ever", "spaxos"),
         ("snapshot-without-replies", "jpaxos"),
+        ("ids-kept-while-recovering", "spaxos"),
+        ("former-holder-of-a-new-origin", "spaxos"),
     ],
 )
 def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
@@ -170,6 +172,7 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
         ("snapshot-ends-at-a-gap", "spaxos"),
         ("snapshot-hides-a-gap", "spaxos"),
         ("log-truncated-during-a-transfer", "jpaxos"),
+        ("snapshots-spliced", "spaxos"),
     ],
 )
 @pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.long)])

@@ -174,3 +174,14 @@ def test_skipped_faults_do_not_change_the_generated_faults(scenario: str) -> Non
             run_case(case._replace(skipped_faults=frozenset(range(0, len(all_faults), 2)))).faults
             == all_faults
         )
+
+
+@pytest.mark.parametrize("scenario", ["detours", "isolated"])
+@pytest.mark.parametrize("is_skipped", [False, True])
+def test_links_stay_cut_only_by_a_listed_fault(scenario: str, *, is_skipped: bool) -> None:
+    system = System(WorkloadConfig(protocol="jpaxos", replicas=5, clients=1))
+    nemesis = FaultGenerator(system, scenario, random.Random(1))
+    if not is_skipped:
+        nemesis.faults[-1].act()
+    nemesis.cut_lasting_links()
+    assert bool(system.world.network.cut) != is_skipped

@@ -20,7 +20,7 @@ def test_every_valid_pair_takes_effect_in_several_default_cases(protocol: str) -
     missing = Counter(dict.fromkeys(valid_pairs(protocol), CASES_MIN))
     default = cases([protocol], (), DEFAULT_SEEDS, "all")
     # These cases have the most pairs, so the loop ends sooner.
-    for case in sorted(default, key=lambda case: case.scenario != "swarm"):
+    for case in sorted(default, key=lambda case: case.scenario not in ("swarm", "starved")):
         pairs, problems = observe(case)
         assert problems == [], case
         missing -= Counter(pairs)

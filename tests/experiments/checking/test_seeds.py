@@ -43,7 +43,7 @@ def test_a_protocol_runs_only_the_extra_scenarios_that_concern_it() -> None:
     common |= {"lagging", "transfers", "detours", "swarm"}
     groups = {"groups", "groups-restarts", "balancing", "successor"}
     raft = {"split-votes", "terms", "late-answers"}
-    assert set(extra_scenarios("spaxos")) == common | {"out-of-sequence"}
+    assert set(extra_scenarios("spaxos")) == common | {"out-of-sequence", "starved"}
     assert set(extra_scenarios("jpaxos")) == common | groups
     assert set(extra_scenarios("raft")) == common | groups | raft
     assert set(extra_scenarios("mencius")) == common | {"skips", "fills", "revokers"}
