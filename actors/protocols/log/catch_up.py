@@ -14,7 +14,7 @@ While proposals arrive without a gap, the missing values are in the leader's sen
 them would bring each value twice, so a replica waits until a probe shows that they are lost.
 
 Ids are cheap to receive twice, and the replica's own clients wait for them. So a log of ids fetches
-whatever is still missing after one wait, and a delayed link is never much worse than a cut one.
+whatever is still missing after one wait, whether the link is delayed or cut.
 """
 
 from math import inf

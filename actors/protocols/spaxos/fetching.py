@@ -14,6 +14,9 @@ takes the same link, so it overtakes a payload in a send queue, but not one that
    send queue. Announced payloads are then not fetched, until one is skipped or none has been
    overtaken for `suspect_timeout_ms`.
 
+Until a queue is revealed, and on a link that is both delayed and saturated, rule 1 wins. It covers
+only fetching: under `wait`, `flow_control` still awaits a follower behind a delayed link.
+
 A `Retransmitter` times the waits and the queries by origin, and chooses whom to ask next.
 
 The fetching of an origin *pauses* while the replica has no room (`Backlog`), or if an undecided
