@@ -326,7 +326,8 @@ def quorums_of(config: Config) -> Quorums:
     quorums = (protocol.quorums if protocol else Majority)(config.group_size)
     # Some quorum systems, such as grids, arrange their members by the regions of the hosts.
     in_regions: Callable[[Config], Quorums] | None = getattr(quorums, "in_regions", None)
-    return in_regions(config) if config.regions and in_regions else quorums
+    spans_all_hosts = config.group_size == config.replicas  # Smaller groups have their own regions.
+    return in_regions(config) if config.regions and in_regions and spans_all_hosts else quorums
 
 
 def protocol_of(config: Config) -> Protocol | None:

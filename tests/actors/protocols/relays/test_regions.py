@@ -134,3 +134,10 @@ def test_the_order_of_the_followers_regions_moves_no_result_by_5_percent(
     for _ in range(2):
         rng.shuffle(others)
         assert measure(protocol, dict([leader, *others])) == pytest.approx(written, rel=0.05)
+
+
+def test_a_group_of_three_tolerates_as_many_crashes_as_three_hosts() -> None:
+    settings = {"protocol": "compartmentalized", "regions": "a b 20, a c 60, b c 50"}
+    grouped = quorums_of(WorkloadConfig(**settings, replicas=9, groups=0, group_replicas=3))
+    alone = quorums_of(WorkloadConfig(**settings, replicas=3))
+    assert grouped.crashes_tolerated == alone.crashes_tolerated
