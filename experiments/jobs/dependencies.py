@@ -67,7 +67,8 @@ def _requirements_for(python: str) -> list[Requirement]:
         )
         return needed
     names = [canonicalize_name(requirement.name) for requirement in needed]
-    return [Requirement(f"{name}=={metadata.version(name)}") for name in names]
+    versions = environment.installed_versions()
+    return [Requirement(f"{name}=={versions[name]}") for name in names]
 
 
 def _versions_on_head(client: RayJobClient) -> dict[str, str]:

@@ -13,7 +13,6 @@ import json
 import os
 import tarfile
 from collections.abc import Mapping
-from importlib import metadata
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -141,9 +140,9 @@ def _metadata_files(readme: str, versions: Mapping[str, object]) -> Files:
     This requirements.txt has the exact version of every installed package. The script that repeats
     the runs installs only those of source/requirements.txt, but in these versions.
     """
-    packages = {
-        f"{package.name.lower()}=={package.version}\n" for package in metadata.distributions()
-    }
+    packages = [
+        f"{name}=={version}\n" for name, version in environment.installed_versions().items()
+    ]
     return {
         "README.txt": readme.encode(),
         "requirements.txt": "".join(sorted(packages)).encode(),

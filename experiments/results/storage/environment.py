@@ -3,6 +3,7 @@
 import platform
 import shutil
 import subprocess
+import sys
 from contextlib import suppress
 from hashlib import blake2b
 from importlib import metadata
@@ -12,6 +13,7 @@ import msgspec
 import pandas as pd
 import psutil
 from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
 
 from actors import operating_system
 from actors.runtime.cores import available_cores
@@ -60,6 +62,19 @@ def requirements() -> list[Requirement]:
     """Return the packages that this code needs, without extras."""
     lines = metadata.requires("paxoscope") or ()
     return [Requirement(line) for line in lines if "extra ==" not in line]
+
+
+def installed_versions() -> dict[str, str]:
+    """Return the version of each installed package, by its canonical name.
+
+    Importing Ray puts its bundled packages, such as psutil, first on the path. They do not count.
+    """
+    path = [folder for folder in sys.path if Path(folder).name != "thirdparty_files"]
+    versions: dict[str, str] = {}
+    for package in metadata.distributions(path=path):
+        if name := package.name:  # An interrupted installation can leave empty metadata.
+            versions.setdefault(canonicalize_name(name), package.version)
+    return versions
 
 
 def commit(root: Path = ROOT) -> str:

@@ -63,7 +63,7 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
 ) -> None:
     """If a package is listed twice, the first version counts, because Python imports that one."""
     numpy = "0.1" if is_different else metadata.version("numpy")
-    others = [f"{each.name}=={each.version}" for each in metadata.distributions()]
+    others = [f"{name}=={version}" for name, version in environment.installed_versions().items()]
     client.versions = " ".join([PYTHON, f"numpy=={numpy}", *others, "numpy==0.2"])
     result = _submit()
     assert result.exit_code == 0, result.output
@@ -81,7 +81,7 @@ def test_pinned_dependencies_are_the_local_versions_without_ray(
     pins = dict(each.split("==") for each in runtime_env["pip"])
     assert {"numpy", "pandas", "pyarrow", "uvloop", "typer"} <= pins.keys()
     assert not {"ray", "pytest", "paxoscope"} & pins.keys()
-    assert pins == {name: metadata.version(name) for name in pins}
+    assert pins.items() <= environment.installed_versions().items()
 
 
 @pytest.mark.sampled(every=3)
@@ -94,7 +94,7 @@ def test_local_versions_are_not_pinned_for_another_python(
 ) -> None:
     """The local versions may not exist for it. Any supported ones will do."""
     monkeypatch.setattr(platform, "python_version", lambda: "3.12.3")
-    others = [f"{each.name}=={each.version}" for each in metadata.distributions()]
+    others = [f"{name}=={version}" for name, version in environment.installed_versions().items()]
     client.versions = " ".join(["python==3.11.9", f"numpy=={numpy}", *others])
     result = _submit("--dependencies", option)
     assert result.exit_code == 0, result.output

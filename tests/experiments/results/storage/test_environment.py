@@ -73,3 +73,12 @@ def test_the_machine_and_the_versions_are_described() -> None:
     assert described["cpu_model"]
     assert int(described["memory_bytes"]) > 1 << 20
     assert {"paxoscope_version", "python_version", "ray_version", "os", "commit"} <= set(described)
+
+
+def test_a_package_that_ray_bundles_hides_no_installed_version(tmp_path, monkeypatch) -> None:
+    installed = environment.installed_versions()["psutil"]
+    bundled = tmp_path / "ray" / "thirdparty_files" / "psutil-0.1.dist-info"
+    bundled.mkdir(parents=True)
+    (bundled / "METADATA").write_text("Name: psutil\nVersion: 0.1\n")
+    monkeypatch.syspath_prepend(bundled.parent)
+    assert environment.installed_versions()["psutil"] == installed
