@@ -20,7 +20,8 @@ from experiments.results.bottlenecks.host_resources import (
 from experiments.results.bottlenecks.limit_detection import doubt_about
 from experiments.results.bottlenecks.limit_words import doubt_in_words, limit_in_words
 from experiments.results.bottlenecks.limits import Cause, cause_of, is_peak, is_unsustainable
-from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, usage_for_capacities
+from experiments.results.bottlenecks.unequal_hosts import utilization_by_host
+from experiments.results.metrics.host_usage import follow_leader, usage_by_role
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.rows import Run, is_real
 from experiments.results.word_lists import listed
@@ -41,17 +42,17 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
 
     `run` is a row of the table of runs, and `counters` are the counters of that run.
     """
-    usage = usage_for_capacities(run, counters)
+    window = measured_window(run)
     capacities = limits_of(run)
     sentences: list[str] = []
     if not capacities:
-        sentences += _describe_machine_usage(run, counters, usage)
+        sentences += _describe_machine_usage(run, counters, usage_by_role(counters, *window))
     else:
         has_real_links = run.get("link_mbit_s", math.nan) > 0
         if not (has_real_links or has_real_hosts(run)):
             sentences.append(_compare_with_capacity(run))
-        of_hosts = capacities_by_host(run, counters).reindex(usage["host"]).set_axis(usage.index)
-        sentences += _describe_utilization(usage, of_hosts[list(capacities)])
+        by_role = follow_leader(utilization_by_host(run, counters), counters, *window)
+        sentences += _describe_utilization(by_role, list(capacities))
     sentences += _describe_real_limits(run)
     if cause_of(run) is Cause.UNKNOWN:
         reason = "faults were injected" if run["faults"] else "no request was answered"
@@ -102,14 +103,14 @@ def _format_share(share: float) -> str:
     return f"{share:.0%}" if share >= 0.01 else "less than 1%"
 
 
-def _describe_utilization(usage: pd.DataFrame, capacities: pd.DataFrame) -> Iterator[str]:
+def _describe_utilization(by_role: pd.DataFrame, resources: list[str]) -> Iterator[str]:
     """Compare the utilization of the leader's host with that of the other hosts."""
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
-    shares = (usage[capacities.columns] / capacities).clip(upper=1.0)
-    leader = shares[usage["leads"]]
-    other_hosts = shares[~usage["leads"]]
+    shares = by_role[resources].clip(upper=1.0)
+    leader = shares[by_role["leads"]]
+    other_hosts = shares[~by_role["leads"]]
     if len(leader) and len(other_hosts):
-        average = listed(f"{other_hosts[column].mean():.0%}" for column in capacities)
+        average = listed(f"{other_hosts[column].mean():.0%}" for column in resources)
         yield (
             f"The leader's host used {_format_mean_shares(leader)}. "
             f"The other hosts used {average} on average."

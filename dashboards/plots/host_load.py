@@ -19,16 +19,14 @@ from dashboards.plots.layout import place_settings
 from dashboards.style import theme
 from experiments.overview import setting_words
 from experiments.results.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
-from experiments.results.bottlenecks.unequal_hosts import (
-    capacities_by_host,
-    slow_resources,
-    usage_for_capacities,
-)
+from experiments.results.bottlenecks.unequal_hosts import slow_resources, utilization_by_host
 from experiments.results.comparison.dimensions import letters, repeats_protocol
 from experiments.results.comparison.variation import matching
 from experiments.results.estimates.intervals import interval
 from experiments.results.estimates.points import is_valid, medians
 from experiments.results.estimates.variants import with_variants
+from experiments.results.metrics.host_usage import follow_leader, lead_shares, usage_by_host
+from experiments.results.metrics.measurement_window import measured_window
 from experiments.results.rows import Point, Run, as_point, as_run, cell, runs_in
 from experiments.results.storage.joined_runs import measurements_of
 
@@ -82,13 +80,11 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     none was counted, the busier link. `runs` are `compared_runs`, and `counters` are theirs.
     """
     capacities = limits_of(as_run(runs.iloc[0]))  # What a host has of each limited resource.
-    hosts = pd.concat([_usage_of(run, counters) for run in runs_in(runs)], ignore_index=True)
-    own = _of_each_host(runs, counters).reindex(pd.MultiIndex.from_frame(hosts[["run_id", "host"]]))
-    own = own.set_axis(hosts.index)
-    hosts = hosts.assign(slow_host=hosts["host"].where(own["is_slow"], -1))
+    tables = [_usage_of(run, counters, is_relative=bool(capacities)) for run in runs_in(runs)]
+    hosts = pd.concat(tables, ignore_index=True)
     # A row for each host of each run, and a column for each resource.
     if capacities:
-        usage, unit = 100 * hosts[list(capacities)] / own[list(capacities)], ""
+        usage, unit = 100 * hosts[list(capacities)], ""
     elif hosts["cpu_cores"].notna().any():
         usage, unit = hosts[["cpu_cores"]], "cores"
     else:
@@ -111,20 +107,18 @@ def host_load(runs: pd.DataFrame, counters: pd.DataFrame) -> HostLoad:
     return HostLoad(names, unit, table)
 
 
-def _usage_of(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
-    usage = usage_for_capacities(run, counters[counters["run_id"] == run["run_id"]])
-    return usage.assign(run_id=run["run_id"], protocol=run["protocol"])
-
-
-def _of_each_host(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return by run_id and host what it has of each resource, and whether it `is_slow`."""
-    tables = {}
-    for run in runs_in(runs):
-        samples = counters[counters["run_id"] == run["run_id"]]
-        table = capacities_by_host(run, samples)
-        slow_hosts = [resource.host for resource in slow_resources(run, samples)]
-        tables[run["run_id"]] = table.assign(is_slow=table.index.isin(slow_hosts))
-    return pd.concat(tables)
+def _usage_of(run: Run, counters: pd.DataFrame, *, is_relative: bool) -> pd.DataFrame:
+    """Return the usage per role. A slow host shows its own, and `leads` only as the sole leader."""
+    samples, window = counters[counters["run_id"] == run["run_id"]], measured_window(run)
+    if is_relative:
+        by_host = utilization_by_host(run, samples)
+    else:
+        by_host = usage_by_host(samples, *window).set_index("host")
+    is_slow = by_host.index.isin([resource.host for resource in slow_resources(run, samples)])
+    slow = by_host.assign(slow_host=by_host.index, leads=lead_shares(samples, *window) == 1)
+    by_role = follow_leader(by_host, samples, *window).assign(slow_host=-1)
+    rows = [by_role[~is_slow | (by_role["leads"] & ~slow["leads"])], slow[is_slow]]
+    return pd.concat(rows).assign(run_id=run["run_id"], protocol=run["protocol"])
 
 
 @theme.plot(

@@ -29,7 +29,7 @@ from experiments.results.bottlenecks.unequal_hosts import capacities_by_host
 from experiments.results.estimates.estimate import SAME_SHARE
 from experiments.results.estimates.points import medians
 from experiments.results.measures import THROUGHPUT
-from experiments.results.metrics.host_usage import usage_by_run
+from experiments.results.metrics.host_usage import lead_shares_by_run, usage_by_run
 from experiments.results.rows import cell, points_in, runs_in
 from experiments.suite.run_config import one_of
 
@@ -99,12 +99,12 @@ def usage_of_hosts(
 
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the usage per run, host and role. `leads` describes the host, not the role."""
+    """Return the usage per run, host and role. `lead_share` describes the host, not the role."""
     tables = []
     for role in _OPACITY_BY_ROLE:
         used = usage_by_run(runs, counters[counters["role"] == role])
         tables.append(used.assign(role=role).drop(columns="leads"))
-    leads = usage_by_run(runs, counters)[["run_id", "host", "leads"]]
+    leads = lead_shares_by_run(runs, counters)
     return pd.concat(tables, ignore_index=True).merge(leads, on=["run_id", "host"])
 
 
@@ -145,15 +145,22 @@ def _in_percent(
 def _bars_of(curve: Curve, used: pd.DataFrame, *, may_pool: bool) -> pd.DataFrame:
     """Return the `medians` per bar and role, indexed by the first run. `group` names the bar."""
     rows = used[used["run_id"].isin(curve.rows["run_id"])].sort_values("host", kind="stable")
-    leads = rows.groupby("host")["leads"].transform("mean") > 0.5  # In most repeats.
+    shares = rows.groupby("host")["lead_share"].transform("median")  # Over repeats, like the bars.
+    leads = shares > 0
     names = f"{curve.name}: host " + rows["host"].astype(str)
-    names = names.mask(leads, "<b>" + names + " (leader)</b>")
+    names = names.mask(leads, "<b>" + names + shares.map(_leader_note) + "</b>")
     if may_pool and _are_balanced(rows, rows.loc[~leads, "host"]):
         names = names.where(leads, f"{curve.name}: {'other hosts' if leads.any() else 'each host'}")
     keys = ["group", "role"]
     by_run = rows.assign(group=names).groupby([*keys, "run_id"], sort=False)[list(_RESOURCES)]
     bars = medians(by_run.mean().reset_index(), keys, _RESOURCES)
     return bars.assign(protocol=curve.protocol).set_axis(curve.rows.index[:1].repeat(len(bars)))
+
+
+def _leader_note(share: float) -> str:
+    if share == 1:
+        return " (leader)"
+    return f" (led {min(max(share, 0.01), 0.99):.0%} of the time)"
 
 
 def _are_balanced(rows: pd.DataFrame, hosts: "pd.Series[int]") -> bool:

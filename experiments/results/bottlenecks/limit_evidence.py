@@ -35,7 +35,7 @@ from experiments.results.bottlenecks.limits import (
 from experiments.results.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from experiments.results.estimates.points import REAL_LIMITS
 from experiments.results.estimates.precision import Floats
-from experiments.results.metrics.host_usage import USAGE, usage_by_host, usage_by_role
+from experiments.results.metrics.host_usage import USAGE, follow_leader, usage_by_host
 from experiments.results.metrics.measurement_window import in_window, sums_in_window
 from experiments.results.metrics.node_usage import usage_by_node
 from experiments.results.model.capacity import (
@@ -94,9 +94,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     span = config.warmup_s, config.duration_s
     by_actor = sums_in_window(counters, *span, by="actor", columns=_COUNTERS)
     host_of_actor = counters.groupby("actor")["host"].first()
-    # Slow hosts and real nodes have limits of their own, so their usage cannot follow the leader.
-    usage = usage_by_role if config.is_limited and not config.slow_hosts else usage_by_host
-    hosts = usage(counters, *span).set_index("host")
+    hosts = usage_by_host(counters, *span).set_index("host")
     # A run in slow motion takes `dilation` times its duration in real time.
     physical_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
     nodes = _nodes(config, counters)
@@ -111,18 +109,38 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     by_host = by_actor.groupby(host_of_actor).sum().reindex(hosts.index)
     utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
-    candidates = utilizations if config.is_limited else _without_cpu_behind_full_link(utilizations)
+    by_role, candidates = _by_role(utilizations, hosts["leads"], counters, span), utilizations
+    if not config.is_limited:
+        by_role = _without_cpu_behind_full_link(by_role)
+        candidates = {resource: utilizations[resource] for resource in by_role}
+    busiest = _busiest_resource_columns(by_role, hosts["leads"])
+    # A slow host can be saturated in both roles, and then neither role's mean shows it.
+    busiest_host = _busiest_resource_columns(candidates, hosts["leads"])
+    if busiest_host["busiest_share"] > busiest["busiest_share"]:
+        busiest = busiest_host
     # A busy slow CPU explains a lag even if a link is full.
     of_slow_hosts = (
         utilizations if run["follower_lag_share"] > FOLLOWER_LAG_SHARE_MAX else candidates
     )
     return {
-        **_busiest_resource_columns(candidates, hosts["leads"]),
+        **busiest,
         **_slow_host_columns(of_slow_hosts, hosts.index, slow_resources(run, counters)),
         **_batch_columns(config, run, by_actor, in_window(counters, *span)),
         "machine_share": float(np.fmax(own_share, _shared_cores_share(config, run, nodes))),
         "client_link_share": client_link_share,
     }
+
+
+def _by_role(
+    by_host: Utilizations,
+    leads: "pd.Series[bool]",
+    counters: pd.DataFrame,
+    span: tuple[float, float],
+) -> Utilizations:
+    """Return the utilizations after `follow_leader`. Disks stay, since every role writes."""
+    shares = {column: by_host[RESOURCE_OF_USAGE[column].name] for column in USAGE}
+    moved = follow_leader(pd.DataFrame(shares, leads.index).assign(leads=leads), counters, *span)
+    return by_host | {RESOURCE_OF_USAGE[column].name: moved[column] for column in USAGE}
 
 
 def _nodes(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:

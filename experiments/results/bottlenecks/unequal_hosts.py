@@ -11,7 +11,7 @@ from actors.protocols.speeds import HostSpeeds, Speeds
 from experiments.results.bottlenecks.host_resources import capacities
 from experiments.results.bottlenecks.limits import Limit, Place
 from experiments.results.estimates.points import REAL_LIMITS
-from experiments.results.metrics.host_usage import usage_by_host, usage_by_role
+from experiments.results.metrics.host_usage import USAGE, usage_by_host
 from experiments.results.metrics.measurement_window import in_window, measured_window
 from experiments.results.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
 from experiments.results.rows import Run, as_run
@@ -43,10 +43,11 @@ def slow_resources(run: Run, counters: pd.DataFrame) -> list[Limit]:
     ]
 
 
-def usage_for_capacities(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the usage to divide by `capacities_by_host`. Only equal hosts can swap roles."""
-    usage = usage_by_host if slow_resources(run, counters) else usage_by_role
-    return usage(counters, *measured_window(run))
+def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return `leads`, and the `USAGE` as a share of each host's own capacity, indexed by host."""
+    hosts = usage_by_host(counters, *measured_window(run)).set_index("host")
+    shares = hosts[list(USAGE)] / capacities_by_host(run, counters).reindex(hosts.index)
+    return shares.assign(leads=hosts["leads"])
 
 
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:

@@ -11,6 +11,7 @@ import pandas as pd
 
 from experiments.results.estimates.intervals import quotient
 from experiments.results.metrics.measurement_window import measured_window, sums_in_window
+from experiments.results.metrics.window_latency import window_bins
 from experiments.results.rows import RunOrPoint, runs_in
 
 USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
@@ -34,28 +35,48 @@ def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
 
 
 def usage_by_role(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
-    """Return `usage_by_host`, except that the leader's row counts each host while it leads.
+    """Return `usage_by_host`, except that the leader's row counts each host while it leads."""
+    hosts = usage_by_host(counters, warmup_s, duration_s).set_index("host")
+    return follow_leader(hosts, counters, warmup_s, duration_s).reset_index()
 
-    That host swaps rows with the longest leader until it has a successor, so totals are unchanged.
-    Samples do not show when in a bin the leader changed. Such a bin's usage is therefore divided
-    among the rows in the same proportions as the rest of the window.
+
+def follow_leader(
+    hosts: pd.DataFrame, counters: pd.DataFrame, warmup_s: float, duration_s: float
+) -> pd.DataFrame:
+    """Return `hosts` with every leader's load moved to the row that is marked `leads`.
+
+    `hosts` is `usage_by_host`, indexed by host, in any unit per host, such as its own capacity.
+    While another host leads, it swaps rows with the marked host, so column totals are unchanged.
+    Samples do not show when in a bin the leader changed. The load of a bin with a leader change is
+    therefore divided among the rows in the same proportions as the rest of the window.
     """
-    hosts = usage_by_host(counters, warmup_s, duration_s)
     if not hosts["leads"].any():
         return hosts
-    longest = hosts.loc[hosts["leads"], "host"].item()
+    marked = hosts.index[hosts["leads"]].item()
     samples = counters[counters["host"] >= 0]
     leaders = _leader_by_bin(samples)
-    if leaders.eq(longest).all():
+    if leaders.eq(marked).all():
         return hosts
-    host, leader = samples["host"], samples["bin"].map(leaders)
-    row = host.mask(host == longest, leader).mask(host == leader, longest)
-    is_handover = samples["bin"].map(leaders.diff().abs() > 0)
-    swapped = _usage(samples.assign(host=row.mask(is_handover, -1)), warmup_s, duration_s)
-    columns = [*USAGE, "messages_per_s_out"]
-    settled = swapped[columns].reindex(hosts["host"], fill_value=0.0).set_axis(hosts.index)
-    hosts.update(settled / settled.sum() * hosts[columns].sum())
-    return hosts
+    host, leader = samples["host"].astype(int), samples["bin"].map(leaders)
+    row = host.mask(host == marked, leader).mask(host == leader, marked)
+    row = row.mask(samples["bin"].map(leaders.diff().abs() > 0), -1)
+    codes, pairs = pd.MultiIndex.from_arrays([host, row]).factorize()
+    load = hosts.drop(columns="leads")
+    parts = _usage(samples.assign(host=codes), warmup_s, duration_s)[load.columns].set_axis(pairs)
+    parts = parts.mul(load / parts.groupby(level=0).sum(), level=0)
+    settled = parts.groupby(level=1).sum().reindex(hosts.index, fill_value=0.0)
+    moved = (settled / settled.sum() * load.sum()).fillna(load)
+    return hosts.assign(**{column: moved[column] for column in load.columns})
+
+
+def lead_shares(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> "pd.Series[float]":
+    """Return the share of the window that each host led; all 0 without a single leader."""
+    leads = usage_by_host(counters, warmup_s, duration_s).set_index("host")["leads"]
+    if not leads.any():
+        return leads.astype(float)
+    leaders = _leader_by_bin(counters[counters["host"] >= 0])
+    leaders = leaders.reindex(window_bins(warmup_s, duration_s), method="nearest")
+    return leaders.value_counts(normalize=True).reindex(leads.index, fill_value=0.0)
 
 
 def leader_samples(counters: pd.DataFrame) -> pd.DataFrame:
@@ -159,6 +180,16 @@ def usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
         for run_id, rows, warmup_s, duration_s in _counters_of_runs(runs, counters)
     ]
     return pd.concat([empty_table.assign(run_id=""), *tables], ignore_index=True)
+
+
+def lead_shares_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the `lead_shares` of every run in `runs`: run_id, host and lead_share."""
+    rows = [
+        (run_id, host, share)
+        for run_id, samples, *span in _counters_of_runs(runs, counters)
+        for host, share in lead_shares(samples, *span).items()
+    ]
+    return pd.DataFrame(rows, columns=["run_id", "host", "lead_share"])
 
 
 def host_us_per_message(runs: pd.DataFrame, counters: pd.DataFrame) -> "pd.Series[float]":

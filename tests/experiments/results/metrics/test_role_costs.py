@@ -41,8 +41,11 @@ def test_an_isolated_leader_stops_counting_once_it_has_a_successor() -> None:
     assert run["window_full_share"] < 0.5, "20 requests/s keep it full for 10 ms each"
 
 
-def test_a_full_uplink_stays_full_across_a_handover() -> None:
-    run = row(point(**BASE | {"clients": 6}, egress_mbit_s=10, faults=HANDOVER))
+@pytest.mark.parametrize("slow_hosts", ["", "2 link 99%"])
+def test_a_full_uplink_stays_full_across_a_handover(slow_hosts: str) -> None:
+    run = row(
+        point(**BASE | {"clients": 6}, egress_mbit_s=10, faults=HANDOVER, slow_hosts=slow_hosts)
+    )
     assert run["network_mbit_s_out_leader_host"] == pytest.approx(10, rel=0.1)
     assert run["busiest_share"] > 0.9
 
