@@ -52,13 +52,21 @@ class Cell(NamedTuple):
         point = self.point
         if self.measure != P99 or point.get("run_length", "fixed") == "fixed":
             return False
-        return point["repeats"] == 1 and point["p99_interval_share"] > P99_INTERVAL_SHARE_MAX
+        if point["repeats"] != 1 or not self.has_number:
+            return False
+        value, factor = self.estimate.value, 1 + P99_INTERVAL_SHARE_MAX
+        low, high = self._run_interval_ms()
+        return low < value / factor or high > value * factor
 
     @property
     def shown(self) -> Estimate:
         """The estimate with the interval that tables show: over the repeats, or within one run."""
         if not self.has_wide_run_interval:
             return self.estimate
+        low, high = self._run_interval_ms()
+        return self.estimate._replace(low=low, high=high)
+
+    def _run_interval_ms(self) -> tuple[float, float]:
         point, value = self.point, self.estimate.value
         if math.isnan(point.get("p99_interval_low_ms", math.nan)):
             # Older runs and single regions have only the half-width.
@@ -67,7 +75,7 @@ class Cell(NamedTuple):
         else:
             low, high = point["p99_interval_low_ms"], point["p99_interval_high_ms"]
         # Unanswered requests count towards the p99, but are in no block.
-        return self.estimate._replace(low=min(low, value), high=max(high, value))
+        return min(low, value), max(high, value)
 
     @property
     def has_number(self) -> bool:

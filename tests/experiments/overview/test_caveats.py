@@ -123,6 +123,17 @@ def test_a_p99_has_its_own_ends_and_an_older_one_starts_at_the_median() -> None:
     assert shown == [["190", "900"], ["120", "800"]]
 
 
+def test_the_stored_ends_decide_whether_a_p99_shows_its_interval() -> None:
+    runs = PAIR.assign(
+        run_length="until_steady",
+        latency_ms_p99=200.0,
+        p99_interval_share=[0.05, 0.25],
+        p99_interval_low_ms=190.0,
+        p99_interval_high_ms=[260.0, 210.0],
+    )
+    assert [numbers(row.cells[-1].note) for row in texts_of(runs).rows] == [["190", "260"], []]
+
+
 def test_a_fix_extends_an_axis_instead_of_replacing_it() -> None:
     axes = {"replicas": [3, 5], "arrival_rate_rps": [100.0, 200.0]}
     runs = without_noise(sweep_of(**axes)).assign(limited_by="offered rate")
