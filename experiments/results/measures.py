@@ -37,6 +37,11 @@ class Measure(NamedTuple):
         return f"{self.label} ({self.unit})"
 
 
+def _as_modifier(label: str) -> str:
+    """Hyphenate a label, as in "to-host latency", unless it already holds a compound."""
+    return label.lower() if "-" in label else label.lower().replace(" ", "-")
+
+
 def _latency_measure(percent: str, name: str) -> Measure:
     """Return the measure of a percentile, such as "99.9", of the latency of all requests."""
     meaning = f"{percent}% of the requests completed within this time"
@@ -95,7 +100,7 @@ _ALL_MEASURES = (
     Measure("messages_per_request_leader_host", "leader's message count", "messages/request",
             "sent by the leader's host; nan without a single leader"),
     *(
-        Measure(phase.column, f"{phase.label.lower().replace(' ', '-')} latency", "ms",
+        Measure(phase.column, f"{_as_modifier(phase.label)} latency", "ms",
                 f"mean time {phase.meaning}; nan without a latency breakdown")
         for phase in PHASES
     ),

@@ -12,6 +12,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.runtime import host_meter
 from experiments.results.columns import described_tables
+from experiments.results.measures import MEASURES
 from experiments.results.storage.store import COUNTERS_COLUMNS, TABLES, Row
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand
@@ -110,3 +111,7 @@ def test_every_column_of_the_counters_is_described(
         for what in ("messages", "bytes")
         for direction in ("in", "out")
     }
+
+
+def test_a_phase_with_a_compound_in_its_label_gets_no_second_hyphen() -> None:
+    assert "in-order execution latency" in MEASURES["phase_ms_execution"]
