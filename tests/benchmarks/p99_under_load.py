@@ -54,11 +54,12 @@ def _coverage(latencies: Latencies, whole: range, windows: int) -> str:
         too_low += high_s < true_s
         too_high += low_s > true_s
         within_share += p99_s / factor <= true_s <= p99_s * factor
-        reaches.append((low_s / p99_s, high_s / p99_s))
-    low, high = map(median, zip(*reaches, strict=True))
+        reaches.append((low_s / p99_s, high_s / p99_s, (high_s - low_s) / p99_s))
+    low, high, width = map(median, zip(*reaches, strict=True))
     return (
         f"{windows - too_low - too_high} of {windows} cover, {too_low} low, {too_high} high; "
-        f"median ends {low:.2f} to {high:.2f} x p99; {within_share} within p99_interval_share"
+        f"median ends {low:.2f} to {high:.2f} x p99, width {width:.2f}; "
+        f"{within_share} within p99_interval_share"
     )
 
 

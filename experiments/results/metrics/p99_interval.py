@@ -25,6 +25,9 @@ THIRDS = 3
 _TAIL_SHARES = (0.01, 0.1)
 """A lucky run has no long busy period in its slowest 1%. Its slowest 10% show the correlation."""
 
+_STRETCH_MAX = 3
+"""With two blocks, the stretch of the tail could reach exp(12.7). A cap of 2 loses coverage."""
+
 Latencies = NDArray[np.int64]
 """Sparse histograms: the bins, the buckets and the counts; shape (3, rows)."""
 
@@ -54,7 +57,8 @@ def p99_interval_s(
     median_s, p99_s = (percentile_s(blocks.sum(axis=0), percent) for percent in (50, 99))
     low_s, high_s = _woodruff_s(blocks)
     share = max(_TAIL_SHARES)
-    stretched_s = median_s + (p99_s - median_s) * math.exp(_tail_margin(blocks, share) / share)
+    stretch = min(math.exp(_tail_margin(blocks, share) / share), _STRETCH_MAX)
+    stretched_s = median_s + (p99_s - median_s) * stretch
     high_s = max(high_s, p99_s * math.exp(_sectioning(blocks)), stretched_s)
     rounding = math.exp(BUCKET_WIDTH)
     return max(median_s, low_s / rounding), high_s * rounding

@@ -63,6 +63,14 @@ def test_the_interval_holds_the_p99_and_never_starts_below_the_median() -> None:
         assert percentile_s(whole, 50) <= low_s <= percentile_s(whole, 99) < high_s < math.inf
 
 
+def test_a_tail_in_one_of_two_blocks_keeps_the_interval_near_the_p99() -> None:
+    """The relative margin of the tail's share is then at its maximum, Student's t = 12.7."""
+    rows = [(0, 400, 1000), (1, 400, 800), (1, 402, 200)]
+    (p99_s,) = bucket_value_s(np.array([402]))
+    _, high_s = p99_interval_s(np.array(rows).T, range(2))
+    assert p99_s < high_s < 1.5 * p99_s
+
+
 def test_a_long_window_has_a_narrow_interval() -> None:
     assert p99_interval_share(mm1(0, 0.5, 210_000), range(1000)) < 0.1
 
