@@ -57,6 +57,7 @@ def test_a_machine_is_at_least_as_busy_as_a_process_on_it() -> None:
     assert after.machine_s - before.machine_s >= 0.1 - resolution_s
 
 
+@pytest.mark.system
 def test_hosts_of_one_machine_may_have_clocks_of_their_own() -> None:
     program = "from actors.runtime.machine import *; print([machine_id(), clock_id()])"
     command = [sys.executable, "-c", program]

@@ -10,6 +10,7 @@ from experiments.testbed.awake import cores_kept_awake
 TIMES = {"user": 5.0, "nice": 3.0, "idle": 2.0}
 
 
+@pytest.mark.system
 def test_the_busy_loops_count_as_idle_and_end_with_their_block(possible: None) -> None:
     if (root := cgroups.cgroup_root()) is None:
         pytest.skip("this machine has no cgroups")
