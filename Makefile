@@ -47,7 +47,7 @@ test-long: packages ## What the two goals above leave out: fresh seeds, all vari
 		$(BIN)/$(call tests,alone,long-alone) --long && exit $$others
 
 test-mutants: .venv/ready ## For releases: the checker must find every deliberate bug, and pass every built-in protocol
-	$(BIN)/$(call tests,release,mutants) --long --numprocesses=auto --dist=load tests/actors/checker
+	$(BIN)/$(call tests,release,mutants) --long --numprocesses=auto --dist=worksteal tests/actors/checker
 
 # One process: these tests use all cores, or measure them.
 test-published: ssh ## For releases: recompute the scorecard, the findings and both quick reproductions

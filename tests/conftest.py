@@ -12,7 +12,6 @@ from hypothesis import settings
 
 from actors.faults.tolerance import NEVER_RECOVERED
 from tests import scheduling, seeds, selection
-from tests.scheduling import GroupOrFileScheduling
 from tests.support import shared_browser
 from tests.support.safety import SafetyViolation, assert_no_stored_violation
 
@@ -56,13 +55,9 @@ def pytest_configure(config: pytest.Config) -> None:
     """Choose which examples are drawn, and how many."""
     settings.load_profile("long" if config.getoption("--long") else "short")
     config.pluginmanager.register(seeds)
+    config.pluginmanager.register(scheduling)
     if config.getoption("--long") and config.option.hypothesis_seed is None:
         config.option.hypothesis_seed = seeds.of_run(config).start
-
-
-def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> GroupOrFileScheduling | None:
-    """Return the scheduler that distributes the tests among several processes."""
-    return GroupOrFileScheduling(config, log) if config.getoption("dist") == "loadgroup" else None
 
 
 @pytest.hookimpl(tryfirst=True)

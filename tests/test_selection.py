@@ -73,6 +73,4 @@ def test_only_tests_with_ray_or_a_browser_are_retried(collect):
 
 
 def test_groups_start_first(collect):
-    first = [*collect().values()][:3]
-    groups = [item.get_closest_marker("xdist_group").args[0] for item in first]
-    assert groups == ["ray", "clusters", "browser"]
+    assert [*collect()][:3] == ["actors", "job", "page"]

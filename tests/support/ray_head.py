@@ -123,7 +123,6 @@ def _started(*options: str, token: str = "") -> Iterator[subprocess.Popen[bytes]
         [*ray_start.COMMAND, *common, *options],
         env=environment(token),
         stdout=subprocess.DEVNULL,
-        stderr=subprocess.DEVNULL,
         start_new_session=True,
     )
     ray = psutil.Process(process.pid)
