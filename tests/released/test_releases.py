@@ -2,9 +2,10 @@
 
 The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad, 26fc354e and 1f90a603.
 `program` holds their users' programs and `check.sh`, which runs these on the results beside it.
-`modules.txt` lists the public modules of the second to the fourth.
+`modules.txt` lists the modules of the second to the fourth, and of the last.
 """
 
+import inspect
 import os
 import pkgutil
 import shutil
@@ -32,10 +33,25 @@ def test_every_released_name_imports_from_its_old_module() -> None:
         assert hasattr(import_module(module), attribute) or import_module(f"{module}.{attribute}")
 
 
-def test_an_old_name_leads_to_the_same_module_as_the_new_one() -> None:
+def test_an_old_path_leads_to_the_same_objects_as_the_new_one() -> None:
     for old, new in MOVED.items():
-        assert import_module(old) is import_module(new)
-        assert pkgutil.resolve_name(old).__name__ == new
+        before, after = pkgutil.resolve_name(old), pkgutil.resolve_name(new)
+        if before is after:
+            continue
+        assert hasattr(before, "__path__") or any(path.startswith(f"{old}:") for path in MOVED), old
+        for name, value in vars(after).items():
+            if callable(value) and not name.startswith("_") and f"{old}:{name}" not in MOVED:
+                found = getattr(before, name)
+                assert found is value or inspect.ismodule(found), (old, name)
+
+
+def test_importing_old_paths_leaves_todays_packages_unchanged() -> None:
+    program = (
+        "import actors.protocols.log as today\n"
+        "import actors.protocols.paxos.lagging.backoff\n"
+        "assert not hasattr(today, 'backoff')"
+    )
+    subprocess.run([sys.executable, "-c", program], check=True)
 
 
 @pytest.mark.parametrize(

@@ -19,6 +19,9 @@ _ENTRIES = ("experiments.teaching.play_requests", "paxoscope.protocol")
 _FOUND_BY_NAME = ("actors.protocols", "actors.services", "experiments.teaching.exercises.files")
 """Packages whose modules are imported by their names, not by a statement."""
 _OUR_PACKAGES = ("actors", "experiments", "paxoscope")
+_OLD_NAMES = "actors/plugins/old_names.txt"
+"""The only data file that those modules read."""
+_ROOT = Path(__file__).parents[3]
 
 
 def archive() -> bytes:
@@ -28,11 +31,10 @@ def archive() -> bytes:
     """
     content = io.BytesIO()
     with tarfile.open(fileobj=content, mode="w:xz") as packed:
-        for name, path in sorted(needed().items()):
-            ending = "/__init__.py" if path.name == "__init__.py" else ".py"
+        for path in sorted([*needed().values(), _ROOT / _OLD_NAMES]):
             source = path.read_bytes()
             # A new entry has neither the time nor the owner of the file, which would vary.
-            entry = tarfile.TarInfo(name.replace(".", "/") + ending)
+            entry = tarfile.TarInfo(path.relative_to(_ROOT).as_posix())
             entry.size = len(source)
             packed.addfile(entry, io.BytesIO(source))
     return content.getvalue()
