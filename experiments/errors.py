@@ -14,6 +14,10 @@ EXIT_TERMINATED = 143
 _LINE_MAX = 300
 
 
+SUDO_PAXOSCOPE = 'sudo "$(which paxoscope)"'
+"""Runs Paxoscope as root. sudo's own PATH (`secure_path`) lacks the virtual environment."""
+
+
 def brief(message: str) -> str:
     """Return a message without its middle if it is long. Some errors quote a whole batch."""
     if len(message) <= _LINE_MAX:

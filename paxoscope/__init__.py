@@ -14,13 +14,14 @@ from experiments import errors as errors  # Earlier releases had the errors only
 if TYPE_CHECKING:
     from actors.checker.scenarios import Case as Case
     from actors.protocols.verdict.history_verdict import HistoryVerdict as HistoryVerdict
-    from dashboards.findings import Fact as Fact, Findings as Findings
-    from dashboards.report.results import Results as Results
+    from dashboards.summary import Fact as Fact
+    from dashboards.summary import Findings as Findings
+    from paxoscope._results import Results as Results
     from experiments import __version__ as __version__
     from experiments.__main__ import main as main
-    from experiments.advice.answer import Advice as Advice
-    from experiments.analysis.comparison import Comparison as Comparison
-    from experiments.checking.seeds import CheckResult as CheckResult
+    from experiments.extras.advice.answer import Advice as Advice
+    from experiments.analysis.regressions import Comparison as Comparison
+    from experiments.extras.checking.seeds import CheckResult as CheckResult
     from experiments.errors import (
         ArgumentError as ArgumentError,
         ConnectionFailed as ConnectionFailed,
@@ -30,9 +31,9 @@ if TYPE_CHECKING:
         Terminated as Terminated,
         WorkerLost as WorkerLost,
     )
-    from experiments.results.storage.calibration_file import Calibration as Calibration
-    from experiments.results.storage.store import FolderInUse as FolderInUse
-    from experiments.results.storage.table_files import ResultsError as ResultsError
+    from experiments.extras.calibration.calibration_file import Calibration as Calibration
+    from experiments.storage.store import FolderInUse as FolderInUse
+    from experiments.storage.table_files import ResultsError as ResultsError
     from experiments.suite.overrides import Setting as Setting
     from paxoscope._checks import check as check, judge as judge
     from paxoscope._model import advise as advise, calibrate as calibrate

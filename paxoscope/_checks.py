@@ -7,9 +7,9 @@ from os import PathLike, fspath
 from actors.operating_system import expand_home
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.verdict.history_verdict import HistoryVerdict
-from experiments.checking.judging import FailedCas, judge_file
-from experiments.checking.seeds import CheckResult, check_seeds
 from experiments.errors import ArgumentError
+from experiments.extras.checking.judging import FailedCas, judge_file
+from experiments.extras.checking.seeds import CheckResult, check_seeds
 from experiments.signals import signals_as_exceptions, with_hint
 from experiments.terminal import Terminal
 

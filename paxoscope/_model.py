@@ -5,16 +5,16 @@ from os import PathLike
 from pathlib import Path
 
 from actors.operating_system import expand_home
-from dashboards.report import folder_report
-from dashboards.report.results import Results
-from experiments.advice import advise as simulation
-from experiments.advice.answer import Advice
-from experiments.advice.question import Question
-from experiments.calibration import calibrate as calibration
-from experiments.results.storage.calibration_file import Calibration
+from dashboards import folder_report
+from experiments.extras.advice import advise as simulation
+from experiments.extras.advice.answer import Advice
+from experiments.extras.advice.question import Question
+from experiments.extras.calibration import calibrate as calibration
+from experiments.extras.calibration.calibration_file import Calibration
 from experiments.signals import signals_as_exceptions
 from experiments.suite.overrides import Setting, from_python
 from experiments.terminal import Terminal
+from paxoscope._results import Results
 
 
 def advise(

@@ -5,18 +5,18 @@ from numbers import Integral
 from os import PathLike, fspath
 
 from actors.operating_system import expand_home
-from dashboards.report.results import Results
-from experiments.analysis.comparison import THRESHOLD_PERCENT, Comparison
+from experiments.analysis.regressions import THRESHOLD_PERCENT, Comparison
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import ArgumentError
-from experiments.form.rerun import warn_of_other_hardware
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import SweepPair
-from experiments.results.storage import store
-from experiments.results.storage.completeness import is_finished
+from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import load_runnable, run_suite
 from experiments.signals import signals_as_exceptions
+from experiments.storage import store
+from experiments.storage.completeness import is_finished
 from experiments.suite.overrides import Setting, from_python
 from experiments.terminal import Terminal
+from paxoscope._results import Results
 
 
 def run(

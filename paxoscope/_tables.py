@@ -8,7 +8,8 @@ import pandas as pd
 
 from actors.operating_system import expand_home
 from experiments.errors import InputError
-from experiments.results.storage import store
+from experiments.schema.tables import TABLES
+from experiments.storage import store
 
 
 def runs(folder: str | PathLike[str]) -> pd.DataFrame:
@@ -61,7 +62,7 @@ def measurements(
         >>> timeline["run_id"].nunique()
         1
     """
-    if table not in store.TABLES:
-        raise InputError(f"no table {table!r}: there are {', '.join(store.TABLES)}")
+    if table not in TABLES:
+        raise InputError(f"no table {table!r}: there are {', '.join(TABLES)}")
     wanted = [run_ids] if isinstance(run_ids, str) else run_ids
     return store.measurements(table, expand_home(folder), wanted)

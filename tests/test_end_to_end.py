@@ -9,8 +9,8 @@ from pathlib import Path
 
 import requests
 
-from experiments.overview.numbers import rounded
-from experiments.results.storage import store
+from experiments.storage import store
+from experiments.text.numbers import rounded
 from tests.support import command
 from tests.support.pages import dashboard_server
 from tests.support.safety import assert_safe

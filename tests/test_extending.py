@@ -15,13 +15,13 @@ from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.registry import PROTOCOLS
-from experiments.checking import message_counts
-from experiments.checking.case_options import check_protocols
 from experiments.cli.app import app
 from experiments.errors import InputError
+from experiments.extras.checking import message_counts
+from experiments.extras.checking.case_options import check_protocols
+from experiments.extras.teaching.playground import play, read_script
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
-from experiments.teaching.playground import play, read_script
 from tests.docs.pages import ROOT
 from tests.support.own_protocols import example
 from tests.support.safety import assert_safe

@@ -21,9 +21,9 @@ import paxoscope
 import paxoscope.protocol
 from experiments import errors
 from experiments.errors import EXIT_INTERRUPTED, EXIT_USAGE
-from tests.dashboards.result_set import failed, runs_of
 from tests.support.own_protocols import example
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import failed, runs_of
 
 COMMAND = f"{sysconfig.get_path('scripts')}/paxoscope"
 

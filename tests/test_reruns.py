@@ -25,7 +25,7 @@ VERDICTS = [
 TESTS = f"""
 import pytest
 
-from experiments.results.storage.store import ResultsWriter
+from experiments.storage.store import ResultsWriter
 from experiments.runner.sweep import run_all
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend, measured

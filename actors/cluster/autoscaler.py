@@ -21,7 +21,7 @@ from actors.cluster import cluster_status, node_survey, ray_nodes
 from actors.cluster.demand import Demand, Fit, Nodes, distinct_nodes
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
 
 PENDING_S_MAX = 600.0
 """How long to wait for nodes. A cloud takes minutes to start one and to install its packages."""

@@ -24,7 +24,7 @@ from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
-from actors.plugins.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
+from actors.notation.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
 from actors.protocols.speeds import RESOURCES, SHARE, Slowdown
 from actors.protocols.types import NodeId, ReplicaId, Role
 

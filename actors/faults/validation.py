@@ -15,7 +15,7 @@ from actors.faults.schedule import (
     Target,
     describe_position,
 )
-from actors.plugins.spelling import format_number
+from actors.notation.spelling import format_number
 from actors.protocols.config import CrashModel
 from actors.protocols.types import ReplicaId
 

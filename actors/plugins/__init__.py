@@ -1,1 +1,1 @@
-"""Support for users' own code and input: extensions, numbers and names as typed, old imports."""
+"""Loads users' own code, and keeps code for earlier releases working."""

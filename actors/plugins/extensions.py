@@ -20,7 +20,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Generic, TypeVar
 
-from actors.plugins.spelling import did_you_mean, find_name
+from actors.notation.spelling import did_you_mean, find_name
 from actors.plugins.user_code import digest_module, find_in_current_folder
 
 Kind = TypeVar("Kind")

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Literal, NamedTuple, cast, get_args
 
-from actors.plugins.spelling import NUMBER, format_number, parse_number, plain
+from actors.notation.spelling import NUMBER, format_number, parse_number, plain
 from actors.protocols.types import ReplicaId
 
 Resource = Literal["cpu", "link", "disk"]

@@ -19,15 +19,15 @@ from dashboards.app.background import Task
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
-from experiments.results.storage.notes import update_notes
-from experiments.results.storage.progress_file import (
+from experiments.storage.notes import update_notes
+from experiments.storage.progress_file import (
     STALE_AFTER_S,
     UNFINISHED_FILE,
     Progress,
     mark_unfinished,
 )
-from experiments.results.storage.reproduction_files import OPTIONS_FILE
-from experiments.results.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter
+from experiments.storage.reproduction_files import OPTIONS_FILE
+from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter
 from experiments.suite import Suite
 
 _NS_PER_S = 1e9

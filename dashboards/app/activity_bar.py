@@ -19,8 +19,8 @@ from dashboards.app.background import Failure
 from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
-from experiments.results.storage.progress_file import CurrentRun
 from experiments.runner.progress.time_estimate import format_duration
+from experiments.storage.progress_file import CurrentRun
 
 PATH = "/activity"
 LIVE_PATH = "/live"

@@ -15,11 +15,11 @@ import plotly.graph_objects as go
 from dash import Dash, Input, Output, dcc, html
 
 from dashboards.app import export, form_links, prefix
-from dashboards.plots.failures import Failure
+from dashboards.figures.failures import Failure
+from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
-from dashboards.style import theme
-from experiments.analysis.result_checks import RULES, group_by_rule
-from experiments.results.comparison.question import Question
+from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.warnings.result_checks import RULES, group_by_rule
 
 # The export menu replaces Plotly's own button for images.
 _GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}

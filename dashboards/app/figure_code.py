@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from dashboards.figure_choice.illustrations import Illustration
-from experiments.overview.study import Study
-from experiments.results.storage.joined_runs import BASELINE_PATH
+from dashboards.figures.selection.illustrations import Illustration
+from experiments.analysis.sweep import Study
+from experiments.storage.joined_runs import BASELINE_PATH
 
 
 def figure_code(

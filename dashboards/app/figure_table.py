@@ -6,8 +6,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from dashboards.plots.grid import PLACEHOLDER
-from dashboards.style.markup import plain_text, plain_values
+from dashboards.figures.drawing.grid import PLACEHOLDER
+from experiments.text.markup import plain_text, plain_values
 
 Json = Mapping[str, Any]
 

@@ -14,13 +14,13 @@ from dash import Dash
 from flask import current_app, has_app_context
 
 from dashboards.app import activity, prefix
+from dashboards.app.form import destination, origins
+from dashboards.app.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry
+from dashboards.app.form.origins import Origin
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.fixes import Change
-from experiments.analysis.result_checks import RuleSummary
+from experiments.analysis.warnings.fixes import Change
+from experiments.analysis.warnings.result_checks import RuleSummary
 from experiments.errors import InputError
-from experiments.form import destination, origins
-from experiments.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry
-from experiments.form.origins import Origin
 
 PATH = "/start"
 

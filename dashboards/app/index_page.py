@@ -14,8 +14,8 @@ from dash import Dash, _dash_renderer
 from flask import Response, request
 from packaging.version import Version
 
+from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
-from dashboards.style import look, theme
 
 _TINTED = ("red", "orange", "yellow", "teal", "blue", "gray")
 """The names of the colours that alerts and badges have as a pale background."""

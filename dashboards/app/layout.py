@@ -14,7 +14,7 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 from dashboards.app import export, manual
 from dashboards.app.components import note
 from dashboards.app.prefix import address
-from dashboards.style import theme
+from dashboards.figures.style import theme
 
 _DARK = theme.SCHEMES["dark"]
 _GREYS = [

@@ -19,8 +19,8 @@ from werkzeug import Response
 
 from dashboards.app import manual_redirects
 from dashboards.app.prefix import address
-from dashboards.style import look
-from experiments.results.storage.environment import ROOT
+from dashboards.figures.style import look
+from experiments.storage.environment import ROOT
 
 PATH = "/manual/"
 

@@ -10,12 +10,13 @@ from pathlib import Path
 from dash import Dash
 from flask import Response, request, send_file
 
+from dashboards import folder_report
 from dashboards.app.figure_table import to_csv
 from dashboards.app.result_index import ResultIndex
-from dashboards.paper.tables import latex_with_notes
-from dashboards.report import folder_report, suite_report
+from dashboards.export.tables import latex_with_notes
+from dashboards.report import suite_report
+from experiments.analysis.comparison_table.frame import as_frame
 from experiments.errors import InputError
-from experiments.results.comparison.frame import as_frame
 
 
 def connect(app: Dash, results: ResultIndex) -> None:

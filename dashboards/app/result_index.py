@@ -20,7 +20,11 @@ from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.analysis.result_checks import (
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import Side, SweepPair
+from experiments.analysis.variation import rows_of
+from experiments.analysis.warnings.result_checks import (
     COLUMNS,
     MIXED_FRAMES,
     PERCENTILE,
@@ -28,18 +32,15 @@ from experiments.analysis.result_checks import (
     check_comparable,
     check_results,
 )
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import Side, SweepPair
-from experiments.reproduction.figures import FIGURES
-from experiments.results import suite_order
-from experiments.results.comparison.variation import rows_of
-from experiments.results.estimates.points import POINT, aggregate_repeats
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.atomic_files import link_out
-from experiments.results.storage.notes import read_notes
-from experiments.results.storage.progress_file import PROGRESS_FILE, Progress
-from experiments.results.storage.reproduction_files import SCORECARD
-from experiments.results.storage.store import RUNS_FILE, ResultsError
+from experiments.schema import suite_order
+from experiments.schema.points import POINT
+from experiments.storage import progress_file, store
+from experiments.storage.atomic_files import link_out
+from experiments.storage.notes import read_notes
+from experiments.storage.progress_file import PROGRESS_FILE, Progress
+from experiments.storage.reproduction_files import SCORECARD
+from experiments.storage.store import RUNS_FILE, ResultsError
+from experiments.suite.evaluations import FIGURES
 from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 

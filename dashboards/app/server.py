@@ -38,9 +38,18 @@ from dashboards.app import (
 from dashboards.app.access import Access
 from dashboards.app.components import error_alert, skipped_links
 from dashboards.app.following import Change
-from dashboards.app.pages import design, live, paper, playground, run, so_far, start, sweeps
+from dashboards.app.pages import (
+    current_run,
+    design,
+    live,
+    paper,
+    playground,
+    run,
+    so_far,
+    start,
+    sweeps,
+)
 from dashboards.app.pages import results as results_page
-from dashboards.app.pages.runs import current_run
 from dashboards.app.pages.runs import page as runs
 from dashboards.app.result_index import ResultIndex
 from dashboards.report import plotly_script

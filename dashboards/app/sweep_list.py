@@ -17,14 +17,14 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links
 from dashboards.app.result_index import ResultIndex, printable
-from experiments.advice.answer import stored_advice
+from experiments.analysis.sweep import Study, suite_description
 from experiments.errors import InputError
-from experiments.overview.study import Study, suite_description
-from experiments.overview.summary import Summary, load_summary, save_summary, stamp_of, summarize
-from experiments.overview.tags import Tone
-from experiments.results.storage import store
-from experiments.results.storage.notes import read_notes
-from experiments.results.storage.store import RUNS_FILE, SUITE_FILE
+from experiments.extras.advice.answer import stored_advice
+from experiments.storage import store
+from experiments.storage.notes import read_notes
+from experiments.storage.store import RUNS_FILE, SUITE_FILE
+from experiments.text.summary import Summary, load_summary, save_summary, stamp_of, summarize
+from experiments.text.tags import Tone
 
 _log = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ import time
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
-from experiments.results.storage.progress_file import STALE_AFTER_S, Progress
+from experiments.storage.progress_file import STALE_AFTER_S, Progress
 
 SEARCH_S = 1.0
 """Time between two searches of all folders. A page that watches a sweep polls more often."""

@@ -17,15 +17,14 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboards.app.background import Task
+from dashboards.app.form import destination, origins, size
+from dashboards.app.form.fields import NAME
+from dashboards.app.form.review import ready_to_start, review
 from experiments.errors import InputError
-from experiments.form import destination, origins, size
-from experiments.form.fields import NAME
-from experiments.form.review import ready_to_start, review
-from experiments.reproduction import figures
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.reproduction_files import OPTIONS_FILE
 from experiments.runner.progress.suite_estimate import expected_total_s
-from experiments.suite import Suite, load_suite, shipped_suites
+from experiments.storage import progress_file, store
+from experiments.storage.reproduction_files import OPTIONS_FILE
+from experiments.suite import Suite, evaluations, load_suite, shipped_suites
 
 DEMO = "intro"
 REPRODUCTION = "reproduction-quick"
@@ -146,6 +145,6 @@ def expected_s(task: Task) -> float:
 
 @cache
 def _reproduction_s() -> float:
-    evaluation = figures.EVALUATIONS[figures.DEFAULT]
-    names = figures.suites_of(evaluation.figures_for(quick=True))
-    return expected_total_s(load_suite(name, figures.SUITES[name]) for name in names)
+    evaluation = evaluations.EVALUATIONS[evaluations.DEFAULT]
+    names = evaluations.suites_of(evaluation.figures_for(quick=True))
+    return expected_total_s(load_suite(name, evaluations.SUITES[name]) for name in names)

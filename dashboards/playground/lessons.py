@@ -1,7 +1,7 @@
 """The lessons of the playground: questions, each with a short simulation that answers it.
 
-The answer to a question is not stored here. `experiments.teaching.narrator` derives it from the
-play, so that it stays right when a reader changes the script.
+The answer to a question is not stored here. `experiments.extras.teaching.narrator` derives it from
+the play, so that it stays right when a reader changes the script.
 
 `faults` in a script is a list of "<time> <action>", separated by semicolons. A time without a unit
 is in seconds. "cut" disconnects a host, "heal" reconnects all, and "suspect replica 1" makes that
@@ -29,7 +29,7 @@ class Lesson(NamedTuple):
     text: str
     """The introduction, which says what to watch."""
     script: Mapping[str, Any]
-    """The fields of `experiments.teaching.playground.Script` that the lesson sets."""
+    """The fields of `experiments.extras.teaching.playground.Script` that the lesson sets."""
     part: str = ""
     """The heading under which the lesson is listed."""
     for_hosts: Mapping[str, Mapping[str, Any]] = {}

@@ -11,11 +11,11 @@ from functools import cache
 from importlib import resources
 from typing import Any
 
+from dashboards.figures.style import theme
 from dashboards.playground.lessons import LESSONS, Lesson
-from dashboards.style import theme
-from experiments.results.storage import presentations
-from experiments.results.storage.presentations import protocol_name
-from experiments.teaching.playground import offered, play, read_script
+from experiments.extras.teaching.playground import offered, play, read_script
+from experiments.storage import presentations
+from experiments.storage.presentations import protocol_name
 
 SCRIPTS = resources.files("dashboards.playground") / "scripts"
 """The folder of the modules and style sheets."""

@@ -1,1 +1,1 @@
-"""Writes reports: one self-contained HTML file each."""
+"""Writes a sweep's report as one self-contained HTML file."""

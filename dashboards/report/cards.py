@@ -8,16 +8,16 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.figure_choice.illustrations import CARDS, Illustration
-from dashboards.plots.breakdown import REQUESTS, latency_breakdown
-from dashboards.plots.distribution import latency_cdf
-from dashboards.plots.failures import Failure
-from dashboards.plots.grid import facts_of
-from dashboards.plots.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
-from dashboards.plots.latency import latency_by_throughput
+from dashboards.figures.breakdown import REQUESTS, latency_breakdown
+from dashboards.figures.distribution import latency_cdf
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.failures import Failure
+from dashboards.figures.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
+from dashboards.figures.latency import latency_by_throughput
+from dashboards.figures.selection.illustrations import CARDS, Illustration
+from dashboards.figures.style import theme
 from dashboards.report import first_screen
-from dashboards.style import theme
-from experiments.overview.study import Study
+from experiments.analysis.sweep import Study
 
 _TRIMMED_PIXELS = 70
 """Brings a single row of line charts down to the first screen's height."""

@@ -5,17 +5,17 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.figure_choice.illustrations import Illustration, first_figures
-from dashboards.plots import headline
-from dashboards.plots.failures import Failure
-from dashboards.plots.grid import NOTES, facts_of
-from dashboards.plots.time_series.side_by_side import faults_over_time
-from dashboards.style import theme
-from dashboards.style.markup import figure_text
-from experiments.overview.study import Study
-from experiments.results.comparison.question import Question
-from experiments.results.comparison.table import REGION
+from dashboards.figures import headline
+from dashboards.figures.drawing.grid import NOTES, facts_of
+from dashboards.figures.failures import Failure
+from dashboards.figures.selection.illustrations import Illustration, first_figures
+from dashboards.figures.style import theme
+from dashboards.figures.time_series.side_by_side import faults_over_time
+from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.comparison_table.table import REGION
+from experiments.analysis.sweep import Study
 from experiments.suite import definition
+from experiments.text.markup import figure_text
 
 PERCENTILES = ("p95", "p99", "p99.9")
 """The percentiles that a reader can choose beside the median."""

@@ -7,14 +7,14 @@ import plotly.io
 from jinja2 import Environment, PackageLoader, StrictUndefined
 from markupsafe import Markup
 
-from dashboards.plots.failures import Failure
+from dashboards.figures.failures import Failure
+from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
-from dashboards.style import look, theme
-from experiments.analysis.fixes import Change
-from experiments.overview.text_table import TextTable
-from experiments.results.comparison.cells import OPEN, WARNED
-from experiments.results.rows import Point
-from experiments.results.storage.presentations import protocol_name
+from experiments.analysis.comparison_table.cells import OPEN, WARNED
+from experiments.analysis.warnings.fixes import Change
+from experiments.schema.rows import Point
+from experiments.storage.presentations import protocol_name
+from experiments.text.text_table import TextTable
 
 PLOTLY_CONFIG = {
     "responsive": True,

@@ -9,24 +9,25 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.style import theme
-from experiments.overview import setting_words
-from experiments.overview.setting_words import unused_lengths
-from experiments.results.bottlenecks.host_resources import are_real
-from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Limit
-from experiments.results.comparison.variation import SETTINGS, swept_settings
-from experiments.results.estimates.peaks import AT
-from experiments.results.estimates.points import is_valid, medians
-from experiments.results.estimates.variants import with_variants
-from experiments.results.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
-from experiments.results.rows import cell, points_in
-from experiments.results.storage.presentations import protocol_name
-from experiments.results.storage.store import MACHINE_COLUMNS
-from experiments.results.suite_order import in_order, named
+from dashboards.figures.style import theme
+from experiments.analysis.estimates.points import medians
+from experiments.analysis.variation import SETTINGS, swept_settings
+from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
+from experiments.schema.peak_roles import AT
+from experiments.schema.rows import cell, points_in
+from experiments.schema.suite_order import in_order, named
+from experiments.schema.validity import is_valid
+from experiments.schema.variants import with_variants
+from experiments.storage.presentations import protocol_name
+from experiments.storage.store import MACHINE_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
+from experiments.text import setting_names
+from experiments.text.setting_names import unused_lengths
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
 _SETTINGS = ("protocol", *_SETTINGS_OF_A_PROTOCOL)
@@ -151,7 +152,7 @@ def _format_cell(key: str, value: Any) -> str:
     if key == "protocol":
         return protocol_name(str(value))
     if key == "tuned":
-        return setting_words.phrase(key, value)
+        return setting_names.phrase(key, value)
     if key == "memory_bytes":
         return f"{theme.format_si(value)}B"
     return format_value(value) if value != "" else theme.MISSING_VALUE

@@ -11,13 +11,12 @@ from typing import Any, NamedTuple
 import pandas as pd
 from markupsafe import Markup
 
-from dashboards.figure_choice.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
-from dashboards.figure_choice.illustrations import further_figures
-from dashboards.paper.methods import methods
-from dashboards.paper.references import PLAIN
-from dashboards.paper.tables import latex_with_notes
-from dashboards.plots.failures import Failure
-from dashboards.plots.grid import facts_of
+from actors.notation.formatting import listed
+from dashboards.export.tables import latex_with_notes
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.failures import Failure
+from dashboards.figures.selection.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
+from dashboards.figures.selection.illustrations import further_figures
 from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
 from dashboards.report.first_screen import Place
@@ -27,23 +26,24 @@ from dashboards.report.run_table import (
     peak_table,
     run_table,
 )
-from dashboards.style.markup import plain_text, shorten
-from experiments.analysis.placement import placement
-from experiments.analysis.result_checks import group_by_rule
-from experiments.form.rerun import rerun_command
-from experiments.overview.headline import Headline, headline
-from experiments.overview.places import place_name
-from experiments.overview.study import Study
-from experiments.overview.summary import save_summary, stamp_of, summarize
-from experiments.overview.sweep_pair import SweepPair
-from experiments.overview.text_table import text_table
-from experiments.results.estimates.points import is_valid
-from experiments.results.storage import store
-from experiments.results.storage.atomic_files import replace_file
-from experiments.results.storage.notes import read_notes
-from experiments.results.storage.store import ResultsError
-from experiments.results.word_lists import listed
+from experiments.analysis.regions import placement
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.analysis.warnings.result_checks import group_by_rule
+from experiments.schema.validity import is_valid
+from experiments.storage import store
+from experiments.storage.atomic_files import replace_file
+from experiments.storage.notes import read_notes
+from experiments.storage.store import ResultsError
 from experiments.suite.profile_file import Profile, is_own
+from experiments.text.commands import rerun_command
+from experiments.text.headline import Headline, headline
+from experiments.text.markup import plain_text, shorten
+from experiments.text.methods.paragraph import methods
+from experiments.text.methods.references import PLAIN
+from experiments.text.places import place_name
+from experiments.text.summary import save_summary, stamp_of, summarize
+from experiments.text.text_table import text_table
 
 _ROWS_MAX = 200
 """The folded table of all runs has the other points."""

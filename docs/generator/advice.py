@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from docs.generator.markdown import code, table
-from experiments.advice import candidates
-from experiments.advice.design_table import MEANINGS
-from experiments.advice.question import Question, format_link, option_of
-from experiments.advice.question_numbers import NUMBERS
-from experiments.advice.words import EXPLANATIONS
+from experiments.extras.advice import candidates
+from experiments.extras.advice.design_table import MEANINGS
+from experiments.extras.advice.question import Question, format_link, option_of
+from experiments.extras.advice.question_numbers import NUMBERS
+from experiments.extras.advice.words import EXPLANATIONS
 
 _NEEDS = {
     "load_rps": "The target throughput.",

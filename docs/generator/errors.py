@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from docs.generator.markdown import table
-from experiments.results.model.model_errors import (
+from experiments.model.model_errors import (
     CLOSE_P99_SHARE,
     CLOSE_SHARE,
     POST_HOC,

@@ -5,12 +5,12 @@ import inspect
 import pkgutil
 from collections.abc import Iterator
 
-from dashboards import plots
-from dashboards.figure_choice.figures import BY_NAME_ONLY
-from dashboards.plots.catalogue import CATALOGUE, Entry
-from dashboards.style.theme import Plot
+from dashboards import figures
+from dashboards.figures.catalogue import CATALOGUE, Entry
+from dashboards.figures.selection.figures import BY_NAME_ONLY
+from dashboards.figures.style.theme import Plot
 from docs.generator.markdown import code, facts, prose, table
-from experiments.reproduction.figures import FIGURES as OF_REPRODUCTION
+from experiments.suite.evaluations import FIGURES as OF_REPRODUCTION
 
 _INTRODUCTION = """\
 `paxoscope figure results/demo latency_cdf` draws a figure by its name. In Python, `results.figures`
@@ -45,10 +45,10 @@ choices.
 - A figure whose *view* is fixed takes only `where`."""
 
 _OWN_TABLES = """\
-Each figure is a function from tables to a Plotly figure, in a module of `dashboards.plots`.
+Each figure is a function from tables to a Plotly figure, in a module of `dashboards.figures`.
 
 - `points` come from `results.points`, and `regions` from
-  `experiments.results.statistics.latency_by_region`.
+  `experiments.analysis.released_statistics.latency_by_region`.
 - `runs` are valid runs, `run` is one of their rows, and `trials` are all runs with faults.
 - `comparison` comes from `dashboards.findings.find`, `load` from `dashboards.findings.host_load`,
   and `table` from `transport_cost.cost_per_curve`.
@@ -97,8 +97,8 @@ def _summary(function: object) -> str:
 
 
 def _functions() -> Iterator[tuple[str, str, str]]:
-    prefix = f"{plots.__name__}."
-    for module in sorted(each.name for each in pkgutil.walk_packages(plots.__path__, prefix)):
+    prefix = f"{figures.__name__}."
+    for module in sorted(each.name for each in pkgutil.walk_packages(figures.__path__, prefix)):
         for name, plot in vars(importlib.import_module(module)).items():
             if isinstance(plot, Plot) and plot.__module__ == module:
                 parameters = inspect.signature(plot).parameters.values()

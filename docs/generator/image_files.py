@@ -5,7 +5,7 @@ from pathlib import Path
 
 import plotly.graph_objects as go
 
-from dashboards.paper import images
+from dashboards.export import images
 
 FOLDER = Path(__file__).parents[1] / "images"
 _DPI = 140

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-from dashboards.report.claim_figures import draw_speedups
+from dashboards.reproduction.claim_figures import draw_speedups
 from docs.generator import image_files
 from experiments.reproduction.of_real_hosts import scorecard
 from experiments.reproduction.real_hosts.stored import SHIPPED_FILE, summarise

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 
 import paxoscope
-from dashboards.report.reproduction_report import draw
+from dashboards.reproduction.reproduction_report import draw
 from docs.generator import examples, image_files
-from experiments.reproduction.figures import FIGURES
+from experiments.suite.evaluations import FIGURES
 
 _DOCS = Path(__file__).parents[1]
 _WIDTH_OF_PANELS_CM = 20.0

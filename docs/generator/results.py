@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from typing import get_args
 
 from docs.generator.markdown import code, facts, fence, prose, sentence, table
-from experiments.analysis.rule import Rule, Severity
-from experiments.analysis.rules import RULES
-from experiments.overview.tags import rule_name
-from experiments.results.columns import described_tables
-from experiments.results.storage import store
+from experiments.analysis.warnings.rule import Rule, Severity
+from experiments.analysis.warnings.rules import RULES
+from experiments.schema.columns import described_tables
+from experiments.storage import store
+from experiments.text.tags import rule_name
 
 _COLUMNS = """\
 `paxoscope list columns` prints these descriptions. A name ends in its unit: `_s`, `_ms`, `_us`,

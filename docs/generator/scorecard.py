@@ -9,20 +9,18 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from dashboards.report.model_figures import latency_against_measured, predicted_against_measured
-from docs.generator import image_files
-from experiments.results.model import model_errors
-from experiments.results.model.model_errors import (
-    SHIPPED_FILE,
-    VALIDATION_FILE,
-    Statistic,
-    Validation,
+from dashboards.reproduction.model_figures import (
+    latency_against_measured,
+    predicted_against_measured,
 )
+from docs.generator import image_files
+from experiments.model.model_errors import SHIPPED_FILE, VALIDATION_FILE, Statistic, Validation
+from experiments.storage.side_files import read
 
 
 def store(folder: Path) -> None:
     """Replace the shipped scorecard, and the two figures of the manual."""
-    validation = model_errors.read(folder / VALIDATION_FILE, Validation)
+    validation = read(folder / VALIDATION_FILE, Validation)
     without_folder = msgspec.json.encode(replace(validation, folder=""))
     SHIPPED_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")
     peaks = {

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from playwright.sync_api import sync_playwright
 
-from dashboards.paper.browser import find_browser
+from dashboards.export.browser import find_browser
 from docs.generator import image_files
 
 _WIDTH_PX = 1400

@@ -6,7 +6,7 @@ from msgspec.structs import asdict
 
 from experiments.suite.run_config import RunConfig
 
-PATH = Path(__file__).parents[2] / "experiments" / "results" / "setting_columns.py"
+PATH = Path(__file__).parents[2] / "experiments" / "schema" / "setting_columns.py"
 
 _HEAD = '''"""`make reference` writes this file from `RunConfig`. Declare settings there."""
 

@@ -14,15 +14,15 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from experiments.advice import plan
-from experiments.advice.advise import advise
-from experiments.advice.answer import Advice
-from experiments.advice.design import COMPUTED
-from experiments.advice.design_table import TextTable
-from experiments.advice.question import Question, option_of
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
 from experiments.errors import EXIT_FAILED, ArgumentError
+from experiments.extras.advice import plan
+from experiments.extras.advice.advise import advise
+from experiments.extras.advice.answer import Advice
+from experiments.extras.advice.design import COMPUTED
+from experiments.extras.advice.design_table import TextTable
+from experiments.extras.advice.question import Question, option_of
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, titled_table
 

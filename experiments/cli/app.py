@@ -109,8 +109,8 @@ def reproduce(
     """
     from experiments.cli.scorecards import show_reproduction, show_validation
     from experiments.reproduction import reproduce as reproduction
-    from experiments.reproduction.figures import suites_of
     from experiments.reproduction.selection import wanted_figures
+    from experiments.suite.evaluations import suites_of
 
     console = Terminal()
     if evaluation == "validation":
@@ -368,7 +368,7 @@ def playground(
     """Step through the protocols message by message, and inject faults."""
     from dashboards.app import server
     from dashboards.app.access import Access
-    from experiments.checking.case_options import check_protocols
+    from experiments.extras.checking.case_options import check_protocols
 
     check_protocols(protocol or [])
     # Lesson 4, "Break it yourself", is the one in which the user injects faults.
@@ -414,9 +414,9 @@ def check(
 ) -> int:
     """Check safety and liveness by deterministic simulation testing."""
     from actors.checker.scenarios import Case
-    from experiments.checking.case_options import parse_without
-    from experiments.checking.seeds import scenario_of
     from experiments.cli import check as command
+    from experiments.extras.checking.case_options import parse_without
+    from experiments.extras.checking.seeds import scenario_of
 
     given = options.typed(context)
     # The command has three modes: test the checker, run many seeds, or replay one seed.
@@ -505,8 +505,8 @@ def calibrate(
     ] = None,
 ) -> None:
     """Fit the model to an external system, and predict the gain from offloading its leader."""
-    from experiments.calibration import calibrate as calibration
     from experiments.cli.scorecards import show_calibration
+    from experiments.extras.calibration import calibrate as calibration
     from experiments.suite.overrides import selection
 
     console = Terminal()
@@ -624,8 +624,8 @@ def figure(
     ] = None,
 ) -> None:
     """Draw one figure at the column width of a paper, and print its caption."""
-    from dashboards.paper import images
-    from dashboards.paper.recipe import Recipe, parse_runs, parse_where
+    from dashboards.export import images
+    from dashboards.export.recipe import Recipe, parse_runs, parse_where
 
     width_cm = images.parse_width(width) if width else images.COLUMN_CM
     path = out or Path(f"{name}.pdf")
@@ -653,8 +653,8 @@ def paper(
     out: Annotated[Path | None, option("DIR", "Folder to write. Default: DIR/paper.")] = None,
 ) -> None:
     """Write figures, a table, methods and references, in LaTeX and Markdown."""
-    from dashboards.paper import document, images
-    from experiments.results.storage.bundle import PAPER
+    from dashboards.export import document, images
+    from experiments.storage.bundle import PAPER
 
     path = out or folder / PAPER
     width_cm = images.parse_width(width) if width else document.width_in(path)
@@ -670,10 +670,10 @@ def bundle(
     ] = None,
 ) -> None:
     """Pack results and code into one archive, for artifact evaluation."""
-    from dashboards.paper import document
-    from dashboards.report import folder_report
-    from experiments.results.storage import bundle as bundling
-    from experiments.results.storage.store import RUNS_FILE
+    from dashboards import folder_report
+    from dashboards.export import document
+    from experiments.storage import bundle as bundling
+    from experiments.storage.store import RUNS_FILE
 
     if (folder / RUNS_FILE).is_file():  # The archive gets a current report.
         document.update(folder)
@@ -699,7 +699,7 @@ def judge(
     ] = "ignored",
 ) -> int:
     """Check a history for linearizability. Exit with 1 for a violation, and 3 if undecided."""
-    from experiments.checking.judging import judge_file
+    from experiments.extras.checking.judging import judge_file
 
     verdict = judge_file(file, initial=initial, failed_cas=failed_cas)
     for line in repr(verdict).split("\n"):
@@ -770,7 +770,7 @@ def grade(
 ) -> int:
     """Grade exercise solutions. Exit with 1 if one fails."""
     from experiments.cli import grade as command
-    from experiments.teaching.exercises.limited_judge import Limits
+    from experiments.extras.teaching.exercises.limited_judge import Limits
 
     limits = Limits(seconds, memory_mb)
     return command.grade(files, limits, json_file, hint, exercise=exercise, csv_file=csv_file)
@@ -787,9 +787,9 @@ def site(
     ] = False,
 ) -> None:
     """Write the playground and the exercises as a static web site."""
-    from dashboards.playground.site import build
+    from dashboards import playground_site
 
-    size = build.write(folder, results=results or [], offline=offline)
+    size = playground_site.write(folder, results=results or [], offline=offline)
     print(visible(f"site: {folder / 'index.html'}, {size / 1e6:.1f} MB in total"))
     print(visible(f"to try it: python3 -m http.server --bind 127.0.0.1 --directory {folder}"))
 

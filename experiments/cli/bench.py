@@ -14,21 +14,21 @@ import msgspec
 import numpy as np
 from rich.table import Table
 
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
+from experiments.analysis.sweep import Study
 from experiments.cli import options
 from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED, InputError
-from experiments.overview.study import Study
-from experiments.results.rows import Run, as_run, cell
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter
-from experiments.results.storage.tables import is_valid
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.plan import GridPlan
 from experiments.runner.progress.progress_display import ProgressDisplay, brief
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.sweep import drive
+from experiments.schema.rows import Run, as_run, cell
+from experiments.schema.validity import is_valid_run
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table
@@ -69,7 +69,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
                 _write_json(json_file, rows)
         print_result(console, Study(store.runs(results.folder), results.folder))
     console.print(_usage_table(rows))
-    return 0 if all(map(is_valid, rows)) else EXIT_FAILED
+    return 0 if all(map(is_valid_run, rows)) else EXIT_FAILED
 
 
 def _prepare_to_write(file: Path) -> None:

@@ -20,16 +20,15 @@ from actors.checker.mutants import MUTANTS
 from actors.checker.nemesis import CATALOGUE
 from actors.checker.scenarios import Case, Outcome, run_case
 from actors.checker.violations import Severity, checker_of, proof_of, severity
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted, listed
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.simulation.trace import Event
-from experiments.checking import case_options, workers
-from experiments.checking.case_options import SEED_MAX, describe, playground_link
-from experiments.checking.evidence import as_lines, with_causes
-from experiments.checking.minimizing import minimize
-from experiments.checking.seeds import CheckResult, check_seeds, describe_coverage
 from experiments.errors import EXIT_FAILED, ArgumentError
-from experiments.results.word_lists import listed
+from experiments.extras.checking import case_options, workers
+from experiments.extras.checking.case_options import SEED_MAX, describe, playground_link
+from experiments.extras.checking.evidence import as_lines, with_causes
+from experiments.extras.checking.minimizing import minimize
+from experiments.extras.checking.seeds import CheckResult, check_seeds, describe_coverage
 from experiments.terminal import Terminal
 
 ALIKE_MAX = 5

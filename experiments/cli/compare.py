@@ -16,20 +16,24 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from actors.plugins.spelling import counted
-from experiments.analysis import comparison
-from experiments.analysis.result_checks import at_percentile, check_comparable, check_results
+from actors.notation.formatting import counted
+from experiments.analysis import regressions
+from experiments.analysis.estimates.estimate import MISSING_VALUE
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.analysis.warnings.result_checks import (
+    at_percentile,
+    check_comparable,
+    check_results,
+)
 from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED
-from experiments.overview.headline import headline
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import SweepPair
-from experiments.results.estimates.estimate import MISSING_VALUE
-from experiments.results.measures import MEASURES
-from experiments.results.storage import store
-from experiments.results.storage.completeness import is_finished
+from experiments.schema.measures import MEASURES
+from experiments.storage import store
+from experiments.storage.completeness import is_finished
 from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal
+from experiments.text.headline import headline
 
 _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
@@ -39,7 +43,7 @@ _MEANINGS = {
     "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]
-"""A row of `experiments.analysis.comparison.compare`."""
+"""A row of `experiments.analysis.regressions.compare`."""
 
 
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
@@ -49,7 +53,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     a, b = (Study(store.runs(folder), folder) for folder in folders.values())
     pair = SweepPair.of(a, b)
     runs_a, runs_b = pair.runs_to_judge
-    compared = comparison.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
+    compared = regressions.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
     console = Terminal(width=_WIDTH)
     for section in (
         _render_header({"A": (a, runs_a), "B": (b, runs_b)}),
@@ -99,20 +103,20 @@ def _render_points(points: Sequence[_Point]) -> Iterator[RenderableType]:
     yield _measure_grid([[Text(head) for head in ("", "A", "B", "change", "95% interval", "")]])
     for point in points:
         verdict, name = point["verdict"], point["point"]
-        if verdict in comparison.UNMATCHED:  # These come last.
+        if verdict in regressions.UNMATCHED:  # These come last.
             yield Text(f"{verdict}: {name}", overflow="fold")
             continue
         yield Text.assemble((f"{verdict}: ", _STYLES.get(verdict, "")), (name, "bold"))
         if point["failures_b"]:
             yield Text(f"  invalid in B: {point['failures_b']}", "red")
         yield _measure_grid(
-            [_measure_row(point, measure) for measure in comparison.COMPARED_METRICS]
+            [_measure_row(point, measure) for measure in regressions.COMPARED_METRICS]
         )
 
 
 def _measure_row(point: _Point, measure: str) -> Sequence[Text]:
     """Return the cells of one measure: its name, A, B, the change, its interval and a verdict."""
-    verdict = point[f"{measure}_verdict"] if measure in comparison.DECIDING_METRICS else ""
+    verdict = point[f"{measure}_verdict"] if measure in regressions.DECIDING_METRICS else ""
     notable_verdict = verdict if verdict in _STYLES else ""
     return [
         Text(f"  {MEASURES[measure].brief}"),
@@ -160,7 +164,7 @@ def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableTy
             yield Padding(table, (1, 0, 0, 0))
 
 
-def _render_summary(compared: comparison.Comparison) -> RenderableType:
+def _render_summary(compared: regressions.Comparison) -> RenderableType:
     """Return the summary, and the meaning of each verdict that needs an explanation."""
     verdicts = set(compared.points["verdict"])
     meanings = [f"\n{word}: {meaning}." for word, meaning in _MEANINGS.items() if word in verdicts]

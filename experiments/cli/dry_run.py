@@ -7,12 +7,10 @@ from pathlib import Path
 from msgspec.structs import asdict, replace
 from rich.text import Text
 
-from actors.plugins.spelling import counted
-from experiments.overview.window_words import windows
-from experiments.planning import simulation_cost
-from experiments.planning.windows import with_planned_windows
-from experiments.results.rows import as_run
+from actors.notation.formatting import counted
 from experiments.runner.backends import check_runs
+from experiments.runner.planning import simulation_cost
+from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import (
     Corrections,
@@ -21,10 +19,12 @@ from experiments.runner.progress.time_estimate import (
     still_progress,
 )
 from experiments.runner.suite_run import simulations_at_once
+from experiments.schema.rows import as_run
 from experiments.suite import Suite, describe_point
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import RunConfig, format_value
 from experiments.terminal import Terminal, numbers, titled_table
+from experiments.text.windows import windows
 
 POINTS_MAX = 200
 """Further points are only counted."""

@@ -14,16 +14,16 @@ from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemaining
 from rich.table import Table
 from rich.text import Text
 
-from actors.plugins.spelling import did_you_mean
-from experiments.checking.case_options import playground_address, playground_command
+from actors.notation.spelling import did_you_mean
 from experiments.cli import options
 from experiments.errors import EXIT_FAILED, ArgumentError
-from experiments.results.storage.atomic_files import make_folder, replace_file
-from experiments.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
-from experiments.teaching.exercises.grade_sheet import as_csv
-from experiments.teaching.exercises.hand_ins import HandIn, collect
-from experiments.teaching.exercises.judge import Verdict, failure
-from experiments.teaching.exercises.limited_judge import Limits, judge_files
+from experiments.extras.checking.case_options import playground_address, playground_command
+from experiments.extras.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
+from experiments.extras.teaching.exercises.grade_sheet import as_csv
+from experiments.extras.teaching.exercises.hand_ins import HandIn, collect
+from experiments.extras.teaching.exercises.judge import Verdict, failure
+from experiments.extras.teaching.exercises.limited_judge import Limits, judge_files
+from experiments.storage.atomic_files import make_folder, replace_file
 from experiments.terminal import Terminal
 
 

@@ -64,7 +64,7 @@ def show_settings() -> None:
 
 def show_columns() -> None:
     """Print the tables of a result folder, and each column with its unit and its meaning."""
-    from experiments.results.columns import described_tables  # noqa: PLC0415 # It imports pandas.
+    from experiments.schema.columns import described_tables  # noqa: PLC0415 # It imports pandas.
 
     console = Terminal(highlight=False)
     for name, table in described_tables().items():

@@ -6,19 +6,18 @@ from pathlib import Path
 from rich.table import Column
 from rich.text import Text
 
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted, listed
 from experiments.cli.scorecards import show_reproduction
 from experiments.errors import EXIT_FAILED
+from experiments.reproduction import measure as measuring
+from experiments.reproduction.measure import Plan
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
-from experiments.reproduction.real_hosts import measure as measuring
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.disturbance import disturbance_of
 from experiments.reproduction.real_hosts.hardware import are_too_small
-from experiments.reproduction.real_hosts.measure import Plan
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
-from experiments.results.word_lists import listed
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, numbers, titled_table

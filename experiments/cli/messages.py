@@ -14,9 +14,9 @@ from rich.table import Table
 from rich.text import Text
 
 from actors.protocols.registry import replicated_protocols
-from experiments.checking import message_counts
-from experiments.checking.message_counts import PROFILE, REPLICAS, MessageCount
 from experiments.errors import EXIT_FAILED
+from experiments.extras.checking import message_counts
+from experiments.extras.checking.message_counts import PROFILE, REPLICAS, MessageCount
 from experiments.terminal import Terminal, numbers, titled_table
 
 _narrow_table = partial(titled_table, padding=(0, 1, 0, 0), show_edge=False, pad_edge=False)

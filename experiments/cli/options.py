@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from actors.notation import spelling
+from actors.notation.quantities import Number
 from actors.operating_system import expand_home
-from actors.plugins import spelling
-from actors.plugins.quantities import Number
 from experiments.errors import InputError
 from experiments.terminal import Terminal
 

@@ -10,14 +10,14 @@ from rich.console import JustifyMethod
 from rich.table import Table
 from rich.text import Text
 
-from actors.plugins.spelling import counted
-from experiments.analysis.fixes import Fix
-from experiments.overview.headline import Headline, headline
-from experiments.overview.study import Study
-from experiments.overview.tags import Tone
-from experiments.overview.text_table import TextRow, TextTable, text_table
-from experiments.results.bottlenecks.limit_words import NOT_SATURATED
+from actors.notation.formatting import counted
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.fixes import Fix
+from experiments.schema.bottleneck_names import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
+from experiments.text.headline import Headline, headline
+from experiments.text.tags import Tone
+from experiments.text.text_table import TextRow, TextTable, text_table
 
 ROWS_MAX = 100
 

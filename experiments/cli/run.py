@@ -11,19 +11,19 @@ import pandas as pd
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.analysis.result_checks import Severity, group_by_rule
-from experiments.analysis.wording import sentences
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.result_checks import Severity, group_by_rule
+from experiments.analysis.warnings.templates import sentences
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
 from experiments.cli.result_table import print_result, unstated_warnings
 from experiments.errors import EXIT_FAILED
-from experiments.form.rerun import record_parent, warn_of_other_hardware
-from experiments.overview.study import Study
-from experiments.results.storage import store
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
+from experiments.runner.rerun import record_parent, warn_of_other_hardware
 from experiments.runner.suite_run import Finished, load_runnable, run_suite
+from experiments.storage import store
 from experiments.suite import Suite, describe_point, run_of
 from experiments.suite.definition import split_description
 from experiments.suite.overrides import Overrides

@@ -10,24 +10,18 @@ from pathlib import Path
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.advice.answer import Advice
+from experiments.analysis.estimates.estimate import format_significant
 from experiments.cli import advise
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
+from experiments.extras.advice.answer import Advice
+from experiments.extras.calibration.calibration_file import ADVICE_FOLDER, Calibration
+from experiments.model.model_errors import FaultMeasure, Point, Statistic, Validation, format_error
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import Group, is_testable, remark_on
-from experiments.reproduction.place import place_of_reproduction
+from experiments.reproduction.real_hosts.place import place_of_reproduction
 from experiments.reproduction.reproduce import Reproduction
-from experiments.results.estimates.estimate import format_significant
-from experiments.results.model.model_errors import (
-    FaultMeasure,
-    Point,
-    Statistic,
-    Validation,
-    format_error,
-)
-from experiments.results.storage.calibration_file import ADVICE_FOLDER, Calibration
-from experiments.results.storage.reproduction_files import VERDICT_COLOURS, Score
+from experiments.storage.reproduction_files import VERDICT_COLOURS, Score
 from experiments.terminal import Terminal, numbers, titled_table, visible
 
 

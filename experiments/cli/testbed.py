@@ -9,9 +9,9 @@ from typing import Annotated
 import typer
 
 from experiments.cli.options import argument, option, quantity, refuse, typed
-from experiments.errors import InputError
+from experiments.errors import SUDO_PAXOSCOPE, InputError
 from experiments.testbed import cgroups
-from experiments.testbed.network import RATE_MBIT_S_MAX, SUDO_PAXOSCOPE, Limits
+from experiments.testbed.network import RATE_MBIT_S_MAX, Limits
 
 app = typer.Typer(help="Emulate a Ray cluster of several hosts on this machine.")
 

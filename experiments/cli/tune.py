@@ -11,16 +11,16 @@ from pathlib import Path
 from msgspec.structs import replace
 from rich.table import Column, Table
 
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.cli import options
 from experiments.cli.report import write_report
 from experiments.errors import EXIT_FAILED
-from experiments.results.estimates.estimate import Estimate
-from experiments.results.measures import MEASURES
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import brief
-from experiments.runner.search.tuning import Search, Trial, TuningPlan, searches_of
 from experiments.runner.suite_run import Command, print_nothing_to_run
+from experiments.runner.tuning import Search, Trial, TuningPlan, searches_of
+from experiments.schema.measures import MEASURES
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.run_config import format_value

@@ -18,7 +18,7 @@ from packaging.utils import canonicalize_name
 
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
-from experiments.results.storage import environment
+from experiments.storage import environment
 from experiments.terminal import visible
 
 Dependencies = Literal["auto", "pinned", "cluster"]

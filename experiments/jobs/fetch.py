@@ -16,8 +16,9 @@ from ray.job_submission import JobDetails, JobStatus
 from experiments.errors import EXIT_FAILED
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
-from experiments.results.storage import store
-from experiments.results.storage.progress_file import (
+from experiments.signals import with_hint
+from experiments.storage import store
+from experiments.storage.progress_file import (
     PROGRESS_FILE,
     UNFINISHED_FILE,
     Progress,
@@ -25,7 +26,6 @@ from experiments.results.storage.progress_file import (
     mark_finished,
     mark_unfinished,
 )
-from experiments.signals import with_hint
 from experiments.terminal import Terminal, visible
 
 OnResults = Callable[[Path], None]

@@ -16,10 +16,10 @@ from ray.job_submission import JobDetails
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.run_download import Download, download_runs, parse_suite
-from experiments.results.storage import store
-from experiments.results.storage.atomic_files import make_folder, replace_files
-from experiments.results.storage.progress_file import PROGRESS_FILE
-from experiments.results.storage.reproduction_files import OPTIONS_FILE, SCORECARD
+from experiments.storage import store
+from experiments.storage.atomic_files import make_folder, replace_files
+from experiments.storage.progress_file import PROGRESS_FILE
+from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.suite import Suite
 
 SUITE_KEY = "paxoscope_suite"

@@ -11,13 +11,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from experiments.errors import InputError
-from experiments.results.placements import superseded_ids
-from experiments.results.rows import Run, runs_in
-from experiments.results.storage import store
-from experiments.results.storage.journal import JOURNAL_FILE
-from experiments.results.storage.table_list import digests_of
-from experiments.results.storage.tables import OK
 from experiments.runner.suite_plan import finished_runs
+from experiments.schema.rows import Run, runs_in
+from experiments.schema.tables import HISTORY_FILE, LOG_FILE
+from experiments.schema.validity import OK
+from experiments.storage import store
+from experiments.storage.journal import JOURNAL_FILE
+from experiments.storage.placements import superseded_ids
+from experiments.storage.table_files import digests_of
 from experiments.suite import Suite
 
 ReadFile = Callable[[str], bytes | None]
@@ -77,7 +78,7 @@ def _read_evidence(read: ReadFile, run: Run) -> dict[str, bytes]:
     """Return the clients' history and the replicas' logs of a run that violated safety, by name."""
     if run["safety"] in ("", OK):
         return {}
-    logs = [store.LOG_FILE.format(replica) for replica in range(run["replicas"])]
-    names = [store.HISTORY_FILE, *logs]
+    logs = [LOG_FILE.format(replica) for replica in range(run["replicas"])]
+    names = [HISTORY_FILE, *logs]
     contents = {name: read(f"{store.EVIDENCE_FOLDER}/{run['run_id']}/{name}") for name in names}
     return {name: content for name, content in contents.items() if content is not None}

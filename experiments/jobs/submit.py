@@ -17,28 +17,21 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.notation.formatting import counted
 from actors.operating_system import PRINT_PATH_OF_OUTPUT
-from actors.plugins.spelling import counted
 from experiments.errors import InputError
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import SUITE_KEY
-from experiments.results.storage import environment
-from experiments.results.storage.store import (
-    RUNS_FILE,
-    SUITE_FILE,
-    ResultsWriter,
-    all_runs,
-    arrow,
-    encode,
-)
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.search.peak_search import at_peaks
 from experiments.runner.suite_plan import rows_of, stored_ids
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
+from experiments.storage import environment
+from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs, arrow, encode
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, visible

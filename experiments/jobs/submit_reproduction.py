@@ -13,13 +13,8 @@ from pathlib import Path
 from experiments.jobs.fetch import OnResults
 from experiments.jobs.job_results import REPRODUCTION_KEY, other_kind_error, read_options
 from experiments.jobs.submit import Destination, Work, connect, start_job
-from experiments.results.storage.reproduction_files import (
-    COMMANDS,
-    MESSAGES,
-    OPTIONS_FILE,
-    SCORECARD,
-)
-from experiments.results.storage.store import REPORT_FILE, SUITE_FILE
+from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
+from experiments.storage.store import REPORT_FILE, SUITE_FILE
 from experiments.terminal import visible
 
 EVALUATIONS = {

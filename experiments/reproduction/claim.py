@@ -7,11 +7,11 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from experiments.analysis.estimates.bounds import Bounded
 from experiments.reproduction.groups import PAPER, Group
 from experiments.reproduction.readings import NotMeasuredError, Points, select
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.storage.claim_evidence import Evidence
-from experiments.results.storage.reproduction_files import Score, Verdict
+from experiments.storage.claim_evidence import Evidence
+from experiments.storage.reproduction_files import Score, Verdict
 
 _INTERVAL_STEPS = 101
 

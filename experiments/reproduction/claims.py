@@ -18,7 +18,7 @@ from experiments.reproduction.claim import Claim, Finding
 from experiments.reproduction.groups import GROUPS, PAPER, Group, is_testable
 from experiments.reproduction.paper_rules import CLAIMED_TO_GROW_UP_TO
 from experiments.reproduction.readings import Points, points_of
-from experiments.results.storage.reproduction_files import Score, Verdict
+from experiments.storage.reproduction_files import Score, Verdict
 
 __all__ = [
     "CLAIMED_TO_GROW_UP_TO",

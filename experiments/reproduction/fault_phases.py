@@ -12,15 +12,15 @@ from statistics import fmean
 import pandas as pd
 
 from experiments.errors import RunFailed
+from experiments.metrics.failover import REPAIRS
+from experiments.metrics.health import FAULTS, failure_reason
+from experiments.metrics.measurement_window import in_window
+from experiments.model.model_errors import FaultMeasure
 from experiments.output_streams import tolerant_output
-from experiments.results.metrics.failover import REPAIRS
-from experiments.results.metrics.health import FAULTS
-from experiments.results.metrics.measurement_window import in_window
-from experiments.results.model.model_errors import FaultMeasure
-from experiments.results.rows import Run, runs_in
-from experiments.results.storage import store
-from experiments.results.storage.table_files import ResultsError
-from experiments.results.storage.tables import failure_reason, is_valid
+from experiments.schema.rows import Run, runs_in
+from experiments.schema.validity import is_valid_run
+from experiments.storage import store
+from experiments.storage.table_files import ResultsError
 from experiments.suite.run_config import BIN_S
 
 PHASE_S = 5.0
@@ -33,7 +33,7 @@ def costs_by_point(folder: Path, runs: list[Run]) -> dict[tuple[str, str], Costs
     """Return the means over the repeats, by protocol and case. Raise RunFailed or ResultsError."""
     repeats: defaultdict[tuple[str, str], list[Costs]] = defaultdict(list)
     for run in runs:
-        if not is_valid(run):
+        if not is_valid_run(run):
             raise RunFailed(f"{run['protocol']}, {run['case']}: {failure_reason(run)}")
         tables = store.timeline(folder, [run["run_id"]]), store.events(folder, [run["run_id"]])
         repeats[run["protocol"], run["case"]].append(costs_of(run, *tables))

@@ -9,17 +9,16 @@ from typing import NamedTuple
 import pandas as pd
 
 from experiments.errors import InputError
-from experiments.reproduction import figures
 from experiments.reproduction.claims import CLAIMS, Points, points_of
-from experiments.results.storage import reproduction_files as files
-from experiments.results.storage import store
-from experiments.results.storage.atomic_files import link_out, make_folder, replace_file
-from experiments.results.storage.reproduction_files import Score
-from experiments.results.storage.store import RUNS_FILE
 from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.suite_run import Command, this_command
 from experiments.runner.sweep import missing_runs
-from experiments.suite import Suite
+from experiments.storage import reproduction_files as files
+from experiments.storage import store
+from experiments.storage.atomic_files import link_out, make_folder, replace_file
+from experiments.storage.reproduction_files import Score
+from experiments.storage.store import RUNS_FILE
+from experiments.suite import Suite, evaluations
 from experiments.terminal import Terminal
 
 
@@ -36,7 +35,7 @@ class Reproduction(NamedTuple):
 def name_of(evaluation: str, *, quick: bool, precision: float | None = None) -> str:
     """Return a name such as "reproduction-family-quick", which is also the default folder."""
     name = "reproduction"
-    if evaluation != figures.DEFAULT:
+    if evaluation != evaluations.DEFAULT:
         name += f"-{evaluation}"
     if precision:
         name += f"-within-{precision:g}"

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple, get_args
 
-from experiments.results.storage.reproduction_files import Score, Verdict
+from experiments.storage.reproduction_files import Score, Verdict
 
 
 class Source(NamedTuple):

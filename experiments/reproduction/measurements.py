@@ -10,8 +10,8 @@ from pathlib import Path
 
 import msgspec
 
-from experiments.calibration.fit import Usage
-from experiments.results.model.model_errors import FaultMeasure, Origin, Situation, Statistic
+from experiments.extras.calibration.fit import Usage
+from experiments.model.model_errors import FaultMeasure, Origin, Situation, Statistic
 from experiments.suite.run_config import Value
 
 

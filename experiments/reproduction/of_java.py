@@ -9,7 +9,8 @@ the same timer as S-Paxos. docs/internals/scorecard.md has the method.
 
 from collections.abc import Mapping
 
-from experiments.analysis.wording import sentences
+from experiments.analysis.warnings.templates import sentences
+from experiments.model.model_errors import Statistic
 from experiments.reproduction.claim import Claim, Finding, grade
 from experiments.reproduction.groups import MEASURED
 from experiments.reproduction.measurements import Source, sources
@@ -23,8 +24,7 @@ from experiments.reproduction.paper_rules import (
     ratios_by_hosts,
 )
 from experiments.reproduction.readings import Points
-from experiments.results.model.model_errors import Statistic
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.claim_evidence import Evidence, Mark, Series
 
 STUDY = "The authors' JPaxos and S-Paxos with Java 17"
 """The name of the measurements of CPU time in `validation.toml`."""

@@ -6,6 +6,7 @@ points, and returns our value, the verdict and the data of its figure.
 
 import pandas as pd
 
+from experiments.analysis.estimates.bounds import Bounded
 from experiments.reproduction.claim import (
     Claim,
     Finding,
@@ -24,9 +25,8 @@ from experiments.reproduction.readings import (
     ratio_of_peaks,
     why_bounded,
 )
-from experiments.results.bottlenecks.limits import BURST_FACTOR
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
+from experiments.schema.bottleneck import BURST_FACTOR
+from experiments.storage.claim_evidence import Evidence, Mark, Series
 
 _ON_RAY = "srds12_on_ray"
 

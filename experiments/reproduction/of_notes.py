@@ -13,8 +13,11 @@ from functools import cache
 import numpy as np
 import pandas as pd
 
-from experiments.analysis.wording import sentences
-from experiments.checking import message_counts
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import format_significant
+from experiments.analysis.estimates.intervals import ratio
+from experiments.analysis.warnings.templates import sentences
+from experiments.extras.checking import message_counts
 from experiments.reproduction.claim import (
     Claim,
     CostFigure,
@@ -36,12 +39,9 @@ from experiments.reproduction.readings import (
     ratio_of_peaks,
     why_bounded,
 )
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.estimates.estimate import format_significant
-from experiments.results.estimates.intervals import ratio
-from experiments.results.measures import THROUGHPUT
-from experiments.results.rows import cell, points_in
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.rows import cell, points_in
+from experiments.storage.claim_evidence import Evidence, Mark, Series
 
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared."""

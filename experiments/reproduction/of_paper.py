@@ -13,7 +13,8 @@ from typing import Any
 import pandas as pd
 from msgspec.structs import replace
 
-from experiments.analysis.wording import sentences
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.warnings.templates import sentences
 from experiments.reproduction import paper_rules as rules
 from experiments.reproduction.claim import Claim, CostFigure, Finding, format_rate, format_ratio
 from experiments.reproduction.groups import PAPER
@@ -25,8 +26,7 @@ from experiments.reproduction.readings import (
     peaks_by,
     ratios_by,
 )
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.storage.claim_evidence import Evidence, Series
+from experiments.storage.claim_evidence import Evidence, Series
 
 ASSUMED_SHARE = 0.1
 """The share of execution in the CPU time of a request, as the profile `srds12` has it."""

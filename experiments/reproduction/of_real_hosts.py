@@ -8,7 +8,8 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from experiments.analysis.wording import sentences
+from experiments.analysis.warnings.templates import sentences
+from experiments.model.model_errors import CLOSE_SHARE
 from experiments.reproduction import of_paper
 from experiments.reproduction import paper_rules as rules
 from experiments.reproduction.claim import (
@@ -23,17 +24,11 @@ from experiments.reproduction.groups import MODEL, REAL_HOSTS, is_testable
 from experiments.reproduction.readings import COMPARED, NotMeasuredError, Points, fastest, measured
 from experiments.reproduction.real_hosts import prediction
 from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS, Hardware
-from experiments.reproduction.real_hosts.suites import (
-    CLIENTS,
-    LINKS,
-    REPLICAS,
-    UNLOADED,
-    why_left_out,
-)
-from experiments.results.bottlenecks.limits import Cause, cause_of
-from experiments.results.model.model_errors import CLOSE_SHARE
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
-from experiments.results.storage.reproduction_files import Score
+from experiments.reproduction.real_hosts.suites import why_left_out
+from experiments.schema.bottleneck import Cause, cause_of
+from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.reproduction_files import Score
+from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
 
 PREFIX = "real-"
 """Comes before the id that the same claim has on modelled hosts."""

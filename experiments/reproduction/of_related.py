@@ -6,12 +6,12 @@ and returns our value, the verdict and the data of its figure.
 
 from functools import cache
 
-from experiments.checking import message_counts
+from experiments.extras.checking import message_counts
 from experiments.reproduction.claim import Claim, Finding, format_ratio, grade, grade_minimum
 from experiments.reproduction.groups import RELATED
 from experiments.reproduction.readings import Points, measured, ratios_by, why_bounded
-from experiments.results.storage import presentations
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage import presentations
+from experiments.storage.claim_evidence import Evidence, Mark, Series
 
 _SUITE = "family"
 """The suite that measures the peak throughput of these protocols, by hosts and request size.

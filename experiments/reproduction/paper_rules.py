@@ -12,7 +12,10 @@ from contextlib import suppress
 import numpy as np
 import pandas as pd
 
-from experiments.analysis.wording import sentences
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import judge
+from experiments.analysis.estimates.intervals import interval, ratio
+from experiments.analysis.warnings.templates import sentences
 from experiments.reproduction.claim import (
     Finding,
     agreed,
@@ -36,15 +39,12 @@ from experiments.reproduction.readings import (
     ratios_by,
     why_bounded,
 )
-from experiments.results.bottlenecks.limit_words import limit_in_words, short_name
-from experiments.results.bottlenecks.limits import Cause, Limit, Place, busiest_resource
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.estimates.estimate import judge
-from experiments.results.estimates.intervals import interval, quotient, ratio
-from experiments.results.measures import MEAN_LATENCY, THROUGHPUT
-from experiments.results.rows import Point, cell, points_in
-from experiments.results.storage.claim_evidence import Evidence, Mark, Series
-from experiments.results.storage.reproduction_files import Verdict
+from experiments.schema.bottleneck import Cause, Limit, Place, busiest_resource
+from experiments.schema.bottleneck_names import limit_in_words, short_name
+from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT, quotient
+from experiments.schema.rows import Point, cell, points_in
+from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.reproduction_files import Verdict
 
 CLAIMED_RATIO = 5
 

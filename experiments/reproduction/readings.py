@@ -10,13 +10,14 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.results.bottlenecks.limit_words import limit_in_words
-from experiments.results.bottlenecks.limits import Limit
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.estimates.gains import Peak, best_of, gain_over
-from experiments.results.estimates.points import POINT, aggregate_repeats
-from experiments.results.rows import Point, cell, points_in
-from experiments.results.storage import presentations
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.speedups import Peak, best_of, gain_over
+from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.points import POINT
+from experiments.schema.rows import Point, cell, points_in
+from experiments.storage import presentations
 
 Points = Mapping[str, pd.DataFrame]
 """The result of `points_of` for each suite that was run, by its name."""

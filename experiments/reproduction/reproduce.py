@@ -8,14 +8,13 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from experiments.checking import message_counts
-from experiments.reproduction import figures
+from experiments.extras.checking import message_counts
 from experiments.reproduction.claims import CLAIMS, scorecard
 from experiments.reproduction.folder import Reproduction as Reproduction  # noqa: PLC0414 - released here.
 from experiments.reproduction.folder import lock_options, name_of, run_and_judge
 from experiments.reproduction.selection import wanted_figures
-from experiments.results.storage import reproduction_files as files
-from experiments.suite import Suite, load_suite
+from experiments.storage import reproduction_files as files
+from experiments.suite import Suite, evaluations, load_suite
 from experiments.suite.overrides import from_texts
 from experiments.terminal import Terminal
 
@@ -39,7 +38,7 @@ def reproduce(
     """
     wanted = wanted_figures(evaluation, figure_ids, claim_ids, quick=quick)
     options: dict[str, object] = {"quick": quick, "backend": backend}
-    if evaluation != figures.DEFAULT:
+    if evaluation != evaluations.DEFAULT:
         options["evaluation"] = evaluation
     if precision:
         options["precision"] = precision
@@ -52,7 +51,7 @@ def reproduce(
         console,
         address=address,
         suites=_load_suites(quick=quick, backend=backend, precision=precision),
-        wanted=figures.suites_of(wanted),
+        wanted=evaluations.suites_of(wanted),
         judge=scorecard,
     )
     if "messages" in wanted:
@@ -63,7 +62,7 @@ def reproduce(
 def _load_suites(*, quick: bool, backend: str | None, precision: float | None) -> dict[str, Suite]:
     """Return all suites on modelled hosts with these options, by name."""
     suites = {}
-    for name, quick_overrides in figures.SUITES.items():
+    for name, quick_overrides in evaluations.SUITES.items():
         overrides = dict(from_texts(quick_overrides if quick else ()))
         if backend:
             overrides["backend"] = backend

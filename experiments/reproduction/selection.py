@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 
 from experiments.errors import ArgumentError
 from experiments.reproduction.claims import CLAIMS, Claim
-from experiments.reproduction.figures import EVALUATIONS, FIGURES, ON_REAL_HOSTS
+from experiments.suite.evaluations import EVALUATIONS, FIGURES, ON_REAL_HOSTS
 
 
 def wanted_figures(

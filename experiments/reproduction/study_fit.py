@@ -1,7 +1,7 @@
 """Fits the costs of the model to those measurements of a study that are marked as `fitted`."""
 
-from experiments.calibration.fit import Observation, Usage, fit, values_of, with_cores
-from experiments.calibration.prediction import config_with
+from experiments.extras.calibration.fit import Observation, Usage, fit, values_of, with_cores
+from experiments.extras.calibration.prediction import config_with
 from experiments.reproduction.measurements import Measurement, Source
 from experiments.suite.run_config import Value
 

@@ -11,20 +11,15 @@ from pathlib import Path
 
 import msgspec
 
-from experiments.calibration.fit import (
-    modelled_usage,
-)
-from experiments.calibration.prediction import (
+from experiments.extras.calibration.fit import modelled_usage
+from experiments.extras.calibration.prediction import (
     Peak,
     Settings,
     config_with,
     simulate_loads,
     simulate_peaks,
 )
-from experiments.reproduction.fault_phases import Costs, costs_by_point
-from experiments.reproduction.measurements import Source, sources
-from experiments.reproduction.study_fit import fitted_settings
-from experiments.results.model.model_errors import (
+from experiments.model.model_errors import (
     FITTED,
     HELD_OUT,
     NOTHING_FITTED,
@@ -37,10 +32,13 @@ from experiments.results.model.model_errors import (
     Study,
     Validation,
 )
-from experiments.results.rows import Run, cell
-from experiments.results.storage import presentations
-from experiments.results.storage.atomic_files import replace_file
+from experiments.reproduction.fault_phases import Costs, costs_by_point
+from experiments.reproduction.measurements import Source, sources
+from experiments.reproduction.study_fit import fitted_settings
 from experiments.runner.suite_run import run_suite
+from experiments.schema.rows import Run, cell
+from experiments.storage import presentations
+from experiments.storage.atomic_files import replace_file
 from experiments.suite import load_suite
 from experiments.terminal import Terminal
 

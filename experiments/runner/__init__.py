@@ -1,1 +1,1 @@
-"""Carries out the runs of a suite."""
+"""Executes the runs of a suite."""

@@ -6,7 +6,7 @@ module also checks that the machine or the cluster can carry out the live runs.
 
 from collections.abc import Sequence
 
-from actors.cluster.real_systems.host_node import why_links_cannot_be_cut
+from actors.cluster.external_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
 from actors.systems import registry

@@ -2,7 +2,8 @@
 
 from typing import NamedTuple
 
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
+from experiments.schema.rows import Run
 from experiments.suite import RunSpec
 
 
@@ -34,3 +35,19 @@ class Ended(NamedTuple):
 
 
 RunEvent = Started | Advanced | Retrying | Ended
+
+
+class SweepObserver:
+    """Receives what happens to the runs of a sweep. A subclass overrides the events it needs."""
+
+    def started(self, run: RunSpec, /) -> None:
+        """Take into account that `run` has started, perhaps again."""
+
+    def advanced(self, run: RunSpec, simulated_s: float, /) -> None:
+        """Take into account that `run` has simulated so many seconds."""
+
+    def repeated(self, run: RunSpec, reason: str, /) -> None:
+        """Take into account that `run` starts again."""
+
+    def finished(self, run: RunSpec, row: Run, /) -> None:
+        """Take into account that `run` has ended, with this row of the results."""

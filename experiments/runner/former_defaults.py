@@ -6,7 +6,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from experiments.results.storage import store
+from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.revisions import PLANNED_SINCE, REVISION
 

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
-from experiments.results.rows import Run
+from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite
 
 

@@ -4,9 +4,9 @@ from functools import cached_property
 
 from msgspec.structs import replace
 
-from experiments.results.rows import Run
-from experiments.results.storage.store import StoredRuns
-from experiments.results.storage.tables import OK
+from experiments.schema.rows import Run
+from experiments.schema.validity import OK
+from experiments.storage.store import StoredRuns
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, config_of
 

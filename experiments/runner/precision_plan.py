@@ -20,13 +20,13 @@ from itertools import combinations
 import numpy as np
 from msgspec.structs import replace
 
-from actors.plugins.spelling import counted
-from experiments.planning.simulation_cost import run_s
-from experiments.results.estimates import precision
-from experiments.results.estimates.peaks import AT
-from experiments.results.rows import Run
-from experiments.results.storage.tables import is_valid
+from actors.notation.formatting import counted
+from experiments.analysis.estimates import precision
 from experiments.runner.plan import Forecast, Plan
+from experiments.runner.planning.simulation_cost import run_s
+from experiments.schema.peak_roles import AT
+from experiments.schema.rows import Run
+from experiments.schema.validity import is_valid_run
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig
@@ -59,7 +59,7 @@ class PointPlan:
 
     def _update_exactness(self) -> None:
         """Compute from the rows how exact each measure is, and which is the least exact."""
-        self._valid_rows = [row for row in self._rows if is_valid(row)]
+        self._valid_rows = [row for row in self._rows if is_valid_run(row)]
         leader_changes = max((row["leader_changes"] for row in self._valid_rows), default=0)
         self._is_random = is_random(self.config, leader_changes)
         # If all repeats have the same result, one is enough.

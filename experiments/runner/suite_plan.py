@@ -7,13 +7,13 @@ from collections.abc import Iterable, Iterator, Sequence
 import pandas as pd
 
 from actors.systems import registry
-from experiments.results.placements import misplaced_ids, placed_runs, point_numbers
-from experiments.results.rows import Run
-from experiments.results.storage.store import ResultsWriter, StoredRuns
-from experiments.results.storage.tables import OK
 from experiments.runner.plan import GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.peak_search import PeakPlan, at_peaks, copy_trials
+from experiments.schema.rows import Run
+from experiments.schema.validity import OK
+from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
+from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand, run_id_of
 
 _log = logging.getLogger(__name__)

@@ -18,14 +18,9 @@ import pandas as pd
 from rich.text import Text
 
 from actors.runtime.cores import available_cores
-from experiments.results.placements import MISPLACED, misplaced_ids
-from experiments.results.rows import Run
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.store import RUNS_FILE, ResultsWriter
-from experiments.results.storage.tables import OK, is_valid
 from experiments.runner import backends
+from experiments.runner.events import SweepObserver
 from experiments.runner.former_defaults import with_defaults_of_folder
-from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
@@ -39,7 +34,12 @@ from experiments.runner.progress.time_estimate import Corrections
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
+from experiments.schema.rows import Run
+from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
+from experiments.storage import progress_file, store
+from experiments.storage.placements import MISPLACED, misplaced_ids
+from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
@@ -69,7 +69,7 @@ class Finished(NamedTuple):
     @property
     def has_succeeded(self) -> bool:
         """Whether no run is missing, failed or violated safety."""
-        return self.is_complete and all(map(is_valid, self.rows.values()))
+        return self.is_complete and all(map(is_valid_run, self.rows.values()))
 
 
 def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) -> Suite:

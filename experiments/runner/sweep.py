@@ -21,34 +21,34 @@ import msgspec
 from actors.runtime.cores import available_cores
 from actors.systems.registry import known_version
 from experiments.errors import InputError, RunFailed
-from experiments.results.bottlenecks.limit_detection import limited_by
-from experiments.results.bottlenecks.limit_evidence import evidence
-from experiments.results.metrics import health
-from experiments.results.metrics.group_leaders import imbalance
-from experiments.results.metrics.redundancy import replicas_behind
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.model.capacity import capacity
-from experiments.results.rows import Run, as_run
-from experiments.results.storage import environment, tables
-from experiments.results.storage.store import (
+from experiments.metrics import health
+from experiments.metrics.bottlenecks.detection import limited_by
+from experiments.metrics.bottlenecks.evidence import evidence
+from experiments.metrics.group_leaders import imbalance
+from experiments.metrics.redundancy import replicas_behind
+from experiments.metrics.run_metrics import run_metrics
+from experiments.metrics.run_result import RunResult
+from experiments.model.capacity import capacity
+from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started, SweepObserver
+from experiments.runner.plan import GridPlan, Plan
+from experiments.runner.point_windows import PointWindows
+from experiments.runner.suite_plan import first_stage
+from experiments.schema.rows import Run, as_run
+from experiments.schema.validity import OK, is_valid_run
+from experiments.signals import signals_deferred
+from experiments.storage import environment
+from experiments.storage.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,
     RESULTS_FORMAT,
     ResultsWriter,
     StoredRuns,
 )
-from experiments.results.storage.tables import OK, RunResult
-from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
-from experiments.runner.observer import SweepObserver
-from experiments.runner.plan import GridPlan, Plan
-from experiments.runner.point_windows import PointWindows
-from experiments.runner.suite_plan import first_stage
-from experiments.signals import signals_deferred
 from experiments.suite import RunSpec, Suite
 from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
 
-is_valid = tables.is_valid  # Programs written for release 0.1.0 import it from here.
+is_valid = is_valid_run  # Programs written for release 0.1.0 import it from here.
 
 _FIELDS_STORED_AS_FILES = ("tables", "evidence")
 """The fields of a `RunResult` that are stored in files, and not as columns of its row."""

@@ -14,7 +14,8 @@ from typing import Any, SupportsFloat
 
 from msgspec.inspect import FloatType, IntType, StrType
 
-from actors.plugins.spelling import counted, is_number, plain
+from actors.notation.formatting import counted
+from actors.notation.spelling import is_number, plain
 from experiments.errors import ArgumentError, InputError, brief
 from experiments.suite import value_lists
 from experiments.suite.run_config import KINDS, Value, setting_unit

@@ -19,8 +19,8 @@ import msgspec
 from msgspec import Meta
 from msgspec.structs import asdict, replace
 
+from actors.notation.spelling import did_you_mean, find_name, parse_number
 from actors.operating_system import expand_home
-from actors.plugins.spelling import did_you_mean, find_name, parse_number
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILES, Suite

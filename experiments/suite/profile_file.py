@@ -14,8 +14,8 @@ import msgspec
 import tomli_w
 
 from actors.host_limits.profiles import PROFILES
+from actors.notation.spelling import did_you_mean
 from actors.operating_system import expand_home
-from actors.plugins.spelling import did_you_mean
 from actors.protocols.config import HostLimits
 from experiments.suite.toml_text import read_toml
 

@@ -7,7 +7,8 @@ from typing import Any
 
 from msgspec.inspect import FloatType, IntType
 
-from actors.plugins.spelling import UNITS, counted, parse_number, plain
+from actors.notation.formatting import counted
+from actors.notation.spelling import UNITS, parse_number, plain
 from experiments.errors import InputError
 from experiments.suite.run_config import KINDS, setting_unit
 

@@ -22,9 +22,9 @@ from msgspec.inspect import FloatType, IntType, LiteralType, Metadata, StructTyp
 from actors.cluster import node_selector
 from actors.faults import schedule, validation
 from actors.host_limits.profiles import DISKS, PROFILES
+from actors.notation.quantities import Number
+from actors.notation.spelling import UNITS, did_you_mean, find_name, plain
 from actors.operating_system import expand_home
-from actors.plugins.quantities import Number
-from actors.plugins.spelling import UNITS, did_you_mean, find_name, plain
 from actors.plugins.user_code import digest_file
 from actors.protocols import traits
 from actors.protocols.clients import regions

@@ -14,7 +14,7 @@ from msgspec import Struct
 from msgspec.inspect import BoolType, FloatType, IntType, LiteralType, Metadata, StrType, type_info
 from msgspec.structs import fields
 
-from actors.plugins.spelling import did_you_mean, plain
+from actors.notation.spelling import did_you_mean, plain
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS

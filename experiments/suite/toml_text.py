@@ -9,7 +9,7 @@ import tomllib
 from contextlib import suppress
 from typing import Any
 
-from actors.plugins.spelling import plain
+from actors.notation.spelling import plain
 from experiments.errors import InputError
 
 

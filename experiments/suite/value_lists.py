@@ -17,7 +17,7 @@ from enum import Enum, auto
 from itertools import pairwise
 from typing import NamedTuple
 
-from actors.plugins.spelling import format_number, parse_number, plain
+from actors.notation.spelling import format_number, parse_number, plain
 from experiments.suite.run_config import Value
 
 TEXT_SEPARATOR = "|"

@@ -14,8 +14,8 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
 
+from actors.notation.spelling import is_number, parse_number
 from actors.operating_system import expand_home
-from actors.plugins.spelling import is_number, parse_number
 from actors.protocols.config import SCANNED_KEYS_MAX
 from actors.services.kv_workload import FIELDS
 from actors.services.workloads import WORKLOADS, Settings

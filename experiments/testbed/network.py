@@ -21,7 +21,7 @@ from typing import NamedTuple
 import psutil
 
 from actors import operating_system
-from experiments.errors import InputError, RunFailed
+from experiments.errors import SUDO_PAXOSCOPE, InputError, RunFailed
 from experiments.testbed import cgroups
 
 BURST_MS = 1.0
@@ -64,9 +64,6 @@ class Limits(NamedTuple):
 
 
 UNLIMITED = Limits()
-
-SUDO_PAXOSCOPE = 'sudo "$(which paxoscope)"'
-"""Runs Paxoscope as root. sudo's own PATH (`secure_path`) lacks the virtual environment."""
 
 
 def check_prerequisites(limits: Limits = UNLIMITED) -> None:

@@ -18,9 +18,9 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from actors.cluster.real_systems.host_node import TESTBED_VARIABLE
+from actors.cluster.external_systems.host_node import TESTBED_VARIABLE
 from actors.runtime.machine import LINK_VARIABLE
-from experiments.errors import InputError, RunFailed, Terminated
+from experiments.errors import SUDO_PAXOSCOPE, InputError, RunFailed, Terminated
 from experiments.signals import signals_ignored
 from experiments.testbed import network, ray_start
 from experiments.testbed.network import Limits, Network
@@ -260,7 +260,7 @@ def allocate(limits: Limits = network.UNLIMITED) -> Testbed:
             with suppress(FileExistsError):  # Another process has just taken it.
                 bed.folder.mkdir()
                 return bed
-    removal = f"{network.SUDO_PAXOSCOPE} testbed down N"
+    removal = f"{SUDO_PAXOSCOPE} testbed down N"
     raise InputError(f"{NUMBER_MAX} test beds exist; remove one with `{removal}`")
 
 

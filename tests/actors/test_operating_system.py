@@ -16,8 +16,8 @@ import pytest
 
 from actors import operating_system
 from actors.cluster.inventory import this_node
-from experiments.results.storage import store
-from experiments.results.storage.environment import ROOT
+from experiments.storage import store
+from experiments.storage.environment import ROOT
 from tests.support.command import Command
 from tests.support.on_ray import TIMEOUT_S
 from tests.support.safety import assert_safe
@@ -262,7 +262,7 @@ def test_the_checker_works_without_linux(tmp_path: Path, command: str) -> None:
 
 @pytest.mark.long
 def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
-    source = (ROOT / "experiments/teaching/exercises/files/small_quorum.py").read_text()
+    source = (ROOT / "experiments/extras/teaching/exercises/files/small_quorum.py").read_text()
     (tmp_path / "unsolved.py").write_text(source)
     # Bounded, so that a missing limit fails this test and not the machine.
     (tmp_path / "greedy.py").write_text(f"{source}\nKEPT = [b'x' * 10**6 for _ in range(600)]\n")

@@ -8,7 +8,7 @@ The time of its link is that for these bytes, at the rate that the load leaves.
 
 from typing import Any, NamedTuple
 
-from experiments.results.metrics.run_metrics import run_metrics
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.support.simulated import point
 

@@ -43,10 +43,11 @@ from playwright.sync_api import Page
 
 from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
-from experiments.results.storage import store
-from experiments.results.storage.store import TABLES, ResultsWriter
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
 from experiments.runner.sweep import run_all
+from experiments.schema.tables import TABLES
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from tests.dashboards.app.browsing import CHROMIUM, FLAGS, TRACES, VIEWPORT, chromium
 

@@ -18,8 +18,8 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from experiments.checking.jepsen import edn
-from experiments.checking.judging import judge_file
+from experiments.extras.checking.jepsen import edn
+from experiments.extras.checking.judging import judge_file
 
 TARGET = "15 s and 1 GB for 20 MB"
 FORMS = ("edn", "json", "log")

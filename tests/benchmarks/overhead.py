@@ -34,9 +34,9 @@ from actors.protocols.clients.answer_log import ANSWER, AnswerLog, Answers
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.verdict.run_verdict import check_answers
 from actors.services import kv
-from experiments.results.estimates.points import medians
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.storage.tables import to_tables
+from experiments.analysis.estimates.points import medians
+from experiments.metrics.run_metrics import run_metrics
+from experiments.metrics.run_result import to_tables
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.suite import RunSpec, Suite, expand

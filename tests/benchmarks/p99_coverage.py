@@ -19,11 +19,11 @@ from unittest.mock import patch
 from msgspec.structs import replace
 
 from actors.protocols.registry import replicated_protocols
-from experiments.planning import margins
-from experiments.planning.load import expected_load
+from experiments.runner.planning import margins
+from experiments.runner.planning.load import expected_load
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig
-from tests.laws.drawn import PATIENT, REGIONS, Draw, Settings, row
+from tests.properties.drawn import PATIENT, REGIONS, Draw, Settings, row
 from tests.support.simulated import point
 
 LONGER = 10

@@ -12,14 +12,14 @@ from statistics import median
 import numpy as np
 
 from actors.protocols.clients.latency_histogram import percentile_s
-from experiments.planning.load import expected_load
-from experiments.results.metrics.p99_interval import (
+from experiments.metrics.p99_interval import (
     Latencies,
     blocks_of,
     p99_interval_s,
     p99_interval_share,
 )
-from experiments.results.metrics.window_latency import window_bins
+from experiments.metrics.window_latency import window_bins
+from experiments.runner.planning.load import expected_load
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.support.simulated import point
 

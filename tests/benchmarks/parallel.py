@@ -17,12 +17,12 @@ import time
 from contextlib import nullcontext
 from pathlib import Path
 
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.ray_pool import RayWorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
 from experiments.runner.sweep import run_all
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand, load_suite
 
 MACHINE_COLUMNS = ["started_at", "wall_s", "commit"]

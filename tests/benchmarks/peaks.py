@@ -24,11 +24,11 @@ from msgspec.structs import replace
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
-from experiments.results.model.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
-from experiments.results.rows import Run, cell
+from experiments.model.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import carry_out, row_of
+from experiments.schema.rows import Run, cell
 from experiments.suite import RunSpec, Suite, parse
 from experiments.suite.run_config import RunConfig
 

@@ -26,7 +26,7 @@ from typing import NamedTuple
 import psutil
 from playwright.sync_api import Page
 
-from experiments.results.storage import progress_file, store
+from experiments.storage import progress_file, store
 from tests.dashboards.app.browsing import VIEWPORT, chromium
 
 TIMEOUT_S = 120.0

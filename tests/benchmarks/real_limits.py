@@ -19,12 +19,12 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.bottlenecks.limits import Cause, Kind, cause_of
-from experiments.results.rows import Run
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.causes import relax
 from experiments.runner.sweep import limit_of
+from experiments.schema.bottleneck import Cause, Kind, cause_of
+from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.rows import Run
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import testbed
 from experiments.testbed.network import UNLIMITED

@@ -30,15 +30,16 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.services.registry import SERVICES
-from experiments.analysis.result_checks import check_results
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.rows import Run, as_run
-from experiments.results.storage import environment, store
-from experiments.results.storage.store import ResultsWriter
-from experiments.results.storage.tables import RunResult, to_tables
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.warnings.result_checks import check_results
+from experiments.metrics.run_result import RunResult, to_tables
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.sweep import row_of
+from experiments.schema.rows import Run, as_run
+from experiments.schema.tables import TABLES
+from experiments.storage import environment, store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.benchmarks import virtual_time
@@ -268,7 +269,7 @@ def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Run) 
     ]
     # Enough for the table of runs to be written again once.
     last = len(rows) // 8
-    files = dict.fromkeys(store.TABLES, b"")
+    files = dict.fromkeys(TABLES, b"")
     with ResultsWriter(folder, suite) as writer:
         writer._merge([dict(row) for row in rows[:-last]])
         with (

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Page
 
-from dashboards.playground.site import build
+from dashboards import playground_site
 from tests.dashboards.app.browsing import chromium
 from tests.support.static_site import served
 
@@ -79,7 +79,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as made:
         folder = arguments.site or Path(made)
         if not arguments.site:
-            build.write(folder, offline=True)
+            playground_site.write(folder, offline=True)
         size = sum(path.stat().st_size for path in folder.rglob("*") if path.is_file())
         print(f"{size / 1e6:.1f} MB")
         with served(folder) as address, chromium() as browser:

@@ -20,9 +20,9 @@ from playwright.sync_api import CDPSession
 from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_routes import PATH
-from experiments.overview.study import Study
-from experiments.overview.summary import SUMMARY_FILE, save_summary, stamp_of, summarize
-from experiments.results.storage import store
+from experiments.analysis.sweep import Study
+from experiments.storage import store
+from experiments.text.summary import SUMMARY_FILE, save_summary, stamp_of, summarize
 from tests.dashboards.app.browsing import chromium, open_site
 from tests.support.results.folders import write_results
 from tests.support.sweeps import gain_by_hosts, sweep_of

@@ -29,8 +29,8 @@ import uvloop
 from msgspec.structs import replace
 
 from actors.protocols.types import NodeId
-from experiments.results.estimates.student_t import student_t_975
-from experiments.results.metrics.run_metrics import run_metrics
+from experiments.metrics.run_metrics import run_metrics
+from experiments.metrics.student_t import student_t_975
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite import load_suite

@@ -24,8 +24,8 @@ from playwright.sync_api import Page
 
 from tests.benchmarks.dashboard import FOLDER, rows_like, wait_for
 from tests.dashboards.app.browsing import TRACES, VIEWPORT, chromium
-from tests.dashboards.result_set import runs_of
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import runs_of
 
 # Makes a change and returns the milliseconds until the figure is painted again.
 _REDRAWN = """

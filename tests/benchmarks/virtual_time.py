@@ -30,7 +30,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.runtime.metrics import BIN_S, MetricsTable
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.system import System
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 
 SETTLE_S = 60.0
 

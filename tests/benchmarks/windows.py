@@ -12,11 +12,11 @@ import argparse
 from msgspec.structs import replace
 
 from actors.runtime.metrics import end_of_bin_s
-from experiments.planning.load import expected_load
-from experiments.planning.windows import free_windows, widest, with_planned_windows
+from experiments.runner.planning.load import expected_load
+from experiments.runner.planning.windows import free_windows, widest, with_planned_windows
 from experiments.runner.simulated.pilots import with_piloted_windows
 from experiments.suite.run_config import RunConfig
-from tests.laws.drawn import PATIENT, REGIONS, Draw, row, system
+from tests.properties.drawn import PATIENT, REGIONS, Draw, row, system
 from tests.support.simulated import point
 
 GAINS_MAX = {"throughput_rps": 1.1, "latency_ms_p50": 1.1, "latency_ms_p99": 1.2}

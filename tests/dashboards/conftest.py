@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser
 
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand, load_suite
 from tests.dashboards.app.browsing import Site, open_site
 from tests.support import shared_browser

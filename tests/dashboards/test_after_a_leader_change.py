@@ -5,13 +5,13 @@ import re
 import pandas as pd
 import pytest
 
-from dashboards.findings.bottleneck import explain
-from dashboards.plots.host_load import host_load
-from dashboards.plots.host_usage import usage_of_hosts
-from experiments.results.bottlenecks.limit_evidence import evidence
-from experiments.results.rows import as_run
+from dashboards.figures.host_load import host_load
+from dashboards.figures.host_usage import usage_of_hosts
+from experiments.metrics.bottlenecks.evidence import evidence
+from experiments.schema.rows import as_run
 from experiments.suite.run_config import config_of
-from tests.dashboards.result_set import runs_of
+from experiments.text.bottleneck_explanation import explain
+from tests.support.results.result_set import runs_of
 
 LINKS_MBIT_S = (5.0, 10.0, 10.0)
 MODELLED = {"egress_mbit_s": 10.0, "slow_hosts": "0 link 50%"}

@@ -11,15 +11,15 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.findings.summary import findings_of
-from dashboards.paper.methods import methods
-from dashboards.paper.references import PLAIN
-from experiments.analysis.result_checks import at_percentile, check_results, group_by_rule
+from dashboards.summary import findings_of
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
 from experiments.cli.result_table import print_result
-from experiments.overview.study import Study
-from experiments.results.storage import store
+from experiments.storage import store
 from experiments.terminal import Terminal
-from tests.dashboards.result_set import at_peak, runs_of
+from experiments.text.methods.paragraph import methods
+from experiments.text.methods.references import PLAIN
+from tests.support.results.result_set import at_peak, runs_of
 
 RELEASED = Path(__file__).parents[1] / "released"
 

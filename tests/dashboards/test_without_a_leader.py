@@ -6,18 +6,17 @@ import pandas as pd
 import pytest
 
 import paxoscope
-from dashboards.findings import bottleneck
-from dashboards.paper.about_hosts import faults
-from dashboards.plots.headline import host_usage
-from dashboards.plots.host_load import host_load
-from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.time_series.events import events_in_window
-from dashboards.plots.time_series.progress import fault_events
-from dashboards.plots.time_series.run import run_over_time
-from experiments.results.metrics.host_usage import has_single_leader, usage_by_host
-from experiments.results.storage import store
-from experiments.results.storage.progress_file import CurrentRun
+from dashboards.figures.host_load import host_load, host_usage
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.time_series.events import events_in_window
+from dashboards.figures.time_series.progress import fault_events
+from dashboards.figures.time_series.run import run_over_time
+from experiments.metrics.host_usage import has_single_leader, usage_by_host
+from experiments.storage import store
+from experiments.storage.progress_file import CurrentRun
 from experiments.suite.run_config import RunConfig
+from experiments.text import bottleneck_explanation
+from experiments.text.methods.about_hosts import faults
 
 pytestmark = pytest.mark.system
 
@@ -68,7 +67,7 @@ def test_figures_and_their_texts_mark_only_a_single_leader(folder: Path, case: s
         "headline": " ".join(host_usage(host_load(runs, counters)).layout.yaxis.categoryarray),
         "over time": str(run_over_time(run, timeline, latency, counters, events).data),
         "events": str(events_in_window(run.to_dict(), events)),
-        "bottleneck": str(bottleneck.explain(run.to_dict(), counters)),
+        "bottleneck": str(bottleneck_explanation.explain(run.to_dict(), counters)),
     }
     naming = {name for name, text in texts.items() if "leader" in text or "other hosts" in text}
     assert naming == ({*texts} if case == "one" else set())

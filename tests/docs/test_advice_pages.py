@@ -5,9 +5,9 @@ import re
 import pytest
 from msgspec.structs import replace
 
-from experiments.advice.answer import Advice, of_designs_alone
-from experiments.advice.design import COSTS
-from experiments.advice.question import Question
+from experiments.extras.advice.answer import Advice, of_designs_alone
+from experiments.extras.advice.design import COSTS
+from experiments.extras.advice.question import Question
 from tests.docs.pages import blocks, read, rows, section
 
 

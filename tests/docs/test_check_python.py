@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from docs.start import check_python
-from experiments.results.storage.environment import ROOT
+from experiments.storage.environment import ROOT
 
 AS_3_15 = """
 import platform, sys

@@ -122,7 +122,7 @@ def test_exclusions_apply_only_to_the_top_of_the_checkout(path: Path) -> None:
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
 def test_nodes_get_the_package_of_results_but_no_results(path: Path, tmp_path: Path) -> None:
     for name in (
-        "experiments/results/storage/store.py",
+        "experiments/storage/store.py",
         "results/demo/suite.toml",
         ".venv/a",
         ".git/a",
@@ -132,4 +132,4 @@ def test_nodes_get_the_package_of_results_but_no_results(path: Path, tmp_path: P
     excluded = [f"--exclude={pattern}" for pattern in _config(path)["rsync_exclude"]]
     subprocess.run(["rsync", "-a", *excluded, "./", "../there/"], cwd=tmp_path / "here", check=True)
     copied = [each for each in (tmp_path / "there").rglob("*") if each.is_file()]
-    assert copied == [tmp_path / "there/experiments/results/storage/store.py"]
+    assert copied == [tmp_path / "there/experiments/storage/store.py"]

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from experiments.errors import InputError
-from experiments.teaching.playground import play, read_script
+from experiments.extras.teaching.playground import play, read_script
 from tests.docs.pages import blocks, read
 from tests.support.captions import false_claims, told
 from tests.support.own_protocols import load

@@ -24,13 +24,13 @@ from actors.services.registry import ServiceDefinition
 from actors.simulation.system import System
 from actors.simulation.trace import Event
 from dashboards.app import server
-from experiments.analysis.comparison import VERDICTS
+from experiments.analysis.regressions import VERDICTS
+from experiments.model.capacity import capacity
 from experiments.reproduction.claims import CLAIMS
-from experiments.reproduction.figures import FIGURES
 from experiments.reproduction.groups import REAL_HOSTS
-from experiments.results.model.capacity import capacity
 from experiments.runner.progress.monitor import METRICS
 from experiments.suite.definition import MAIN_MEASURES
+from experiments.suite.evaluations import FIGURES
 from experiments.suite.run_config import RunConfig
 from tests.docs.pages import (
     DOCS,

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from experiments.results.model.model_errors import (
+from experiments.model.model_errors import (
     FaultMeasure,
     Origin,
     Situation,

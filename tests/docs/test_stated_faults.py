@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import paxoscope
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 from experiments.suite import load_suite
 from tests.docs.pages import blocks, read, rows, section, unwrapped
 

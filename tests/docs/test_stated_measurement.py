@@ -8,8 +8,8 @@ from experiments.reproduction.claim import format_ratio
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
-from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS, UNLOADED
-from experiments.results.phases import PHASES
+from experiments.schema.phases import PHASES
+from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
 from tests.docs.pages import read, rows, section
 
 SHIPPED = shipped_measurement()

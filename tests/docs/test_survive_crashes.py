@@ -9,9 +9,9 @@ from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.registry import PROTOCOLS
-from experiments.checking import message_counts
-from experiments.checking.seeds import scenario_of
 from experiments.cli.app import app
+from experiments.extras.checking import message_counts
+from experiments.extras.checking.seeds import scenario_of
 from tests.docs.pages import blocks, read, rows, section
 
 PAGE = read("guides/survive-crashes.md")

@@ -5,8 +5,8 @@ import pytest
 from actors.checker.scenarios import Case, run_case
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.system import System
-from experiments.checking import message_counts
-from experiments.teaching.playground import play, read_script
+from experiments.extras.checking import message_counts
+from experiments.extras.teaching.playground import play, read_script
 from tests.docs.pages import blocks, read
 from tests.support.own_protocols import load
 

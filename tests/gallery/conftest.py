@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.report.results import Results
-from experiments.results.storage import store
-from tests.laws.drawn import stored
+from experiments.storage import store
+from paxoscope._results import Results
+from tests.properties.drawn import stored
 from tests.support.shared_browser import in_thread
 from tests.support.shared_folder import shared_folder
 

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Browser
 
-from dashboards.report.results import Results
+from paxoscope._results import Results
 from tests.support.figure_faults import faults_of_sweep
 
 

@@ -2,11 +2,11 @@
 
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
-from dashboards.figure_choice.illustrations import further_figures
+from dashboards.figures.selection.illustrations import further_figures
 from dashboards.report import suite_report
-from dashboards.report.results import Results
-from experiments.overview.headline import count_words
-from experiments.overview.study import Study
+from experiments.analysis.sweep import Study
+from experiments.text.headline import count_words
+from paxoscope._results import Results
 from tests.dashboards.app.browsing import open_site
 from tests.support.figure_faults import figure_faults
 

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.laws.drawn import Settings
+from tests.properties.drawn import Settings
 
 Judge = Callable[[Settings], str | None]
 """Returns why a case is a miss, or None for a hit."""

@@ -13,18 +13,18 @@ import pytest
 from msgspec.structs import replace
 
 from actors.runtime.metrics import end_of_bin_s
-from experiments.advice.advise import advise
-from experiments.advice.answer import Advice
-from experiments.advice.computing import tuned_config
-from experiments.advice.design import Design, UnderLoad
-from experiments.advice.model_error import latency_gain_min
-from experiments.advice.question import Question
-from experiments.advice.recommendation import cheap_designs, with_needed_guarantees
+from experiments.extras.advice.advise import advise
+from experiments.extras.advice.answer import Advice
+from experiments.extras.advice.computing import tuned_config
+from experiments.extras.advice.design import Design, UnderLoad
+from experiments.extras.advice.model_error import latency_gain_min
+from experiments.extras.advice.question import Question
+from experiments.extras.advice.recommendation import cheap_designs, with_needed_guarantees
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import limit_of
 from experiments.suite.run_config import RunConfig
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import Settings
+from tests.properties.drawn import Settings
 
 REQUESTS = 8000
 KEYS = 100

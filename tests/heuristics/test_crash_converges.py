@@ -2,10 +2,10 @@
 
 import pytest
 
-from experiments.results.metrics.measurement_window import in_window
+from experiments.metrics.measurement_window import in_window
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Draw, Settings, rate, steady
+from tests.properties.drawn import PATIENT, Draw, Settings, rate, steady
 from tests.support.simulated import point
 
 

@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from actors.protocols.config import HostLimits
-from experiments.calibration.system_fit import fit_runs
-from experiments.results.model.capacity import capacity
+from experiments.extras.calibration.system_fit import fit_runs
+from experiments.model.capacity import capacity
 from experiments.suite.run_config import config_of
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Settings, stored
+from tests.properties.drawn import PATIENT, Settings, stored
 
 _NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host", "modelled_cores")
 LIMITS = [key for key in HostLimits.__struct_fields__ if key not in _NOT_MODELLED]

@@ -3,12 +3,12 @@
 import pytest
 
 from actors.protocols.config import CPU_COSTS
-from experiments.results.bottlenecks import limits
-from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.bottlenecks.limits import Cause
-from experiments.results.model.capacity import batch_settings
+from experiments.model.capacity import batch_settings
+from experiments.schema import bottleneck
+from experiments.schema.bottleneck import Cause
+from experiments.schema.bottleneck_names import limit_name
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, REGIONS, Draw, Settings, rate, row, steady
+from tests.properties.drawn import PATIENT, REGIONS, Draw, Settings, rate, row, steady
 from tests.support.simulated import point
 
 RISE, NOISE = 1.05, 1.2
@@ -24,7 +24,7 @@ def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
         Cause.CPU: dict.fromkeys(CPU_COSTS, 0.5),
         Cause.DISK: {"disk_mb_s": 2, "disk_sync_ms": 0.5},
         Cause.BATCH_SIZE: {batches.size: 2},
-        **{window: {window: 8} for window in limits.WINDOWS},
+        **{window: {window: 8} for window in bottleneck.WINDOWS},
     }
     factors = {key: by for name in names for key, by in doubled.get(name, {name: 2}).items()}
     changed = {key: getattr(config, key) * by for key, by in factors.items()}
@@ -43,13 +43,15 @@ def wrong_limit(load: Settings) -> str | None:
 
     own, of_load = gain(limit), [Cause.CLIENTS, batches.window, Cause.BATCH_SIZE]
     # Below saturation, any faster resource shortens the round trip of closed-loop clients.
-    rivals = [*limits.RESOURCES] * limits.is_peak(run) + of_load
-    same = {limit, Cause.BATCH_SIZE} if limit in limits.WINDOWS else {limit}  # It holds batches.
+    rivals = [*bottleneck.RESOURCES] * bottleneck.is_peak(run) + of_load
+    same = (
+        {limit, Cause.BATCH_SIZE} if limit in bottleneck.WINDOWS else {limit}
+    )  # It holds batches.
     rivals = [each for each in rivals if each not in same]
     tried = rivals if own < RISE else Draw(str(load)).sample(rivals, min(2, len(rivals)))
     if better := {each: by for each in tried if (by := gain(each)) > NOISE * own}:
         return f"relaxing {limit} gains {own:.2f}, but others gain {better}"
-    nearly_saturated = [limits.busiest_resource(run).cause] * (run["busiest_share"] > 0.8)
+    nearly_saturated = [bottleneck.busiest_resource(run).cause] * (run["busiest_share"] > 0.8)
     tied = (gain(limit, *rivals, *more) for more in ([], [batches.delay], nearly_saturated))
     if own < RISE and max(tied) < RISE:
         return f"relaxing {limit} gains nothing, even with the limits that tie with it"
@@ -89,7 +91,7 @@ def test_a_busy_cpu_is_no_peak_if_many_more_clients_would_fill_the_batches(desig
     hosts = {"protocol": "raft", "replicas": 5, "network_delay_ms": 0.4, "modelled_cores": 2}
     costs = {"cpu_us_per_client_request": 900, "cpu_us_per_executed_request": 250}
     load = {"cpu_us_per_message": 150, "request_bytes": 200, "warmup_s": 0.5, "duration_s": 1}
-    assert not limits.is_peak(row(point(**hosts, **costs, **load, **design), with_cause=True))
+    assert not bottleneck.is_peak(row(point(**hosts, **costs, **load, **design), with_cause=True))
 
 
 @pytest.mark.long

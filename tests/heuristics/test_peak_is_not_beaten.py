@@ -5,14 +5,14 @@ import math
 import pytest
 from msgspec.structs import asdict
 
-from experiments.results.model.capacity import batch_settings, request_bytes_in_batch
-from experiments.results.storage.store import Row
+from experiments.model.capacity import batch_settings, request_bytes_in_batch
 from experiments.runner.search.peak_search import PeakPlan
+from experiments.storage.store import Row
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, config_of
 from tests.benchmarks.peaks import best_capacity_rps
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Draw, Settings, rate, row, steady
+from tests.properties.drawn import PATIENT, Draw, Settings, rate, row, steady
 
 
 def peak_of(settings: Settings) -> Row:

@@ -5,7 +5,7 @@ import pytest
 from experiments.runner.simulated.pilots import with_piloted_windows
 from tests.benchmarks.windows import misses
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Settings
+from tests.properties.drawn import PATIENT, Settings
 from tests.support.simulated import point
 
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from experiments.results.bottlenecks.limits import Cause, Limit
+from experiments.schema.bottleneck import Cause, Limit
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Settings, row, steady
+from tests.properties.drawn import PATIENT, Settings, row, steady
 from tests.support.simulated import point
 
 

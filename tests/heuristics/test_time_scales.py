@@ -4,7 +4,7 @@ import pytest
 
 from experiments.suite.run_config import KINDS
 from tests.heuristics.scoring import Corpus, scored_on
-from tests.laws.drawn import PATIENT, Draw, Settings, rate, steady
+from tests.properties.drawn import PATIENT, Draw, Settings, rate, steady
 from tests.support.simulated import point
 
 RATES = ("_mbit_s", "_mb_s", "_rps")

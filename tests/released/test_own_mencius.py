@@ -8,7 +8,7 @@ from actors.checker.scenarios import Case, run_case
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.system import System
 from experiments.errors import InputError
-from experiments.teaching.playground import play, read_script
+from experiments.extras.teaching.playground import play, read_script
 from tests.support.own_protocols import load
 
 PROGRAM = Path(__file__).parent / "program"

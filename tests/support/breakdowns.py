@@ -1,7 +1,7 @@
 """Idle hosts whose latency breakdown follows from arithmetic, for tests on both backends."""
 
-from experiments.results.phases import ALL, mean_phases
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
+from experiments.schema.phases import ALL, mean_phases
 
 DELAY_MS, TRANSFER_MS, SYNC_MS = 10, 20, 7
 

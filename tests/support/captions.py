@@ -13,7 +13,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from actors.simulation.recording import ReplicaState
-from experiments.teaching.captions import sentences
+from experiments.extras.teaching.captions import sentences
 from tests.support.mentions import numbers
 
 Play = Mapping[str, Any]

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import psutil
 
-from experiments.results.storage import progress_file
+from experiments.storage import progress_file
 from tests.support.on_ray import TIMEOUT_S
 
 

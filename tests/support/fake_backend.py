@@ -6,15 +6,15 @@ from typing import Self
 
 import pandas as pd
 
-from experiments.results.storage.store import (
+from experiments.metrics.run_result import RunResult
+from experiments.runner.events import Ended, RunEvent, Started
+from experiments.runner.sweep import carry_out
+from experiments.schema.tables import (
     COUNTERS_COLUMNS,
     EVENTS_COLUMNS,
     LATENCY_COLUMNS,
     TIMELINE_COLUMNS,
 )
-from experiments.results.storage.tables import RunResult
-from experiments.runner.events import Ended, RunEvent, Started
-from experiments.runner.sweep import carry_out
 from experiments.suite import RunSpec
 from experiments.suite.run_config import BIN_S, RunConfig
 

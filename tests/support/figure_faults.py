@@ -12,10 +12,10 @@ from pathlib import Path
 import plotly.graph_objects as go
 from playwright.sync_api import Browser, Page
 
-from dashboards.paper import images
+from dashboards.export import images
 from dashboards.report import plotly_script
-from dashboards.report.results import Results
 from experiments.suite import load_suite
+from paxoscope._results import Results
 
 SCREEN_WIDTH = 1100
 """The width of a figure in a report, in pixels."""

@@ -2,12 +2,7 @@
 
 import msgspec
 
-from experiments.results.storage.progress_file import (
-    CurrentRun,
-    HostUsage,
-    Progress,
-    ProgressSample,
-)
+from experiments.storage.progress_file import CurrentRun, HostUsage, Progress, ProgressSample
 from experiments.suite.run_config import RunConfig
 
 

@@ -3,9 +3,9 @@
 import numpy as np
 
 from actors.protocols.clients.latency_histogram import BUCKETS, Floats, LatencyTable, buckets_of
-from experiments.results.metrics.p99_interval import Latencies
-from experiments.results.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
-from experiments.results.metrics.window_latency import window_bins
+from experiments.metrics.p99_interval import Latencies
+from experiments.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
+from experiments.metrics.window_latency import window_bins
 from experiments.suite.run_config import BIN_S
 
 

@@ -4,10 +4,10 @@ from pathlib import Path
 
 from pandas.testing import assert_frame_equal
 
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter, Row
-from experiments.runner.observer import SweepObserver
+from experiments.runner.events import SweepObserver
 from experiments.runner.sweep import Backend, pending_runs, run_all
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter, Row
 from experiments.suite import RunSpec, Suite
 
 

@@ -22,7 +22,7 @@ def assert_safe(*verdicts: str) -> None:
 
 def assert_no_stored_violation(folder: Path) -> None:
     """Raise an error if a result folder below `folder` has a run that was unsafe, or stalled."""
-    from experiments.results.storage import store  # Imports pandas, which many tests do not need.
+    from experiments.storage import store  # Imports pandas, which many tests do not need.
 
     for path in sorted(folder.rglob(store.RUNS_FILE)):
         try:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from experiments.results.metrics.run_metrics import run_metrics
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite import parse
 from experiments.suite.run_config import RunConfig

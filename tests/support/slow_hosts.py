@@ -1,6 +1,6 @@
 """Settings of a link-bound run with a slow follower."""
 
-from tests.laws.drawn import PATIENT
+from tests.properties.drawn import PATIENT
 
 LINKS = {"egress_mbit_s": 32.2, "ingress_mbit_s": 32.2, "network_delay_ms": 0.1}
 LOAD = {"request_bytes": 4000, "clients": 48, "window": 4, "dissemination_window": 2}

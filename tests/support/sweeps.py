@@ -6,8 +6,8 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.overview.study import Study
-from tests.dashboards.result_set import at_peak, runs_of
+from experiments.analysis.sweep import Study
+from tests.support.results.result_set import at_peak, runs_of
 
 
 def sweep_of(

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from itertools import combinations
 
-from actors.plugins.spelling import NUMBER, find_name, format_number, parse_number, plain
+from actors.notation.spelling import NUMBER, find_name, format_number, parse_number, plain
 from actors.protocols.types import ReplicaId
 
 TABLES = {

@@ -16,7 +16,7 @@ import dash_mantine_components as dmc
 import msgspec
 from dash import Dash, Input, Output, State, ctx, dcc, html, no_update
 
-from dashboards.advice_plots.limit_curves import ALONG, limit_curves
+from dashboards.advice.limit_curves import ALONG, limit_curves
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.background import Task
@@ -35,10 +35,10 @@ from dashboards.app.pages import design_form
 from dashboards.app.pages.design_answer import answer_components
 from dashboards.app.pages.design_form import FORM
 from dashboards.app.result_index import ResultIndex
-from experiments.advice import plan
-from experiments.advice.answer import Advice, stored_advice, with_stored_results
-from experiments.advice.question import Question
 from experiments.errors import InputError
+from experiments.extras.advice import plan
+from experiments.extras.advice.answer import Advice, stored_advice, with_stored_results
+from experiments.extras.advice.question import Question
 from experiments.runner.progress.time_estimate import format_duration
 
 PATH = "/design"

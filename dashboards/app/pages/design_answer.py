@@ -7,16 +7,16 @@ from urllib.parse import urlencode
 import dash_mantine_components as dmc
 from dash import html
 
-from dashboards.advice_plots.need_curves import has_need_curves, need_curves
+from dashboards.advice.need_curves import has_need_curves, need_curves
 from dashboards.app import prefix
 from dashboards.app.components import figure_help, graph, help_button, note, table
-from dashboards.style import theme
-from experiments.advice import candidates
-from experiments.advice.answer import Advice
-from experiments.advice.design import Design
-from experiments.advice.design_table import LIMIT, PEAK, TextTable
-from experiments.advice.words import explain
-from experiments.results.estimates.variants import Variant
+from dashboards.figures.style import theme
+from experiments.extras.advice import candidates
+from experiments.extras.advice.answer import Advice
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.design_table import LIMIT, PEAK, TextTable
+from experiments.extras.advice.words import explain
+from experiments.schema.variants import Variant
 
 _LESSON_ON_LOAD = "2"
 """The key of the playground's lesson in which many clients saturate the leader's uplink."""

@@ -20,9 +20,8 @@ from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import start_button, still_running_note
 from dashboards.app.components import error_alert, link
 from dashboards.app.following import Change
-from dashboards.app.pages import start
+from dashboards.app.pages import current_run, start
 from dashboards.app.pages.result_screen import Screen
-from dashboards.app.pages.runs import current_run
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 

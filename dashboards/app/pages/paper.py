@@ -29,18 +29,18 @@ from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.template_components import TemplateComponents
-from dashboards.plots.claim_evidence import HEIGHT_PIXELS, draw_evidence
-from dashboards.plots.failures import Failure
-from dashboards.report import reproduction_report
-from dashboards.report.claim_figures import draw_cost
-from dashboards.report.claim_table import Side, Table
+from dashboards.figures.failures import Failure
 from dashboards.report.html import render_macro
-from dashboards.report.reproduction_report import Opening, missing_results_command
-from experiments.overview.tags import rule_name
+from dashboards.reproduction import reproduction_report
+from dashboards.reproduction.claim_evidence import HEIGHT_PIXELS, draw_evidence
+from dashboards.reproduction.claim_figures import draw_cost
+from dashboards.reproduction.claim_table import Side, Table
+from dashboards.reproduction.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
-from experiments.reproduction.figures import Figure
-from experiments.results.storage.reproduction_files import SCORECARD, Score, read_scores
-from experiments.results.storage.store import ResultsError
+from experiments.storage.reproduction_files import SCORECARD, Score, read_scores
+from experiments.storage.store import ResultsError
+from experiments.suite.evaluations import Figure
+from experiments.text.tags import rule_name
 
 
 def layout(results: ResultIndex, query: str) -> Any:

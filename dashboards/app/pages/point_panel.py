@@ -19,26 +19,26 @@ from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.illustrations import Illustration
-from dashboards.plots.breakdown import has_breakdown, latency_breakdown
-from dashboards.plots.distribution import latency_cdf
-from dashboards.plots.host_usage import usage_of_hosts
+from dashboards.figures.breakdown import has_breakdown, latency_breakdown
+from dashboards.figures.distribution import latency_cdf
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.selection.illustrations import Illustration
+from dashboards.figures.style import theme
+from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
 from dashboards.report import cards
-from dashboards.style import theme
-from dashboards.style.setting_labels import non_default_settings, point_name, repeat_name
-from experiments.analysis.result_checks import at_percentile
-from experiments.overview.numbers import cell_text, interval_text, measure_heading
-from experiments.overview.setting_words import phrase
-from experiments.overview.study import Study
-from experiments.overview.window_words import window_sizes
-from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Limit
-from experiments.results.comparison.cells import Cell
-from experiments.results.comparison.question import MEDIAN
-from experiments.results.comparison.variation import LOADS
-from experiments.results.measures import MEASURES, THROUGHPUT, WAIT
-from experiments.results.rows import Point, cell, points_in, runs_in
+from experiments.analysis.comparison_table.cells import Cell
+from experiments.analysis.comparison_table.question import MEDIAN
+from experiments.analysis.sweep import Study
+from experiments.analysis.variation import LOADS
+from experiments.analysis.warnings.result_checks import at_percentile
+from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.schema.rows import Point, cell, points_in, runs_in
 from experiments.suite.definition import PERCENTILES
+from experiments.text.numbers import cell_text, interval_text, measure_heading
+from experiments.text.setting_names import phrase
+from experiments.text.windows import window_sizes
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
 _IN_POINT_NAME = ("replicas", *LOADS)

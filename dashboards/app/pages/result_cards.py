@@ -10,12 +10,12 @@ from dashboards.app.components import bare_graph, error_alert, figure_help, swit
 from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.illustrations import Illustration, further_figures
-from dashboards.plots.failures import Failure
-from dashboards.plots.grid import facts_of
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.failures import Failure
+from dashboards.figures.selection.illustrations import Illustration, further_figures
 from dashboards.report import cards
 from dashboards.report.cards import Card
-from experiments.overview.study import Study
+from experiments.analysis.sweep import Study
 
 
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:

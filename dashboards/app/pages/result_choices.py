@@ -12,20 +12,20 @@ from dash import ALL, Dash, Input, Output, State
 
 from dashboards.app.components import select, switch
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.curves import PERCENTILES as COLUMNS
+from dashboards.figures.drawing.curves import PERCENTILES as COLUMNS
 from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
-from experiments.overview.names import Names
-from experiments.overview.numbers import measure_heading
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import SweepPair
-from experiments.results.comparison.question import Question
-from experiments.results.comparison.table import ComparisonTable
-from experiments.results.measures import WAIT
-from experiments.results.phases import PHASE_COLUMNS
-from experiments.results.storage.joined_runs import BASELINE_PREFIX
+from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.schema.measures import WAIT
+from experiments.schema.phases import PHASE_COLUMNS
+from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import format_value
+from experiments.text.names import Names
+from experiments.text.numbers import measure_heading
 
 SHOWN_SWEEP = "shown-sweep"
 """The id of the element whose data attributes name the folder and the baseline of the page."""

@@ -10,14 +10,14 @@ from dashboards.app.components import bare_graph, error_alert
 from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.failures import Failure
-from dashboards.plots.grid import facts_of
+from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.failures import Failure
 from dashboards.report import first_screen
 from dashboards.report.first_screen import Place
-from experiments.overview import setting_words
-from experiments.results.comparison.table import ComparisonTable
+from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.suite.run_config import format_value
+from experiments.text import setting_names
 
 
 class Drawn(NamedTuple):
@@ -79,9 +79,9 @@ def _selectors(figures: Iterable[Drawn]) -> list[Any]:
         printed = {each["setting"]: each for each in drawn.printed} | printed
     selectors = []
     for key, each in printed.items():
-        phrases = setting_words.phrases(key, each["values"])
+        phrases = setting_names.phrases(key, each["values"])
         names = {format_value(value): phrase for value, phrase in phrases.items()}
-        label = setting_words.heading(key)
+        label = setting_names.heading(key)
         selectors.append(selector(WHERE + key, label, names, format_value(each["value"])))
     return [html.Div(selectors, className="choices")] if selectors else []
 

@@ -12,13 +12,13 @@ from dashboards.app.pages import point_panel, result_figures
 from dashboards.app.pages.result_choices import Choices, table_selectors
 from dashboards.app.pages.result_figures import Drawn
 from dashboards.app.result_index import ResultIndex
+from dashboards.figures.style import theme
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
-from dashboards.style import theme
-from experiments.analysis.fixes import Change
-from experiments.overview.headline import Headline, headline
-from experiments.overview.tags import Tag
-from experiments.overview.text_table import text_table
+from experiments.analysis.warnings.fixes import Change
+from experiments.text.headline import Headline, headline
+from experiments.text.tags import Tag
+from experiments.text.text_table import text_table
 
 
 class Screen:

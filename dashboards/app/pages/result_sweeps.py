@@ -11,9 +11,9 @@ from dash import html
 
 from dashboards.app import activity, prefix
 from dashboards.app.result_index import ResultIndex
-from experiments.overview.differences import Difference
-from experiments.overview.sweep_pair import SweepPair
-from experiments.results.storage.notes import read_notes
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.storage.notes import read_notes
+from experiments.text.differences import Difference
 
 _DIFFERENCES_MAX = 4
 

@@ -36,12 +36,12 @@ from dashboards.app.pages.result_choices import SHOWN_SWEEP, Choices
 from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.illustrations import Illustration
-from dashboards.findings.summary import findings_of
-from dashboards.plots.failures import Failure
-from experiments.advice.answer import Advice, stored_advice
-from experiments.overview.headline import Headline
-from experiments.overview.tags import Tag
+from dashboards.figures.failures import Failure
+from dashboards.figures.selection.illustrations import Illustration
+from dashboards.summary import findings_of
+from experiments.extras.advice.answer import Advice, stored_advice
+from experiments.text.headline import Headline
+from experiments.text.tags import Tag
 
 _RULES_COVERED_BY_ADVICE = (
     # The runs of the advice are short on purpose, and its answer has margins for that.

@@ -34,33 +34,33 @@ from dashboards.app.components import (
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.figures import draw
-from dashboards.findings import bottleneck
-from dashboards.plots.breakdown import has_breakdown, latency_breakdown
-from dashboards.plots.distribution import latency_distribution
-from dashboards.plots.failures import attempt
-from dashboards.plots.host_service import served_by_run, service_by_host
-from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.hover import cpu_per_request
-from dashboards.plots.time_series.events import events_in_window, has_faults
-from dashboards.plots.time_series.run import run_over_time
-from dashboards.report.provenance import backends
-from dashboards.style import theme
-from dashboards.style.setting_labels import point_name, repeat_name
-from experiments.analysis.result_checks import PERCENTILE as DEFAULT_PERCENTILE
-from experiments.analysis.result_checks import RULES, at_percentile, check_results
-from experiments.results.comparison.variation import matching
-from experiments.results.estimates.estimate import in_words
-from experiments.results.estimates.points import POINT, is_valid
-from experiments.results.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
-from experiments.results.metrics.host_usage import usage_by_run
-from experiments.results.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
-from experiments.results.rows import Run, as_run
-from experiments.results.storage import store
-from experiments.results.storage.presentations import protocol_name
-from experiments.results.storage.store import ResultsError
-from experiments.results.storage.tables import is_undecided
+from dashboards.figures.breakdown import has_breakdown, latency_breakdown
+from dashboards.figures.distribution import latency_distribution
+from dashboards.figures.drawing.hover import cpu_per_request
+from dashboards.figures.failures import attempt
+from dashboards.figures.host_service import served_by_run, service_by_host
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.selection.figures import draw
+from dashboards.figures.style import theme
+from dashboards.figures.style.setting_labels import point_name, repeat_name
+from dashboards.figures.time_series.events import events_in_window, has_faults
+from dashboards.figures.time_series.run import run_over_time
+from dashboards.reproduction.provenance import backends
+from experiments.analysis.estimates.estimate import in_words
+from experiments.analysis.variation import matching
+from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
+from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
+from experiments.metrics.host_usage import usage_by_run
+from experiments.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
+from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.points import POINT
+from experiments.schema.rows import Run, as_run
+from experiments.schema.validity import is_undecided, is_valid
+from experiments.storage import store
+from experiments.storage.presentations import protocol_name
+from experiments.storage.store import ResultsError
 from experiments.suite.run_config import DECLARED, RunConfig, format_value
+from experiments.text import bottleneck_explanation
 
 _TABLES = ("timeline", "latency", "counters", "events")
 """The tables with the measurements of a run over time. `store` has a function to read each."""
@@ -180,7 +180,7 @@ def _bottleneck_or_failure(
             lines.append("Nothing was measured. Its settings and its machine are listed below.")
         yield error_alert("This run does not count", *lines)
     elif tables_over_time:
-        summary = bottleneck.explain(as_run(run), tables_over_time["counters"])
+        summary = bottleneck_explanation.explain(as_run(run), tables_over_time["counters"])
         reasons = help_button("the bottleneck", *summary.sentences)
         line = dmc.Group([dmc.Text(summary.headline, fw=650), reasons], gap="xs", wrap="nowrap")
         yield dmc.Alert(line, color="blue", variant="light", py="xs")

@@ -17,7 +17,7 @@ from dashboards.app.activity import RunningCommand
 from dashboards.app.pages import live, paper, start
 from dashboards.app.pages import results as results_page
 from dashboards.app.result_index import ResultIndex
-from experiments.results.storage.reproduction_files import OPTIONS_FILE
+from experiments.storage.reproduction_files import OPTIONS_FILE
 
 
 def results_layout(results: ResultIndex, query: str) -> Any:

@@ -20,10 +20,10 @@ from dashboards.app.following import Change
 from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
-from dashboards.style.phrases import count
 from experiments.errors import InputError
 from experiments.runner.progress.time_estimate import format_duration
 from experiments.suite.subjects import suites_by_subject
+from experiments.text.phrases import count
 
 PATH = form_links.PATH
 

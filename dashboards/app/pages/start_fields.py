@@ -10,8 +10,8 @@ import dash_mantine_components as dmc
 from dash import html
 
 from dashboards.app.components import help_button, note
-from experiments.form.explanations import Reading
-from experiments.form.fields import (
+from dashboards.app.form.explanations import Reading
+from dashboards.app.form.fields import (
     CASES,
     COMMON,
     COMMON_KEYS,
@@ -24,8 +24,8 @@ from experiments.form.fields import (
     Entry,
     is_number_field,
 )
-from experiments.form.origins import Origin
-from experiments.results.storage.presentations import protocol_name
+from dashboards.app.form.origins import Origin
+from experiments.storage.presentations import protocol_name
 from experiments.suite.run_config import format_value
 from experiments.suite.value_lists import TEXT_SEPARATOR
 

@@ -1,6 +1,6 @@
 """The form on the page "New sweep": its origin, its fields, and the summary that starts the sweep.
 
-`experiments.form` decides what the entries mean. Every callback reviews them anew, because a
+`dashboards.app.form` decides what the entries mean. Every callback reviews them anew, because a
 request may hold anything. The callbacks exist only on a server that may start suites.
 """
 
@@ -14,13 +14,9 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form_links import PATH, FormQuery
-from dashboards.app.pages import start_fields
-from dashboards.app.result_index import ResultIndex
-from experiments.errors import InputError
-from experiments.form import explanations, size
-from experiments.form.destination import extends, free_name
-from experiments.form.fields import (
+from dashboards.app.form import explanations, size
+from dashboards.app.form.destination import extends, free_name
+from dashboards.app.form.fields import (
     CASES,
     DESCRIPTION,
     FIELDS,
@@ -30,10 +26,14 @@ from experiments.form.fields import (
     Entry,
     with_unit,
 )
-from experiments.form.origins import Origin
-from experiments.form.rerun import hardware_change
-from experiments.form.review import WHOLE_SWEEP, Review, ready_to_start, review
-from experiments.overview.last_suite import is_of_last_suite
+from dashboards.app.form.origins import Origin
+from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, review
+from dashboards.app.form_links import PATH, FormQuery
+from dashboards.app.pages import start_fields
+from dashboards.app.result_index import ResultIndex
+from experiments.analysis.last_suite import is_of_last_suite
+from experiments.errors import InputError
+from experiments.runner.rerun import hardware_change
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
 from experiments.suite.subjects import suites_by_subject

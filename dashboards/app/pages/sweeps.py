@@ -9,7 +9,7 @@ from dash import html
 from dashboards.app import activity, form_links, prefix
 from dashboards.app.components import error_alert, link
 from dashboards.app.result_index import ResultIndex
-from experiments.results.storage import trash
+from experiments.storage import trash
 
 PATH = "/sweeps"
 

@@ -1,5 +1,5 @@
 // Shows a play with several Raft groups. A host has a cell for each of its groups instead of one
-// log, and a message has the colour of its group. experiments/teaching/recorded_groups.py describes
+// log, and a message has the colour of its group. experiments/extras/teaching/recorded_groups.py describes
 // the format.
 
 import { element, svg } from "./elements.js";

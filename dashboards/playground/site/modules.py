@@ -14,9 +14,13 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
-_ENTRIES = ("experiments.teaching.play_requests", "paxoscope.protocol")
+_ENTRIES = ("experiments.extras.teaching.play_requests", "paxoscope.protocol")
 """The modules that the page, and the code that a reader writes in it, import directly."""
-_FOUND_BY_NAME = ("actors.protocols", "actors.services", "experiments.teaching.exercises.files")
+_FOUND_BY_NAME = (
+    "actors.protocols",
+    "actors.services",
+    "experiments.extras.teaching.exercises.files",
+)
 """Packages whose modules are imported by their names, not by a statement."""
 _OUR_PACKAGES = ("actors", "experiments", "paxoscope")
 _OLD_NAMES = "actors/plugins/old_names.txt"

@@ -9,7 +9,7 @@ import { readCode, writeCode } from "./links.js";
 import { Playground } from "./playground/playground.js";
 import { Python } from "./python.js";
 
-const REQUESTS = "experiments.teaching.play_requests:";
+const REQUESTS = "experiments.extras.teaching.play_requests:";
 const SLOW_MS = 3000; // A call that needs longer can be stopped.
 const EDITED = { clients: 2, duration_ms: 60 }; // The first script of edited protocols.
 const ABOUT_EDITED = "This is your code. Click a host, a link or a message to inject a fault.";

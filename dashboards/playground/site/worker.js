@@ -17,8 +17,8 @@ import numbers, pickle, pkgutil, platform, secrets, sysconfig, tarfile, urllib.p
 const OURS = `
 import sys
 sys.dont_write_bytecode = False
-from experiments.teaching import play_requests
-from experiments.checking.case_options import playable
+from experiments.extras.teaching import play_requests
+from experiments.extras.checking.case_options import playable
 playable()
 sys.dont_write_bytecode = True
 `;

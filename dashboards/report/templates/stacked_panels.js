@@ -1,5 +1,5 @@
 // Stacks a card's panels in one column on a phone, where they do not fit side by side.
-// This runs after Plotly's script. It reads the `meta` that dashboards/plots/grid.py records.
+// This runs after Plotly's script. It reads the `meta` that dashboards/figures/drawing/grid.py records.
 
 (() => {
     const PHONE_WIDTH_PX = 700;

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pandas as pd
 
-from experiments.analysis.result_checks import check_results, group_by_rule
+from experiments.analysis.warnings.result_checks import check_results, group_by_rule
 from experiments.reproduction.real_hosts.stored import runs_by_suite
-from experiments.results.estimates.points import is_valid
+from experiments.schema.validity import is_valid
 
 _RULE = "busy-machine"
 

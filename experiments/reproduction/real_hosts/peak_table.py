@@ -2,6 +2,7 @@
 
 import pandas as pd
 
+from experiments.analysis.estimates.estimate import format_significant
 from experiments.reproduction.claim import format_rate, format_ratio
 from experiments.reproduction.readings import (
     COMPARED,
@@ -12,10 +13,9 @@ from experiments.reproduction.readings import (
     ratio_of_peaks,
     select,
 )
-from experiments.reproduction.real_hosts.suites import LINKS, REPLICAS
-from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Limit
-from experiments.results.estimates.estimate import format_significant
+from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck_names import short_name
+from experiments.suite.measured_suites import LINKS, REPLICAS
 
 PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "speedup", "bottleneck")
 HEADINGS = (*PEAK_HEADINGS, "leader CPU (µs/request)", "follower CPU (µs/request)")

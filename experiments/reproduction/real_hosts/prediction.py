@@ -2,8 +2,11 @@
 
 from statistics import fmean
 
-from experiments.calibration.fit import Usage
-from experiments.calibration.prediction import config_with
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.extras.calibration.fit import Usage
+from experiments.extras.calibration.prediction import config_with
+from experiments.model.capacity import capacity
+from experiments.model.model_errors import Situation
 from experiments.reproduction.measurements import Measurement, Source
 from experiments.reproduction.readings import (
     COMPARED,
@@ -15,13 +18,11 @@ from experiments.reproduction.readings import (
     peak_of,
 )
 from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS
-from experiments.reproduction.real_hosts.suites import REPLICAS, SMALL_REQUEST_BYTES
+from experiments.reproduction.real_hosts.suites import SMALL_REQUEST_BYTES
 from experiments.reproduction.study_fit import fitted_settings
-from experiments.results.bottlenecks.limit_words import limit_in_words
-from experiments.results.bottlenecks.limits import Cause, cause_of
-from experiments.results.estimates.bounds import Bounded
-from experiments.results.model.capacity import capacity
-from experiments.results.model.model_errors import Situation
+from experiments.schema.bottleneck import Cause, cause_of
+from experiments.schema.bottleneck_names import limit_in_words
+from experiments.suite.measured_suites import REPLICAS
 
 FITTED_HOSTS = (3, 5)
 

@@ -9,18 +9,18 @@ from pathlib import Path
 import msgspec
 import pandas as pd
 
+from experiments.analysis.estimates import duets
+from experiments.analysis.estimates.intervals import ENDS
+from experiments.metrics.network_cost import NETWORK_COSTS
 from experiments.reproduction.readings import Points, points_of
-from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
-from experiments.results.bottlenecks.limits import DELAYS, WINDOWS, Cause
-from experiments.results.estimates import duets
-from experiments.results.estimates.intervals import ENDS
-from experiments.results.metrics.network_cost import NETWORK_COSTS
-from experiments.results.model.model_errors import read
-from experiments.results.phases import PHASE_COLUMNS
-from experiments.results.storage import reproduction_files as files
-from experiments.results.storage.store import RUNS_FILE
-from experiments.results.storage.table_files import ResultsError
+from experiments.schema.bottleneck import DELAYS, WINDOWS, Cause
+from experiments.schema.phases import PHASE_COLUMNS
+from experiments.storage import reproduction_files as files
+from experiments.storage.side_files import read
+from experiments.storage.store import RUNS_FILE
+from experiments.storage.table_files import ResultsError
+from experiments.suite.measured_suites import NAMES
 
 SHIPPED_FILE = Path(__file__).with_name("measurement.json")
 
@@ -70,7 +70,7 @@ def hardware_of(folder: Path) -> Hardware | None:
 
 def runs_by_suite(folder: Path) -> dict[str, pd.DataFrame]:
     """Return the runs of each suite that a measurement has so far. Raise ResultsError."""
-    names = [name for name in suites.NAMES if (folder / name / RUNS_FILE).is_file()]
+    names = [name for name in NAMES if (folder / name / RUNS_FILE).is_file()]
     return {name: files.runs_of_suite(folder / name) for name in names}
 
 

@@ -8,7 +8,7 @@ it, so a throughput that is no peak counts only as a bound.
 from collections.abc import Mapping
 from typing import Any
 
-from experiments.planning.margins import REAL_CPU_COSTS
+from experiments.analysis.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.reproduction.readings import COMPARED
 from experiments.reproduction.real_hosts.hardware import (
     HOST_COUNTS,
@@ -16,18 +16,10 @@ from experiments.reproduction.real_hosts.hardware import (
     Hardware,
     Setup,
 )
-from experiments.results.estimates.precision import REPEATS_FOR_CONFIDENCE
+from experiments.runner.planning.margins import REAL_CPU_COSTS
 from experiments.suite import Suite, parse
+from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, REPLICAS, UNLOADED
 from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig, Value
-
-REPLICAS = "real_replicas"
-LINKS = "real_links"
-CLIENTS = "real_clients"
-UNLOADED = "real_unloaded"
-CRASHES = "real_crashes"
-
-NAMES = (REPLICAS, LINKS, CLIENTS, UNLOADED, CRASHES)
-"""In the order in which they run: that of the main claim first."""
 
 WITH_QUOTA = (REPLICAS, CLIENTS)
 WITH_SLOW_LINKS = (LINKS, CRASHES)

@@ -8,7 +8,7 @@ from actors.cluster.demand import Demand
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
 from actors.cluster.node_selector import NodeSelector
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
 from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup

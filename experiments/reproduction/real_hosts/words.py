@@ -4,12 +4,11 @@ from collections.abc import Mapping
 
 import pandas as pd
 
-from actors.plugins.spelling import counted
-from experiments.reproduction.place import place_of_hardware
+from actors.notation.formatting import counted, listed
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
-from experiments.results.estimates.points import is_valid
-from experiments.results.placements import are_hosts_apart
-from experiments.results.word_lists import listed
+from experiments.reproduction.real_hosts.place import place_of_hardware
+from experiments.schema.validity import is_valid
+from experiments.storage.placements import are_hosts_apart
 
 
 def hosts_in_words(hardware: Hardware, hosts_run: int = 0) -> str:

@@ -6,7 +6,7 @@ chosen another network than the one that the user wants to measure.
 
 from collections.abc import Sequence
 
-from experiments.results.word_lists import listed
+from actors.notation.formatting import listed
 from experiments.terminal import Terminal
 
 

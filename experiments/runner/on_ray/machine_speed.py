@@ -10,11 +10,12 @@ machine instead of the model. That shows in three ways:
 The caller then repeats the run, usually with a higher dilation.
 """
 
-from experiments.results.bottlenecks.limit_detection import REAL_SATURATED_SHARE
-from experiments.results.bottlenecks.limits import Cause, Kind, cause_of
-from experiments.results.metrics.lateness import lateness_ms, standstill_s
-from experiments.results.storage.tables import OK, RunResult
+from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
+from experiments.metrics.lateness import lateness_ms, standstill_s
+from experiments.metrics.run_result import RunResult
 from experiments.runner.sweep import limit_of
+from experiments.schema.bottleneck import Cause, Kind, cause_of
+from experiments.schema.validity import OK
 from experiments.suite.run_config import RunConfig
 
 LAG_MS_MAX = 1.0

@@ -5,8 +5,8 @@ from collections.abc import Iterable
 import pandas as pd
 
 from actors.cluster.demand import Demand, Fit, Nodes
-from experiments.results.placements import CLIENT_SETTINGS, HOST_SETTINGS, are_hosts_apart
-from experiments.results.rows import runs_in
+from experiments.schema.rows import runs_in
+from experiments.storage.placements import CLIENT_SETTINGS, HOST_SETTINGS, are_hosts_apart
 from experiments.suite.run_config import RunConfig, config_of
 
 

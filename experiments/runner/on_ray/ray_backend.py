@@ -18,22 +18,22 @@ from actors.cluster.actor_lifecycle import ACTOR_CLASSES
 from actors.cluster.actor_pool import ActorPool
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
+from actors.cluster.external_systems.system_cluster import SystemCluster
+from actors.cluster.external_systems.system_lifecycle import SYSTEM_ACTORS
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.node_selector import NodeSelector
 from actors.cluster.null_actor import NULL_ACTORS
 from actors.cluster.placement import PlacementConfig
-from actors.cluster.real_systems.system_cluster import SystemCluster
-from actors.cluster.real_systems.system_lifecycle import SYSTEM_ACTORS
 from actors.cluster.round_trip import round_trip_s
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults.schedule import FaultError
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
 from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
 from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
-from experiments.results.metrics.stopping_rule import StoppingRule
-from experiments.results.storage.tables import OK, RunResult, to_tables
+from experiments.metrics.run_result import RunResult, to_tables
+from experiments.metrics.stopping_rule import StoppingRule
 from experiments.runner.events import Ended, Retrying, RunEvent, Started
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.duet_partners import duets_of
@@ -47,6 +47,7 @@ from experiments.runner.on_ray.ray_connection import RayConnection, noticing_los
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
 from experiments.runner.simulated.pilots import with_piloted_windows_isolated
 from experiments.runner.sweep import carry_out_together
+from experiments.schema.validity import OK
 from experiments.signals import run_async
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files

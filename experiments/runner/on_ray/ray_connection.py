@@ -30,9 +30,9 @@ from actors import operating_system
 from actors.cluster import cluster_status, ray_nodes
 from actors.protocols.types import format_error
 from experiments.errors import ConnectionFailed, InputError, RunFailed
-from experiments.results.storage import environment
 from experiments.runner.on_ray import ray_internals
 from experiments.signals import signals_deferred
+from experiments.storage import environment
 
 CONNECT_TIMEOUT_S = 5.0
 

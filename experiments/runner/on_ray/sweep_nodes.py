@@ -11,7 +11,7 @@ from actors.cluster.demand import Demand, Fit, Nodes, matching_nodes
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import PlacementConfig
 from actors.faults import schedule
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
 from experiments.errors import ConnectionFailed
 from experiments.runner.on_ray.duet_partners import apart
 from experiments.runner.on_ray.placement_floor import PlacementFloor

@@ -30,9 +30,9 @@ from actors.protocols.clients.latency_histogram import (
     bucket_value_s,
     percentile_s,
 )
-from experiments.results.storage import progress_file
-from experiments.runner.observer import SweepObserver
+from experiments.runner.events import SweepObserver
 from experiments.runner.progress.state import CommandProgress
+from experiments.storage import progress_file
 from experiments.suite import RunSpec, describe_run
 
 if TYPE_CHECKING:  # Ray is slow to import, and not needed until a run on it is exported.

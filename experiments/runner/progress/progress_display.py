@@ -8,17 +8,18 @@ import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.text import Text
 
-from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Limit
-from experiments.results.estimates.estimate import MISSING_VALUE, Estimate
-from experiments.results.estimates.peaks import AT
-from experiments.results.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
-from experiments.results.rows import Run, RunOrPoint
-from experiments.results.storage import environment
-from experiments.results.storage.tables import failure_reason, is_undecided, is_valid
-from experiments.runner.observer import SweepObserver
+from experiments.analysis.estimates.estimate import MISSING_VALUE, Estimate
+from experiments.metrics.health import failure_reason
+from experiments.runner.events import SweepObserver
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import format_duration
+from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
+from experiments.schema.peak_roles import AT
+from experiments.schema.rows import Run, RunOrPoint
+from experiments.schema.validity import is_undecided, is_valid_run
+from experiments.storage import environment
 from experiments.suite import RunSpec, Suite, describe_point, describe_run
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
@@ -85,7 +86,7 @@ class ProgressDisplay(SweepObserver):
         line = f"[{self._state.ended}/{self._state.runs}] {name}: {_describe_result(row)}"
         if remark := self._state.plan.remark(run):
             line += f"; {remark}"
-        if not is_valid(row) or row["outage"]:
+        if not is_valid_run(row) or row["outage"]:
             self._print(line, "bold red")
         elif self._lists_runs:
             self._console.print_progress(Text(line))
@@ -135,7 +136,7 @@ def peak_settings(suite: Suite) -> Iterator[str]:
 
 def _describe_result(row: Run) -> str:
     """Return the line that says what a run has measured, or why it is not valid."""
-    if not is_valid(row):
+    if not is_valid_run(row):
         return failure_reason(row)
     phrases = [f"{brief(row, 'throughput_rps')} req/s", _describe_latency(row)]
     if row["faults"]:

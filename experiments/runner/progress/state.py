@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Sequence
 
-from experiments.results.rows import Run
-from experiments.results.storage.tables import is_valid
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.progress.time_estimate import SweepProgress
+from experiments.schema.rows import Run
+from experiments.schema.validity import is_valid_run
 from experiments.suite import RunSpec
 
 
@@ -27,7 +27,7 @@ class CommandProgress(SweepProgress):
     def finished(self, run: RunSpec, row: Run) -> None:
         """Count a run whose result the plan has been told."""
         super().finished(run, row)
-        if not is_valid(row):
+        if not is_valid_run(row):
             self.failed += 1
         if not self.plan.is_fixed:  # Rereading a large grid after each run would be quadratic.
             self.expect([*self.plan.forecast(), *self._later])

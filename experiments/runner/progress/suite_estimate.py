@@ -3,10 +3,10 @@
 from collections.abc import Iterable
 from pathlib import Path
 
-from experiments.results.storage.store import StoredRuns
 from experiments.runner.plan import Forecast
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
+from experiments.storage.store import StoredRuns
 from experiments.suite import Suite
 
 

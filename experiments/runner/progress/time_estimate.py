@@ -14,14 +14,14 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Self
 
-from actors.plugins.spelling import counted
+from actors.notation.formatting import counted
 from actors.runtime.cores import available_cores
-from experiments.planning import simulation_cost
-from experiments.planning.simulation_cost import run_s
-from experiments.results.rows import Run
-from experiments.runner.observer import SweepObserver
+from experiments.runner.events import SweepObserver
 from experiments.runner.plan import Forecast
+from experiments.runner.planning import simulation_cost
+from experiments.runner.planning.simulation_cost import run_s
 from experiments.runner.progress.machine_pace import slowness
+from experiments.schema.rows import Run
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 

@@ -17,16 +17,17 @@ from functools import lru_cache
 
 from msgspec.structs import asdict, replace
 
-from experiments.planning import margins
-from experiments.planning.simulation_cost import run_s
-from experiments.results.estimates.peaks import AT, TRIAL
-from experiments.results.rows import Run
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsError, ResultsWriter
-from experiments.results.storage.tables import OK, is_valid
 from experiments.runner.plan import Forecast, Plan
+from experiments.runner.planning import margins
+from experiments.runner.planning.simulation_cost import run_s
 from experiments.runner.search.peak_settings import PeakSettings, Trial
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
+from experiments.schema.peak_roles import AT, TRIAL
+from experiments.schema.rows import Run
+from experiments.schema.tables import TABLES
+from experiments.schema.validity import OK, is_valid_run
+from experiments.storage import store
+from experiments.storage.store import ResultsError, ResultsWriter
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
 
@@ -64,7 +65,7 @@ class Search:
         others = [
             trial for trial in stored.trials(first_trial) if trial[1]["run_id"] not in replayed
         ]
-        has_failed = not all(is_valid(row) for _, row in self.trials)
+        has_failed = not all(is_valid_run(row) for _, row in self.trials)
         if others and not has_failed:  # Another version of the planner has chosen them.
             self.trials += others
             self._plan_next_trial()
@@ -87,7 +88,7 @@ class Search:
     def points(self) -> Iterator[RunConfig]:
         """Yield the lower loads and then the peak, once the search has ended."""
         peak = self._settings.chosen(self.trials, is_precise=self._suite.precision > 0)
-        rates = [row["throughput_rps"] for _, row in self.trials if is_valid(row)]
+        rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         peak_rps = max(rates, default=math.nan)
         lower_loads = self._settings.lower_loads(peak, peak_rps, self._suite.loads_below_peak)
         stored = self._stored.lower_loads(peak)
@@ -226,6 +227,6 @@ def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -
             with suppress(ResultsError):  # A Ray job that resumes a search lacks earlier tables.
                 tables = {
                     name: store.measurements(name, results.folder, [trial["run_id"]])
-                    for name in store.TABLES
+                    for name in TABLES
                 }
                 results.save_run(trial | {"run_id": run.run_id, "peak_role": AT}, tables)

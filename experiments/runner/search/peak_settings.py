@@ -24,15 +24,15 @@ from msgspec.structs import replace
 
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
-from experiments.planning.margins import SPEEDUP_MIN
-from experiments.planning.peak import first_guess
-from experiments.planning.sizing import Sizing, is_affordable, round_up
-from experiments.results.bottlenecks.limits import LINKS, Cause, cause_of, is_peak
-from experiments.results.estimates.gains import exceeds_capacity
-from experiments.results.estimates.peaks import AT, BELOW, TRIAL, clients_first
-from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.rows import Run
-from experiments.results.storage.tables import OK, is_valid
+from experiments.analysis.estimates.speedups import exceeds_capacity
+from experiments.metrics.measurement_window import measured_window
+from experiments.runner.planning.margins import SPEEDUP_MIN
+from experiments.runner.planning.peak import first_guess
+from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
+from experiments.schema.bottleneck import LINKS, Cause, cause_of, is_peak
+from experiments.schema.peak_roles import AT, BELOW, TRIAL, clients_first
+from experiments.schema.rows import Run
+from experiments.schema.validity import OK, is_valid_run
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.run_config import (
     SYSTEM_SETTINGS,
@@ -107,7 +107,7 @@ class PeakSettings:
         if not trials:
             return self._first_trial
         last_config, last_row = trials[-1]
-        if not is_valid(last_row) or len(trials) >= TRIALS_MAX:
+        if not is_valid_run(last_row) or len(trials) >= TRIALS_MAX:
             return None
         tried = {_trial_key(tried_config) for tried_config, _ in trials}
         without_burst = _correct_for_burst(last_config, last_row)
@@ -145,7 +145,7 @@ class PeakSettings:
         last_config, last_row = trials[-1]
         if last_row["safety"] not in (OK, ""):  # A violation must not hide behind a peak.
             return replace(last_config, peak_role=AT)
-        valid = [(config, row) for config, row in trials if is_valid(row)]
+        valid = [(config, row) for config, row in trials if is_valid_run(row)]
         if valid:
             config, row = _best_trial(valid)
             config = replace(config, dilation=row["dilation"], peak_role=AT)

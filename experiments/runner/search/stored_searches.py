@@ -10,10 +10,10 @@ from collections.abc import Collection, Iterable, Iterator
 
 from msgspec.structs import replace
 
-from experiments.results.estimates.peaks import BELOW, TRIAL
-from experiments.results.rows import Run, cell
-from experiments.results.storage.tables import is_valid
 from experiments.runner.search.peak_settings import Trial
+from experiments.schema.peak_roles import BELOW, TRIAL
+from experiments.schema.rows import Run, cell
+from experiments.schema.validity import is_valid_run
 from experiments.suite import Suite, run_of
 from experiments.suite.run_config import RunConfig, config_of
 
@@ -27,7 +27,7 @@ class StoredSearches:
         self._suite = suite
         self._rows: defaultdict[RunConfig, list[Run]] = defaultdict(list)
         for row in rows:
-            if row["peak_role"] in (TRIAL, BELOW) and not row["repeat"] and is_valid(row):
+            if row["peak_role"] in (TRIAL, BELOW) and not row["repeat"] and is_valid_run(row):
                 self._rows[_without_choices(config_of(row))].append(row)
 
     def trials(self, first_trial: RunConfig) -> Iterator[Trial]:

@@ -8,12 +8,12 @@ bottleneck. If no suspect helps alone, it is the saturated resource, or there is
 
 from msgspec.structs import replace
 
-from experiments.results.bottlenecks import limit_detection
-from experiments.results.bottlenecks.limits import SATURATED_SHARE, WINDOWS, Cause, cause_of
-from experiments.results.estimates.peaks import TRIAL
-from experiments.results.model.capacity import batch_settings, open_batches
-from experiments.results.rows import Run
+from experiments.metrics.bottlenecks import detection
+from experiments.model.capacity import batch_settings, open_batches
 from experiments.runner.simulated.pilots import run_pilot
+from experiments.schema.bottleneck import SATURATED_SHARE, WINDOWS, Cause, cause_of
+from experiments.schema.peak_roles import TRIAL
+from experiments.schema.rows import Run
 from experiments.suite.run_config import RunConfig, conflicts, in_range, window_max
 
 GAIN_MIN = 1.1
@@ -31,7 +31,7 @@ If it adds clients, their bursts may be larger. It measures at least a quarter a
 
 def cause(config: RunConfig, run: Run) -> Cause:
     """Return what limited a simulated run. `run` is its row, with the verdict of its counters."""
-    suspects = limit_detection.suspects(run)
+    suspects = detection.suspects(run)
     if len(suspects) < 2:
         return cause_of(run)
     in_flight = min(config.clients, run["in_flight"] or config.clients)
@@ -85,7 +85,7 @@ def _in_test_order(suspects: list[Cause], run: Run) -> list[Cause]:
     With groups, added clients seem to help until they have all joined the slowest group's backlog.
     That can outlast a pilot.
     """
-    has_backlog = run["backlog_share"] > limit_detection.BACKLOG_SHARE_MAX
+    has_backlog = run["backlog_share"] > detection.BACKLOG_SHARE_MAX
     return sorted(suspects, key=lambda limit: has_backlog and limit is Cause.CLIENTS)
 
 

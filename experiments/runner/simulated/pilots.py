@@ -14,11 +14,11 @@ from msgspec.structs import replace
 from actors.simulation.pilot import Pilot, simulate_pilot
 from actors.simulation.run import SimulationError
 from actors.systems.registry import is_system
-from experiments.planning import margins, simulation_cost
-from experiments.planning.load import expected_load
-from experiments.planning.path import least_local_latency_s, sync_s
-from experiments.planning.sizing import Sizing
-from experiments.planning.windows import free_windows, modelled, widest, with_planned_windows
+from experiments.runner.planning import margins, simulation_cost
+from experiments.runner.planning.load import expected_load
+from experiments.runner.planning.path import least_local_latency_s, sync_s
+from experiments.runner.planning.sizing import Sizing
+from experiments.runner.planning.windows import free_windows, modelled, widest, with_planned_windows
 from experiments.runner.simulated.local_pool import LocalWorkerPool, map_unordered
 from experiments.suite.run_config import RunConfig
 

@@ -11,10 +11,10 @@ from typing import Self
 from actors.faults.schedule import FaultError
 from actors.simulation.run import SimulationError, simulate_run
 from experiments.errors import RunFailed
-from experiments.planning import simulation_cost
-from experiments.results.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
-from experiments.results.storage.tables import RunResult, to_tables
+from experiments.metrics.run_result import RunResult, to_tables
+from experiments.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
+from experiments.runner.planning import simulation_cost
 from experiments.runner.simulated.causes import cause
 from experiments.runner.simulated.local_pool import (
     LocalWorkerPool,

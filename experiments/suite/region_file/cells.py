@@ -5,7 +5,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from actors.plugins import spelling
+from actors.notation import spelling
 from actors.protocols.clients.regions import ROUND_TRIP_MS_MAX
 from experiments.errors import brief
 from experiments.suite.text_tables import Row

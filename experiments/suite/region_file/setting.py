@@ -9,8 +9,8 @@ from collections.abc import Collection, Sequence
 from itertools import combinations
 from statistics import fmean
 
+from actors.notation import spelling
 from actors.operating_system import expand_home
-from actors.plugins import spelling
 from experiments.suite.region_file.cells import Table
 from experiments.suite.region_file.layouts import find_table
 from experiments.suite.region_file.titles import region_name

@@ -6,7 +6,7 @@ import pytest
 
 import paxoscope
 from actors.protocols.registry import replicated_protocols
-from experiments.checking.seeds import cases, run_cases
+from experiments.extras.checking.seeds import cases, run_cases
 
 
 @pytest.mark.release

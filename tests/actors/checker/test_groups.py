@@ -9,9 +9,9 @@ import paxoscope
 from actors.checker.mutant import Mutant
 from actors.checker.mutants import groups
 from actors.checker.scenarios import Case, run_case
-from experiments.checking.case_options import read_case
-from experiments.checking.seeds import cases
 from experiments.errors import InputError
+from experiments.extras.checking.case_options import read_case
+from experiments.extras.checking.seeds import cases
 
 MUTANTS = [each for each in vars(groups).values() if isinstance(each, Mutant)]
 

@@ -14,7 +14,7 @@ from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import checker_of
 from actors.protocols.log.log import Entry
 from actors.protocols.quorums import Quorums
-from experiments.checking.seeds import cases as cases_of_seeds
+from experiments.extras.checking.seeds import cases as cases_of_seeds
 
 QUICK = (
     "quorum-short", "dedup-dropped", "unstable-proposed", "accepted-erased", "accepted-forgotten",

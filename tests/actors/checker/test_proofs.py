@@ -23,7 +23,7 @@ from actors.protocols.log.durable_state import (
 from actors.protocols.messages import Message
 from actors.protocols.types import NodeId
 from actors.simulation.trace import Event
-from experiments.checking.evidence import with_causes
+from experiments.extras.checking.evidence import with_causes
 
 SEEDS_MAX = 200
 REWRITE = DurableState.rewrite

@@ -25,9 +25,9 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
 from experiments.errors import RunFailed, Terminated
-from experiments.results.bottlenecks.limit_words import limit_name
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.sweep import limit_of
+from experiments.schema.bottleneck_names import limit_name
 from experiments.signals import signals_as_exceptions
 from experiments.suite.run_config import RunConfig
 from tests.support.on_ray import assert_nothing_is_left, in_event_loop, processes

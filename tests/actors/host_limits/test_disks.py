@@ -10,7 +10,7 @@ from actors.protocols.node import Send, Store
 from actors.protocols.types import NodeId
 from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 from tests.support.simulated import measure, point
 
 DURABLE = {"crash_model": "full", "network_delay_ms": 1, "warmup_s": 0.5, "duration_s": 1}

@@ -13,7 +13,7 @@ from actors.protocols.registry import replicated_protocols
 from actors.protocols.spaxos.batch_ids import encode_ids
 from actors.protocols.types import BatchId
 from actors.transport.codec import encode
-from experiments.results.model.capacity import capacity, usage_per_host
+from experiments.model.capacity import capacity, usage_per_host
 from experiments.suite.run_config import RunConfig, identity
 from tests.actors.protocols.manual_network import columns
 from tests.support.limited_node import PEER, Rig

@@ -11,8 +11,8 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.status import log_of
 from actors.simulation.system import System
 from actors.transport.codec import FrameDecoder, encode
-from experiments.checking.case_options import check_protocols
 from experiments.errors import InputError
+from experiments.extras.checking.case_options import check_protocols
 from tests.actors.protocols.manual_network import Echo
 from tests.support.own_protocols import load
 

@@ -3,7 +3,7 @@
 import pytest
 
 from experiments.errors import InputError
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 from experiments.suite.run_config import check_setting, first_conflict
 from tests.support.simulated import measure, point
 

@@ -8,7 +8,7 @@ from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.host_simulator import HostSimulator
 from actors.simulation.system import System
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 
 
 def overloaded(**settings: Any) -> System:

@@ -5,11 +5,11 @@ A link carries 1,000 requests/s, so a leader of three hosts serves 500.
 
 import pytest
 
-from experiments.results.bottlenecks.limit_words import limit_name
-from experiments.results.metrics.measurement_window import replies_by_bin
-from experiments.results.metrics.served_clients import service_by_host
+from experiments.metrics.measurement_window import replies_by_bin
+from experiments.metrics.served_clients import service_by_host
 from experiments.runner.simulated.simulated_backend import simulate
-from tests.laws.drawn import row
+from experiments.schema.bottleneck_names import limit_name
+from tests.properties.drawn import row
 from tests.support.simulated import point
 from tests.support.slow_hosts import RUN, SLOW, WAIT
 

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from actors.cluster.real_systems.process import HostProcess
+from actors.cluster.external_systems.process import HostProcess
 from actors.protocols.config import WorkloadConfig
 from actors.systems import etcd
 from actors.systems.operations import kv_reply
 from actors.systems.system import Deployment, Host, Operation, Refused
-from tests.support.on_ray import TIMEOUT_S, in_event_loop
-from tests.support.real_systems import (
+from tests.support.external_systems import (
     KV_MIXES,
     first_operations,
     needs_etcd,
     replies_of_a_dictionary,
 )
+from tests.support.on_ray import TIMEOUT_S, in_event_loop
 
 
 def test_members_get_no_proxy_and_compact_their_revisions(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from actors.cluster.real_systems.process import HostProcess
+from actors.cluster.external_systems.process import HostProcess
 from actors.protocols.config import WorkloadConfig
 from actors.systems import jpaxos_java, spaxos_java
 from actors.systems.java_paxos import JavaPaxos, Options, class_file

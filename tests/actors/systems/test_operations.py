@@ -5,7 +5,7 @@ from actors.protocols.config import WorkloadConfig, Writes
 from actors.protocols.execution.service import REPLY_PREFIX_BYTES
 from actors.protocols.request_batch import U32
 from actors.services.kv import SERVICE
-from tests.support.real_systems import KV_MIXES, first_operations, replies_of_a_dictionary
+from tests.support.external_systems import KV_MIXES, first_operations, replies_of_a_dictionary
 
 
 @pytest.mark.parametrize("writes", [*KV_MIXES, "update", "read_and_update"])

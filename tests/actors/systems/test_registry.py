@@ -3,8 +3,8 @@ from pathlib import Path
 import pytest
 
 from actors.systems.registry import find_protocol, is_system, name_of
-from experiments.checking.case_options import check_protocols
 from experiments.errors import InputError
+from experiments.extras.checking.case_options import check_protocols
 from experiments.runner.backends import backends_for
 from experiments.suite import Suite, expand
 from tests.support import tutorial_system

@@ -11,7 +11,7 @@ import argparse
 import numpy as np
 from msgspec.structs import replace
 
-from experiments.results.metrics.run_metrics import run_metrics
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.suite import load_suite
 from experiments.suite.run_config import RunConfig

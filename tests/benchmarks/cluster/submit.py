@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from experiments.results.storage import store
+from experiments.storage import store
 from tests.support.ray_head import BIN, Head, environment, further_node, head
 
 TOTAL_TARGET_S = 75

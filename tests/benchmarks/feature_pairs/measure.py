@@ -12,9 +12,9 @@ from collections import Counter
 from inspect import signature
 
 import paxoscope
-from experiments.checking.case_options import replay_command
-from experiments.checking.seeds import cases
 from experiments.cli.check import parse_seeds
+from experiments.extras.checking.case_options import replay_command
+from experiments.extras.checking.seeds import cases
 from tests.support.checker_features import Pair, observe, valid_pairs
 
 DEFAULT_SEEDS = signature(paxoscope.check).parameters["seeds"].default

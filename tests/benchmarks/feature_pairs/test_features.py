@@ -6,7 +6,7 @@ import pytest
 
 from actors.checker.scenarios import Case, run_case, set_up
 from actors.simulation.trace import Event
-from experiments.checking.seeds import cases
+from experiments.extras.checking.seeds import cases
 from tests.benchmarks.feature_pairs.measure import DEFAULT_SEEDS
 from tests.support.checker_features import Feature, _Probe, observe, valid_pairs
 

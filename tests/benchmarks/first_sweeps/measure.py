@@ -17,11 +17,11 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from experiments.results.metrics.measurement_window import measured_window
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.rows import Run, cell, runs_in
-from experiments.results.storage import store
+from experiments.metrics.measurement_window import measured_window
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import run_parallel
+from experiments.schema.rows import Run, cell, runs_in
+from experiments.storage import store
 from experiments.suite.run_config import RunConfig, config_of
 
 SUITES = Path(__file__).with_name("suites")

@@ -15,12 +15,12 @@ import numpy as np
 import pandas as pd
 from msgspec.structs import replace
 
-from experiments.results.estimates.points import medians
-from experiments.results.estimates.precision import MEASURES
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.rows import as_run
+from experiments.analysis.estimates.points import medians
+from experiments.analysis.estimates.precision import MEASURES
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.simulated.simulated_backend import simulate
+from experiments.schema.rows import as_run
 from experiments.suite import Suite, parse
 
 SUITE = {

@@ -4,7 +4,7 @@
 
 A case is a point with two protocols, whose runs are drawn from a known distribution. They are
 repeated until their intervals are as narrow as asked and their comparison is not open any more, by
-the rules of `experiments.results.estimates.precision`. Prints a line for each distribution, scatter
+the rules of `analysis.estimates.precision`. Prints a line for each distribution, scatter
 of single runs and difference of the protocols: the share of intervals that contain the true median,
 the share of cases in which the protocols are told apart, and the mean number of repeats. Takes a
 minute.
@@ -18,7 +18,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from experiments.results.estimates.precision import REPEATS_MIN, interval_reach, reaches_apart
+from experiments.analysis.estimates.precision import REPEATS_MIN, interval_reach, reaches_apart
 from experiments.suite import Suite
 
 Values = NDArray[np.float64]

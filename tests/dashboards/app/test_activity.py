@@ -27,12 +27,12 @@ from dashboards.app.background import Task
 from dashboards.app.following import Change
 from dashboards.app.pages import live
 from dashboards.app.result_index import ResultIndex
-from experiments.results.storage import progress_file
-from experiments.results.storage.progress_file import Progress
-from experiments.results.storage.reproduction_files import OPTIONS_FILE, SCORECARD
-from experiments.results.storage.store import SUITE_FILE, ResultsWriter
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
+from experiments.storage import progress_file
+from experiments.storage.progress_file import Progress
+from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
+from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import load_suite, shipped_suites
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC

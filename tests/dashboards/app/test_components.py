@@ -1,10 +1,10 @@
 """Shared components of pages: the help button, and alerts with warnings about runs."""
 
 from dashboards.app.components import help_button, note, warnings_alert
-from experiments.analysis.result_checks import check_results
-from tests.dashboards.result_set import runs_of
+from experiments.analysis.warnings.result_checks import check_results
 from tests.support.facts import numbers
 from tests.support.page_content import texts
+from tests.support.results.result_set import runs_of
 
 
 def test_an_alert_has_one_message_for_all_runs_with_a_warning() -> None:

@@ -14,15 +14,15 @@ from playwright.sync_api import Browser, Download, Page, expect
 from dashboards.app import server
 from dashboards.app.components import graph
 from dashboards.app.figure_table import figure_to_table, to_csv
-from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.latency import latency_by_clients
-from dashboards.plots.throughput import throughput_by_clients
-from dashboards.plots.tuning import ablation, throughput_by_batch_and_window
-from dashboards.style import theme
-from experiments.results.estimates.points import aggregate_repeats
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.latency import latency_by_clients
+from dashboards.figures.style import theme
+from dashboards.figures.throughput import throughput_by_clients
+from dashboards.figures.tuning import ablation, throughput_by_batch_and_window
+from experiments.analysis.estimates.points import aggregate_repeats
 from tests.dashboards.app.browsing import open_site
-from tests.dashboards.result_set import counters_of, runs_of
 from tests.support.results.grids import grid_runs
+from tests.support.results.result_set import counters_of, runs_of
 
 CODE = "print('drawn')"
 

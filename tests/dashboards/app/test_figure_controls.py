@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Locator, Page, expect
 
-from experiments.results.storage.atomic_files import replace_file
-from experiments.results.storage.store import RUNS_FILE
+from experiments.storage.atomic_files import replace_file
+from experiments.storage.store import RUNS_FILE
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import open_site
 from tests.support.results.folders import write_results

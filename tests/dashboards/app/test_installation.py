@@ -182,6 +182,6 @@ def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home:
 @pytest.mark.long
 def test_runs_of_an_installation_from_git_name_its_commit(home: Path, clone: Path) -> None:
     pip(home, "install", "--no-deps", "--force-reinstall", f"git+file://{clone}")
-    program = "from experiments.results.storage import environment; print(environment.commit())"
+    program = "from experiments.storage import environment; print(environment.commit())"
     named = execute("new/bin/python", "-c", program, folder=home)
     assert named == execute("git", "rev-parse", "HEAD", folder=clone)

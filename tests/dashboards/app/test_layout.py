@@ -10,12 +10,12 @@ from playwright.sync_api import Page, expect
 from dashboards.app import index_page, server
 from dashboards.app.components import graph
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.throughput import throughput_by_clients
+from dashboards.figures.style import theme
+from dashboards.figures.throughput import throughput_by_clients
 from dashboards.report import plotly_script
-from dashboards.style import theme
-from experiments.results.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.points import aggregate_repeats
 from tests.dashboards.app.browsing import POINTS, Site
-from tests.dashboards.result_set import runs_of
+from tests.support.results.result_set import runs_of
 
 LINKED = {path: page.title for path, page in server.PAGES.items() if page.in_navigation}
 

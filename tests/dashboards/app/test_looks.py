@@ -10,16 +10,16 @@ from playwright.sync_api import Browser, Error, Page, expect
 
 from dashboards.app import server
 from dashboards.app.components import graph
-from dashboards.figure_choice.figures import figure as figure_of
-from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.plots.time_series.run import run_over_time
+from dashboards.figures.selection.figures import figure as figure_of
+from dashboards.figures.time_series.faults import runs_with_faults
+from dashboards.figures.time_series.run import run_over_time
 from dashboards.report import plotly_script
 from dashboards.report.html import embed_figure
-from experiments.results.storage import store
+from experiments.storage import store
 from tests.dashboards.app.browsing import VIEWPORT, Site, open_site
-from tests.dashboards.result_set import SCENARIOS, counters_of, results_with_faults, runs_of
 from tests.support.pages.contrast import LOWEST_CONTRAST
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import SCENARIOS, counters_of, results_with_faults, runs_of
 
 LONG = "x" * 5_000
 

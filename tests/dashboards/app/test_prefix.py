@@ -15,7 +15,7 @@ from dashboards.app import server
 from dashboards.app.access import Access
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import ArgumentError
-from experiments.results.storage import progress_file, store
+from experiments.storage import progress_file, store
 from tests.dashboards.app.browsing import VIEWPORT, click_a_point
 from tests.support.pages.dashboard_server import Command
 from tests.support.progress import PROGRESS

@@ -18,15 +18,15 @@ from dashboards.app.pages.run import layout
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.results.estimates.points import METRICS
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
-from experiments.results.storage.store import ResultsError
+from experiments.analysis.estimates.points import METRICS
+from experiments.storage import progress_file, store
+from experiments.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
+from experiments.storage.store import ResultsError
 from experiments.suite.run_config import RunConfig
-from tests.dashboards.result_set import runs_of
 from tests.support.page_content import texts
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import runs_of
 
 
 def record(folder: Path, **axes: tuple[int, ...]) -> None:

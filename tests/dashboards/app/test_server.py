@@ -28,8 +28,9 @@ from dashboards.app.components import report_link
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_list import SweepList
 from experiments.cli.app import app
-from experiments.overview.summary import Summary, save_summary, stamp_of
-from experiments.results.storage import progress_file, store
+from experiments.schema.tables import TABLES
+from experiments.storage import progress_file, store
+from experiments.text.summary import Summary, save_summary, stamp_of
 from tests.dashboards.app.browsing import TRACES, Site, open_site
 from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import PUBLIC, TIMEOUT_S, Command
@@ -131,7 +132,7 @@ def hostile(root: Path, tmp_path: Path) -> Path:
     runs.loc[0, "outcome"] = IMAGE
     folder = tmp_path / "hostile"
     folder.mkdir()
-    for table in store.TABLES:
+    for table in TABLES:
         shutil.copytree(root / "before" / table, folder / table)
     runs.to_parquet(folder / "runs.parquet")
     return tmp_path

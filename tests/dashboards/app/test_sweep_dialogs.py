@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, expect
 
-from experiments.results.storage.notes import Notes, read_notes, update_notes
+from experiments.storage.notes import Notes, read_notes, update_notes
 from tests.dashboards.app.browsing import open_site
 
 

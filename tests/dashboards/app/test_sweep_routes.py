@@ -10,13 +10,13 @@ import pytest
 from flask.testing import FlaskClient
 
 from dashboards.app import server, server_pipe, tasks
+from dashboards.app.form import destination, origins
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_routes import PATH
-from experiments.form import destination, origins
-from experiments.overview.headline import headline
-from experiments.results.storage import progress_file, store, trash
-from experiments.results.storage.journal import Journal
-from experiments.results.storage.notes import LENGTHS_MAX, NOTES_FILE, Notes, read_notes
+from experiments.storage import progress_file, store, trash
+from experiments.storage.journal import Journal
+from experiments.storage.notes import LENGTHS_MAX, NOTES_FILE, Notes, read_notes
+from experiments.text.headline import headline
 from tests.support.page_content import graphs, texts
 from tests.support.pages.dashboard_server import PUBLIC
 

@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.playground.site import build, downloads
+from dashboards import playground_site
+from dashboards.playground.site import downloads
 
 
 @pytest.fixture(scope="session")
@@ -14,5 +15,5 @@ def offline_site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     if downloads.FOLDER_VARIABLE not in os.environ:
         pytest.skip(f"{downloads.FOLDER_VARIABLE} names no folder")
     folder = tmp_path_factory.mktemp("site")
-    build.write(folder, offline=True)
+    playground_site.write(folder, offline=True)
     return folder

@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from dashboards.playground.lessons import LESSONS
-from experiments.teaching.play_requests import answer_plays
+from experiments.extras.teaching.play_requests import answer_plays
 from tests.dashboards.app.browsing import Site
 from tests.support.captions import caption, group_claims
 

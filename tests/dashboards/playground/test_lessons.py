@@ -7,7 +7,7 @@ import pytest
 
 from actors.simulation.recording import ReplicaState
 from dashboards.playground.lessons import LESSONS, Lesson
-from experiments.teaching.playground import play, read_script
+from experiments.extras.teaching.playground import play, read_script
 from tests.support.captions import caption, claims, false_claims, told
 from tests.support.mentions import mentions
 from tests.support.pages.playground import Play, terms

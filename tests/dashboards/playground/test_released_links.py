@@ -11,8 +11,8 @@ from playwright.sync_api import Browser, Page
 
 from dashboards.playground import player
 from dashboards.playground.lessons import LESSONS
-from experiments.teaching.play_requests import answer_plays
-from experiments.teaching.playground import play, read_script
+from experiments.extras.teaching.play_requests import answer_plays
+from experiments.extras.teaching.playground import play, read_script
 from tests.dashboards.playground.released_links import TO_LESSONS
 from tests.support.pages.playground import terms
 from tests.support.static_site import served

@@ -8,12 +8,12 @@ from dashboards.app.pages import results as results_page
 from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots import headline
-from dashboards.plots.distribution import latency_distribution
-from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.throughput import throughput_by_clients
+from dashboards.figures import headline
+from dashboards.figures.distribution import latency_distribution
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.throughput import throughput_by_clients
 from dashboards.report import suite_report
-from experiments.results.storage import store
+from experiments.storage import store
 from tests.support.page_content import graphs, texts
 
 REASON = "No objects to concatenate"

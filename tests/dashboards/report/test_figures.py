@@ -8,20 +8,20 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
-from dashboards.figure_choice import figures
-from dashboards.plots import headline
-from dashboards.plots.grid import PLACEHOLDER
-from dashboards.plots.throughput import throughput_by_clients
+from dashboards.figures import headline
+from dashboards.figures.drawing.grid import PLACEHOLDER
+from dashboards.figures.selection import figures
+from dashboards.figures.throughput import throughput_by_clients
 from dashboards.report import suite_report
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import InputError
-from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.result_set import (
+from tests.support.results.folders import write_results
+from tests.support.results.result_set import (
     failed,
     results_in_regions,
     results_with_faults,
     runs_of,
 )
-from tests.support.results.folders import write_results
 
 OVER_TIME = ("timeline", "latency", "events")
 

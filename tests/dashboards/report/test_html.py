@@ -1,7 +1,7 @@
 """Figures that are embedded in a report."""
 
+from dashboards.figures.style import theme
 from dashboards.report.html import embed_figure
-from dashboards.style import theme
 
 
 def test_an_embedded_figure_has_no_title_and_the_original_keeps_it() -> None:

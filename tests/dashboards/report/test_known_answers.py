@@ -10,31 +10,31 @@ from typing import Any
 import numpy as np
 import plotly.graph_objects as go
 import pytest
-
-from dashboards.figure_choice.figures import draw
 from dashboards.findings import compared_runs, find, host_load
-from dashboards.plots import headline
-from dashboards.plots.host_usage import usage_of_hosts
-from dashboards.plots.latency import (
+
+from dashboards.figures import headline
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.latency import (
     latency_by_clients,
     latency_by_region,
     latency_by_throughput,
     latency_map,
     waits_after_faults,
 )
-from dashboards.plots.open_loop import latency_at_equal_load
-from dashboards.plots.throughput import throughput_by_clients, throughput_by_workload
-from dashboards.plots.time_series.faults import runs_with_faults
-from dashboards.plots.tuning import best_settings, readers, reads_and_writes
-from dashboards.style import theme
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter
+from dashboards.figures.open_loop import latency_at_equal_load
+from dashboards.figures.selection.figures import draw
+from dashboards.figures.style import theme
+from dashboards.figures.throughput import throughput_by_clients, throughput_by_workload
+from dashboards.figures.time_series.faults import runs_with_faults
+from dashboards.figures.tuning import best_settings, readers, reads_and_writes
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
-from tests.dashboards.result_set import with_data
 from tests.support.fake_backend import FakeBackend
+from tests.support.results.result_set import with_data
 
 pytestmark = pytest.mark.system
 

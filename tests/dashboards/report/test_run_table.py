@@ -1,10 +1,10 @@
 import pandas as pd
 import pytest
 
+from dashboards.figures.style import theme
 from dashboards.report.run_table import constant_settings, environment, run_table
-from dashboards.style import theme
-from experiments.analysis.result_checks import check_results
-from tests.dashboards.result_set import failed, results_with_faults, runs_of
+from experiments.analysis.warnings.result_checks import check_results
+from tests.support.results.result_set import failed, results_with_faults, runs_of
 
 
 def rows_of(runs: pd.DataFrame) -> list[dict[str, str]]:

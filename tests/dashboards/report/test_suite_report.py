@@ -7,17 +7,16 @@ from tempfile import TemporaryDirectory
 import pandas as pd
 import pytest
 
-from dashboards.plots.open_loop import latency_at_equal_load
-from dashboards.plots.transport_cost import transport_costs
-from dashboards.report import folder_report, plotly_script, suite_report
-from dashboards.style import theme
-from experiments.results.storage.store import (
-    RUNS_FILE,
-    ResultsError,
-    ResultsWriter,
-)
+from dashboards import folder_report
+from dashboards.figures.open_loop import latency_at_equal_load
+from dashboards.figures.style import theme
+from dashboards.figures.transport_cost import transport_costs
+from dashboards.report import plotly_script, suite_report
+from experiments.storage.store import RUNS_FILE, ResultsError, ResultsWriter
 from experiments.suite import Suite
-from tests.dashboards.result_set import (
+from tests.support.pages.report_page import WARNINGS_HEADING, Page
+from tests.support.results.folders import SMALL, write_results
+from tests.support.results.result_set import (
     at_peak,
     counters_of,
     failed,
@@ -25,8 +24,6 @@ from tests.dashboards.result_set import (
     results_with_faults,
     runs_of,
 )
-from tests.support.pages.report_page import WARNINGS_HEADING, Page
-from tests.support.results.folders import SMALL, write_results
 
 
 def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:

@@ -16,15 +16,15 @@ import typer
 from typer.testing import CliRunner, Result
 
 from experiments import __version__
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.cli import result_table
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
-from experiments.results.columns import described_tables
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import environment, store
-from experiments.results.storage.store import ResultsWriter
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
 from experiments.runner.events import RunEvent
+from experiments.schema.columns import described_tables
+from experiments.storage import environment, store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, shipped_suites
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig
 from tests.support.fake_backend import FakeBackend, measured

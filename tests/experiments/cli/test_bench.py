@@ -9,7 +9,7 @@ from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
 from experiments.errors import RunFailed, Terminated
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 

@@ -11,11 +11,11 @@ from typer.testing import CliRunner
 from actors.checker.mutant import find_failing_seed
 from actors.checker.mutants import MUTANTS
 from actors.checker.scenarios import SCENARIOS, Case
-from experiments.checking import case_options, workers
-from experiments.checking.seeds import CheckResult
 from experiments.cli import check
 from experiments.cli.app import app
 from experiments.errors import InputError, WorkerLost
+from experiments.extras.checking import case_options, workers
+from experiments.extras.checking.seeds import CheckResult
 
 
 @pytest.mark.parametrize("text", ["", "x", "3..1", "-1..4", "1..", "1..2..3", f"1..{1 << 63}"])

@@ -8,9 +8,9 @@ from typer.testing import CliRunner, Result
 
 import paxoscope
 from experiments.cli.app import app
-from experiments.results.storage.progress_file import mark_unfinished
-from experiments.results.storage.reproduction_files import OPTIONS_FILE
-from tests.dashboards.result_set import failed, runs_of
+from experiments.storage.progress_file import mark_unfinished
+from experiments.storage.reproduction_files import OPTIONS_FILE
+from tests.support.results.result_set import failed, runs_of
 
 RUNS = runs_of(clients=(1, 100))
 

@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
+from dashboards.app.form import destination, size
 from experiments.cli import run
 from experiments.errors import InputError
-from experiments.form import destination, size
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.progress import time_estimate
 from experiments.runner.progress.time_estimate import expected_s, format_duration
 from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import drive
+from experiments.storage.store import ResultsWriter
 from experiments.suite import expand, load_suite
 from experiments.suite.overrides import from_texts
 from tests.support.fake_backend import FakeBackend

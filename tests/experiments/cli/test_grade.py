@@ -14,9 +14,9 @@ import pytest
 from typer.testing import CliRunner
 
 from experiments.cli.app import app
-from experiments.teaching.exercises.catalogue import find_exercise
-from experiments.teaching.exercises.judge import judge_for
-from tests.experiments.teaching.exercises.solutions import solution
+from experiments.extras.teaching.exercises.catalogue import find_exercise
+from experiments.extras.teaching.exercises.judge import judge_for
+from tests.experiments.extras.teaching.exercises.solutions import solution
 from tests.support.zip_files import zipped
 
 TICK = '"""Do something every 50 milliseconds."""'

@@ -13,8 +13,8 @@ import numpy as np
 import pytest
 
 from actors.protocols.clients import latency_histogram
-from experiments.results.storage import store
 from experiments.runner.progress.monitor import BOUNDS, METRICS
+from experiments.storage import store
 from tests.support import ray_head
 from tests.support.command import Command, Ended
 from tests.support.on_ray import TIMEOUT_S

@@ -5,8 +5,8 @@ import re
 import pandas as pd
 import pytest
 
-from experiments.overview.headline import headline
-from experiments.overview.study import Study
+from experiments.analysis.sweep import Study
+from experiments.text.headline import headline
 from tests.support.results.table_texts import printed
 from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
 

@@ -15,11 +15,11 @@ import ray
 from typer.testing import CliRunner
 
 from experiments.cli.app import app
-from experiments.results.storage import store
-from experiments.results.storage.store import FIRST_COLUMNS, ResultsWriter
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
+from experiments.storage import store
+from experiments.storage.store import FIRST_COLUMNS, ResultsWriter
 from experiments.suite import expand, load_suite
 from tests.support.command import Command, Ended, run, wait_for_replies, with_name
 from tests.support.fake_backend import FakeBackend

@@ -11,11 +11,11 @@ from typer.testing import CliRunner, Result
 
 import paxoscope
 from experiments.cli.app import app
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.tables import RunResult
-from experiments.runner.search import tuning as search
+from experiments.metrics.run_result import RunResult
+from experiments.runner import tuning as search
 from experiments.runner.suite_run import Command
 from experiments.runner.sweep import Backend
+from experiments.storage import progress_file, store
 from experiments.suite import RunSpec, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
@@ -122,11 +122,11 @@ def test_many_cores_do_not_make_the_search_blind(
     tuning: Tuning, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """All trials at once would be a random choice."""
-    monkeypatch.setattr("experiments.runner.search.tuning.available_cores", lambda: 64)
+    monkeypatch.setattr("experiments.runner.tuning.available_cores", lambda: 64)
     asked: list[int] = []
     with_points = search.with_points
     monkeypatch.setattr(
-        "experiments.runner.search.tuning.with_points",
+        "experiments.runner.tuning.with_points",
         lambda suite, points: asked.append(len(points)) or with_points(suite, points),
     )
     virtual = ("--set", "backend=simulation", "--set", "network_delay_ms=1")

@@ -17,9 +17,9 @@ from typer.testing import Result
 
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
-from experiments.results.storage import environment, progress_file, store
-from experiments.results.storage.store import ResultsError, ResultsWriter
 from experiments.runner.sweep import run_all
+from experiments.storage import environment, progress_file, store
+from experiments.storage.store import ResultsError, ResultsWriter
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
@@ -146,7 +146,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
         "runs.parquet",
     }
     (package / "experiments" / "__init__.py").write_text('__version__ = "9.8.7"')
-    program = "from experiments.results.storage import environment as e; print(e.describe())"
+    program = "from experiments.storage import environment as e; print(e.describe())"
     shown = subprocess.run(
         [sys.executable, "-c", program], cwd=package, capture_output=True, text=True, check=True
     ).stdout

@@ -10,11 +10,11 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.storage import environment, progress_file, store
-from experiments.results.storage.progress_file import CurrentRun
-from experiments.results.storage.reproduction_files import read_scores
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
+from experiments.storage import environment, progress_file, store
+from experiments.storage.progress_file import CurrentRun
+from experiments.storage.reproduction_files import read_scores
 from experiments.suite import expand, load_suite
 from tests.support import ray_head
 from tests.support.command import Command

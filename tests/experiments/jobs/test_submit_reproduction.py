@@ -9,11 +9,10 @@ from ray.job_submission import JobStatus
 
 from experiments.jobs.job_results import REPRODUCTION_KEY
 from experiments.jobs.submit_reproduction import EVALUATIONS
-from experiments.reproduction import figures
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.completeness import is_finished
-from experiments.results.storage.store import ResultsWriter
-from experiments.suite import Suite, shipped_suites
+from experiments.storage import progress_file, store
+from experiments.storage.completeness import is_finished
+from experiments.storage.store import ResultsWriter
+from experiments.suite import Suite, evaluations, shipped_suites
 from tests.support.fake_job_client import JOB, FakeClient, invoke
 from tests.support.results.single_run import row_of, tables
 
@@ -38,7 +37,7 @@ def there(client: FakeClient, tmp_path: Path) -> Path:
 
 
 def test_the_names_are_those_of_all_evaluations_and_of_no_suite() -> None:
-    assert set(EVALUATIONS.values()) == set(figures.EVALUATIONS)
+    assert set(EVALUATIONS.values()) == set(evaluations.EVALUATIONS)
     assert EVALUATIONS.keys().isdisjoint(shipped_suites())
 
 

@@ -6,7 +6,7 @@ import pandas as pd
 
 from experiments.reproduction import claims
 from experiments.reproduction.claims import Points
-from experiments.results.storage.reproduction_files import Score
+from experiments.storage.reproduction_files import Score
 
 _AT_PEAK = {
     "replicas": 3,

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.plots.claim_evidence import draw_evidence
+from dashboards.reproduction.claim_evidence import draw_evidence
 from experiments.reproduction.claims import CLAIMS, in_groups, scorecard
 from experiments.reproduction.groups import MODEL, NOTES, PAPER
-from experiments.results.storage.reproduction_files import Score, read_scores, write_scores
+from experiments.storage.reproduction_files import Score, read_scores, write_scores
 from tests.experiments.reproduction.made_up_points import (
     by_replicas,
     saturating,

@@ -7,7 +7,7 @@ import pytest
 
 from experiments.errors import RunFailed
 from experiments.reproduction import fault_phases
-from tests.laws import drawn
+from tests.properties import drawn
 
 RUN: Any = {
     "protocol": "raft",

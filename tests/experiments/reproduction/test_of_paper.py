@@ -7,7 +7,6 @@ import pytest
 from actors.host_limits.profiles import PROFILES
 from experiments.reproduction.claims import points_of
 from experiments.reproduction.of_paper import ASSUMED_SHARE
-from tests.dashboards.result_set import runs_of
 from tests.experiments.reproduction.made_up_points import (
     by_replicas,
     saturating,
@@ -16,6 +15,7 @@ from tests.experiments.reproduction.made_up_points import (
     with_too_few_clients,
 )
 from tests.support.mentions import numbers
+from tests.support.results.result_set import runs_of
 
 
 def test_a_claim_is_not_measured_if_one_of_its_points_has_no_valid_run() -> None:

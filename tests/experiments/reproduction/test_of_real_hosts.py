@@ -5,7 +5,8 @@ import pytest
 from experiments.reproduction import of_paper, of_real_hosts
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
-from experiments.results.storage.reproduction_files import Score
+from experiments.storage.reproduction_files import Score
+from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
 from tests.experiments.reproduction.made_up_points import score, table, with_too_few_clients
 from tests.experiments.reproduction.real_hosts.made_up import (
     all_points,
@@ -44,9 +45,9 @@ def test_every_claim_of_the_paper_is_judged_on_real_hosts() -> None:
 def test_equal_points_get_equal_verdicts_on_real_and_on_modelled_hosts(claim_id: str) -> None:
     real = all_points()
     modelled = {
-        "srds12_replicas": real[suites.REPLICAS],
-        "srds12_request_size": real[suites.LINKS],
-        "srds12_unloaded": real[suites.UNLOADED],
+        "srds12_replicas": real[REPLICAS],
+        "srds12_request_size": real[LINKS],
+        "srds12_unloaded": real[UNLOADED],
     }
     on_real_hosts, on_model = _scores(cluster(), real)[claim_id], score(claim_id, modelled)
     assert (on_real_hosts["ours"], on_real_hosts["verdict"]) == (
@@ -71,8 +72,8 @@ def test_hardware_gives_no_verdict_on_what_it_cannot_test() -> None:
 
 
 def test_links_that_one_core_cannot_fill_do_not_test_the_claim_on_them() -> None:
-    rows = all_points()[suites.LINKS].assign(limited_by="CPU")
-    assert score("real-leader-network", {suites.LINKS: rows})["verdict"] == "not testable"
+    rows = all_points()[LINKS].assign(limited_by="CPU")
+    assert score("real-leader-network", {LINKS: rows})["verdict"] == "not testable"
 
 
 def test_a_claim_without_a_verdict_keeps_its_value_and_says_why() -> None:
@@ -92,7 +93,7 @@ def test_a_claim_without_a_verdict_keeps_its_value_and_says_why() -> None:
 )
 def test_a_verdict_holds_for_the_whole_interval(ratio: float, share: float, verdict: str) -> None:
     rows = with_interval(table("replicas", (7,), jpaxos=[100], spaxos=[100 * ratio]), share)
-    row = score("real-spaxos-ratio", {suites.REPLICAS: rows})
+    row = score("real-spaxos-ratio", {REPLICAS: rows})
     assert row["verdict"] == verdict
     low, high = ratio * (1 - share) / (1 + share), ratio * (1 + share) / (1 - share)
     assert f"{ratio:.1f} times ({low:.1f} to {high:.1f})" == row["ours"]
@@ -101,16 +102,16 @@ def test_a_verdict_holds_for_the_whole_interval(ratio: float, share: float, verd
 
 def test_the_ratio_is_judged_with_the_most_hosts_even_if_another_is_higher() -> None:
     rows = table("replicas", (3, 5, 7), jpaxos=[100] * 3, spaxos=[200, 440, 230])
-    assert score("real-spaxos-ratio", {suites.REPLICAS: rows})["ours"].startswith("2.3 ")
+    assert score("real-spaxos-ratio", {REPLICAS: rows})["ours"].startswith("2.3 ")
 
 
 def test_an_interval_around_a_claimed_range_does_not_refute_it() -> None:
     rows = with_interval(table("replicas", (3, 7), jpaxos=[100, 105]), 0.3)
-    assert score("real-jpaxos-replicas", {suites.REPLICAS: rows})["verdict"] == "undecided"
+    assert score("real-jpaxos-replicas", {REPLICAS: rows})["verdict"] == "undecided"
 
 
 def test_the_model_predicts_hosts_that_have_only_its_own_costs() -> None:
-    row = score("real-model", {suites.REPLICAS: peaks()})
+    row = score("real-model", {REPLICAS: peaks()})
     assert row["verdict"] == "reproduced"
     assert [series.y[0] for series in row["evidence"].series] == pytest.approx([0, 0], abs=1)
 
@@ -118,13 +119,13 @@ def test_the_model_predicts_hosts_that_have_only_its_own_costs() -> None:
 def test_the_predicted_peaks_do_not_enter_the_fit() -> None:
     rows = peaks()
     rows.loc[rows["replicas"] == 7, "throughput_rps"] /= 2
-    row = score("real-model", {suites.REPLICAS: rows})
+    row = score("real-model", {REPLICAS: rows})
     assert row["verdict"] == "not reproduced"
     assert [series.y[0] for series in row["evidence"].series] == pytest.approx([100, 100], abs=2)
 
 
 def test_the_model_is_not_tested_by_throughputs_below_the_peak() -> None:
-    points = with_too_few_clients({suites.REPLICAS: peaks()}, "spaxos")
+    points = with_too_few_clients({REPLICAS: peaks()}, "spaxos")
     assert score("real-model", points)["verdict"] == "not measured"
 
 
@@ -142,17 +143,17 @@ def test_noise_leaves_the_model_and_the_saturation_undecided() -> None:
 def test_a_protocol_that_leaves_a_follower_behind_is_overrated(
     protocol: str, bound: str, verdict: str, limited_by: str
 ) -> None:
-    rows = all_points()[suites.LINKS]
+    rows = all_points()[LINKS]
     rows = rows.assign(busiest_resource="uplink of the leader", follower_lag_share=0.0)
     rows.loc[rows["protocol"] == protocol, ["limited_by", "follower_lag_share"]] = limited_by, 0.3
-    row = score("real-leader-network", {suites.LINKS: rows})
+    row = score("real-leader-network", {LINKS: rows})
     assert (row["evidence"].series[0].bounds[-1], row["verdict"]) == (bound, verdict)
 
 
 def test_the_bottleneck_of_jpaxos_and_its_peak_are_judged_separately() -> None:
     def verdicts(hardware: Hardware, rps: float, **limit: str) -> list[str]:
         rows = table("replicas", (3,), jpaxos=[rps]).assign(**limit)
-        scores = _scores(hardware, {suites.REPLICAS: rows})
+        scores = _scores(hardware, {REPLICAS: rows})
         return [scores[name]["verdict"] for name in ("jpaxos-bottleneck", "jpaxos-peak")]
 
     assert verdicts(bed_on(2), 8000) == ["reproduced", "not testable"]

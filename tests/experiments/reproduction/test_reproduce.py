@@ -9,20 +9,20 @@ import pandas as pd
 import pytest
 
 from experiments.errors import RunFailed
+from experiments.metrics.run_result import RunResult
 from experiments.reproduction.claims import in_groups
-from experiments.reproduction.figures import SUITES
 from experiments.reproduction.groups import PAPER
-from experiments.results.estimates.peaks import TRIAL
-from experiments.results.storage import environment
-from experiments.results.storage.reproduction_files import read_scores
-from experiments.results.storage.store import ResultsWriter
-from experiments.results.storage.tables import RunResult
 from experiments.runner import backends
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
 from experiments.runner.sweep import pending_runs
+from experiments.schema.peak_roles import TRIAL
+from experiments.storage import environment
+from experiments.storage.reproduction_files import read_scores
+from experiments.storage.store import ResultsWriter
 from experiments.suite import load_suite
+from experiments.suite.evaluations import SUITES
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import measured
 from tests.support.fake_reproduction import Stage, invoke

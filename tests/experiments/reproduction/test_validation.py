@@ -7,13 +7,10 @@ from msgspec.structs import replace
 
 from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import CPU_COSTS, OVERHEADS
-from dashboards.report import folder_report
-from experiments.calibration.fit import Usage
-from experiments.calibration.prediction import Peak, config_with
-from experiments.reproduction import of_java, validation
-from experiments.reproduction.measurements import Source
-from experiments.reproduction.study_fit import fitted_settings
-from experiments.results.model.model_errors import (
+from dashboards import folder_report
+from experiments.extras.calibration.fit import Usage
+from experiments.extras.calibration.prediction import Peak, config_with
+from experiments.model.model_errors import (
     FITTED,
     HELD_OUT,
     POST_HOC,
@@ -28,6 +25,9 @@ from experiments.results.model.model_errors import (
     Validation,
     shipped_validation,
 )
+from experiments.reproduction import of_java, validation
+from experiments.reproduction.measurements import Source
+from experiments.reproduction.study_fit import fitted_settings
 from experiments.terminal import Terminal
 
 STUDIES = {each.name: each for each in validation.sources()}

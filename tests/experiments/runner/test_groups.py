@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from actors.checker.mutants.groups import group_of_the_client
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.support.simulated import measure, point
 

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.point_windows import PointWindows
 from experiments.runner.sweep import pending_runs, run_all
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, run_of
 from tests.support.fake_backend import FakeBackend
 

@@ -6,15 +6,15 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from experiments.analysis.estimates.intervals import ratio
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.cli.run import print_outcome
 from experiments.errors import RunFailed
-from experiments.results.estimates.intervals import ratio
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import store
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
 from experiments.runner import backends
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.suite_run import run_suite
+from experiments.storage import store
 from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal

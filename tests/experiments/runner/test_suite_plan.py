@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from experiments.results.storage.store import ResultsWriter, StoredRuns
 from experiments.runner.plan import Plan
 from experiments.runner.suite_plan import first_stage, plan_of
 from experiments.runner.sweep import drive, pending_runs
+from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite
 from tests.support.fake_backend import FakeBackend
 

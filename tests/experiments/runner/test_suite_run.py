@@ -10,14 +10,14 @@ from queue import SimpleQueue
 import pytest
 from msgspec.structs import replace
 
-from experiments.results.storage import progress_file, store
-from experiments.results.storage.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
-from experiments.results.storage.store import Row
 from experiments.runner import backends, suite_run
-from experiments.runner.observer import SweepObserver
+from experiments.runner.events import SweepObserver
 from experiments.runner.open_backends import OpenBackends
 from experiments.runner.progress import monitor
 from experiments.runner.suite_run import Command
+from experiments.storage import progress_file, store
+from experiments.storage.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
+from experiments.storage.store import Row
 from experiments.suite import RunSpec, Suite, expand
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend

@@ -10,20 +10,15 @@ import msgspec
 import pandas as pd
 import pytest
 
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import RunFailed
-from experiments.results.bottlenecks.limit_evidence import EVIDENCE
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import environment, store
-from experiments.results.storage.store import (
-    CONFIGURATION_COLUMNS,
-    EVENTS_COLUMNS,
-    FIRST_COLUMNS,
-    ResultsWriter,
-    Row,
-)
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.bottlenecks.evidence import EVIDENCE
+from experiments.metrics.run_result import RunResult
 from experiments.runner.events import Retrying, RunEvent, Started
 from experiments.runner.sweep import pending_runs, row_of, run_all
+from experiments.schema.tables import EVENTS_COLUMNS
+from experiments.storage import environment, store
+from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter, Row
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured

@@ -5,13 +5,13 @@ from pathlib import Path
 import pytest
 
 import paxoscope
-from experiments.overview.last_suite import is_of_last_suite
-from experiments.overview.setting_words import value_texts
-from experiments.results.comparison.variation import swept_settings
-from experiments.results.storage import store
+from experiments.analysis.last_suite import is_of_last_suite
+from experiments.analysis.variation import swept_settings
 from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig, first_conflict
+from experiments.text.setting_names import value_texts
 
 SHORT = {"backend": "simulation", "clients": 1, "window": 2, "warmup_s": 0.1, "duration_s": 0.1}
 

@@ -3,7 +3,7 @@
 from itertools import combinations
 
 from actors.protocols.clients import regions
-from experiments.results.model.capacity import batch_settings
+from experiments.model.capacity import batch_settings
 from experiments.suite import load_suite
 from experiments.suite.region_file import expand
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from dashboards.app.form import fields
 from experiments.errors import InputError
-from experiments.form import fields
 from experiments.suite import parse
 
 

@@ -8,15 +8,15 @@ import pytest
 from msgspec.structs import replace
 
 from dashboards.app.result_index import _point_ids
-from dashboards.plots.curves import split_into_curves
-from experiments.overview.last_suite import is_of_last_suite
-from experiments.results.storage import store
+from dashboards.figures.drawing.curves import split_into_curves
+from experiments.analysis.last_suite import is_of_last_suite
 from experiments.runner.sweep import pending_runs
+from experiments.storage import store
 from experiments.suite import load_suite
 from experiments.suite.expansion import expand, run_id_of
 from experiments.suite.revisions import BALANCED_SINCE, FORMER_PUBLISHED, REVISION
 from tests import released
-from tests.laws import drawn
+from tests.properties import drawn
 
 FOLDER = Path(released.__file__).with_name("results-68e0449e")
 STORED = str(FOLDER / store.SUITE_FILE)

@@ -12,9 +12,9 @@ from actors.host_limits.profiles import DISKS, PROFILES
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.services.workloads import WORKLOADS
-from experiments.overview.setting_words import value_texts
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, check_setting, format_value
+from experiments.text.setting_names import value_texts
 
 TEXTS = {
     "slow_hosts": ["", "follower link 25%", "leader cpu 50%; 2 disk 10%"],

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from experiments.results.storage import store
+from experiments.storage import store
 from tests.support.autoscaled import CLIENT, Autoscaled, autoscaled
 from tests.support.command import Command, wait_for_replies
 from tests.support.safety import assert_safe

@@ -23,8 +23,8 @@ import pytest
 from rich.text import Text
 
 from experiments.errors import InputError
-from experiments.results.storage import store
-from experiments.results.storage.reproduction_files import read_scores
+from experiments.storage import store
+from experiments.storage.reproduction_files import read_scores
 from experiments.testbed import ray_start
 from tests.docs.pages import blocks, names, read, section
 from tests.experiments.testbed import TIMEOUT_S

@@ -9,7 +9,7 @@ import pytest
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.errors import RunFailed, Terminated
+from experiments.errors import SUDO_PAXOSCOPE, RunFailed, Terminated
 from experiments.testbed import cgroups, network
 from experiments.testbed import testbed as beds
 from experiments.testbed.network import Limits
@@ -99,7 +99,7 @@ def test_under_sudo_up_prints_commands_with_sudo(
     there: FakeTestbeds, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SUDO_UID", "1000")
-    assert _invoke("up").stdout.count(f"{network.SUDO_PAXOSCOPE} testbed ") == 3
+    assert _invoke("up").stdout.count(f"{SUDO_PAXOSCOPE} testbed ") == 3
 
 
 def test_the_inner_command_is_found_with_the_secure_path_of_sudo(
@@ -215,7 +215,7 @@ def test_missing_root_rights_are_reported_in_one_line(
     result = _invoke(*command)
     (line,) = result.stderr.splitlines()
     assert result.exit_code == 2
-    assert network.SUDO_PAXOSCOPE in line
+    assert SUDO_PAXOSCOPE in line
 
 
 def test_after_ctrl_c_the_command_is_awaited(

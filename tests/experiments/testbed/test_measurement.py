@@ -12,8 +12,9 @@ from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Setup
 from experiments.reproduction.real_hosts.stored import summarise
-from experiments.results.storage import store
-from experiments.results.storage.reproduction_files import read_scores
+from experiments.storage import store
+from experiments.storage.reproduction_files import read_scores
+from experiments.suite.measured_suites import LINKS, NAMES, REPLICAS
 from experiments.testbed import cgroups
 from experiments.testbed.network import Limits
 from experiments.testbed.testbed import Testbed
@@ -59,7 +60,7 @@ def test_on_its_own_test_bed_the_links_give_the_gain_that_arithmetic_gives(tmp_p
     _measure_on_one_core(tmp_path, "--claim=real-leader-network")
     measurement = summarise(tmp_path)
     assert measurement.hardware.setup is Setup.TEST_BED
-    (ratio,) = ratios_by_hosts(measurement.points, suites.LINKS).values()
+    (ratio,) = ratios_by_hosts(measurement.points, LINKS).values()
     assert ratio.value == pytest.approx(2, rel=0.15)
     (row,) = read_scores(tmp_path)
     assert (row["id"], row["verdict"]) == ("real-leader-network", "reproduced")
@@ -72,12 +73,12 @@ def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim
 ) -> None:
     _measure_on_one_core(tmp_path)
     measurement = summarise(tmp_path)
-    for name in suites.NAMES:
+    for name in NAMES:
         runs = store.runs(tmp_path / name)
         assert set(runs["host_cores"] < 1) == {name in suites.WITH_QUOTA}
         assert set(runs["link_mbit_s"] > 0) == {name in suites.WITH_SLOW_LINKS}
-    assert ratios_by_hosts(measurement.points, suites.REPLICAS)[3].value > 1.5
-    peaks = store.runs(tmp_path / suites.REPLICAS)
+    assert ratios_by_hosts(measurement.points, REPLICAS)[3].value > 1.5
+    peaks = store.runs(tmp_path / REPLICAS)
     assert set(peaks.groupby("started_at")["protocol"].nunique()) == {2}, "they are duets"
     scores = read_scores(tmp_path)
     assert len(scores) == len(of_real_hosts.CLAIMS)
@@ -102,7 +103,7 @@ def test_a_job_measures_the_nodes_of_its_cluster_as_they_are(bed: Testbed, tmp_p
     hardware = summarise(tmp_path).hardware
     assert (hardware.setup, hardware.hosts_max) == (Setup.CLUSTER, 3)
     assert (hardware.host_cores, hardware.link_mbit_s) == (0.3, 8)
-    assert set(store.runs(tmp_path / suites.LINKS)["nodes"]) == {3}
+    assert set(store.runs(tmp_path / LINKS)["nodes"]) == {3}
     verdicts = {row["id"]: row["verdict"] for row in read_scores(tmp_path)}
     assert verdicts == {"real-leader-network": "reproduced", "real-latency": "not testable"}
     assert "0.3 cores" in (tmp_path / "report.html").read_text()

@@ -12,7 +12,7 @@ import pytest
 
 from actors.runtime.host_meter import host_cores
 from experiments.errors import InputError, RunFailed
-from experiments.results.storage import store
+from experiments.storage import store
 from experiments.testbed import cgroups
 from experiments.testbed import testbed as beds
 from experiments.testbed.testbed import Testbed

@@ -5,7 +5,7 @@ import itertools
 import numpy as np
 import pandas as pd
 
-from tests.dashboards.result_set import at_peak, runs_of
+from tests.support.results.result_set import at_peak, runs_of
 
 REGIONS = pd.DataFrame(
     [

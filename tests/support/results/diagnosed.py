@@ -2,9 +2,9 @@
 
 import pandas as pd
 
-from experiments.results.bottlenecks.limit_detection import limited_by
-from experiments.results.rows import runs_in
-from tests.dashboards.result_set import runs_of
+from experiments.metrics.bottlenecks.detection import limited_by
+from experiments.schema.rows import runs_in
+from tests.support.results.result_set import runs_of
 
 FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(
     duration_s=5.0,

@@ -7,10 +7,11 @@ from pathlib import Path
 import pandas as pd
 import pyarrow.compute as pc
 
-from experiments.results.storage.atomic_files import replace_files
-from experiments.results.storage.store import RUNS_FILE, TABLES, ResultsWriter, arrow, encode
+from experiments.schema.tables import TABLES
+from experiments.storage.atomic_files import replace_files
+from experiments.storage.store import RUNS_FILE, ResultsWriter, arrow, encode
 from experiments.suite import Suite
-from tests.dashboards.result_set import counters_of, runs_of
+from tests.support.results.result_set import counters_of, runs_of
 
 SYNTHETIC = Suite(name="synthetic")
 SMALL = runs_of(clients=(1, 100), repeats=1)

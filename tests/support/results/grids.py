@@ -7,12 +7,12 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.plots.latency import latency_by_clients, latency_by_throughput
-from dashboards.plots.scatter import custom
-from dashboards.plots.throughput import throughput_by_clients
-from dashboards.plots.view import View
-from experiments.results.estimates.points import aggregate_repeats
-from tests.dashboards.result_set import runs_of
+from dashboards.figures.drawing.view import View
+from dashboards.figures.latency import latency_by_clients, latency_by_throughput
+from dashboards.figures.scatter import custom
+from dashboards.figures.throughput import throughput_by_clients
+from experiments.analysis.estimates.points import aggregate_repeats
+from tests.support.results.result_set import runs_of
 
 SIZES = (1024, 2048, 4096)
 

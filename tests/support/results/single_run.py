@@ -3,9 +3,10 @@
 import msgspec
 import pandas as pd
 
-from experiments.results.bottlenecks.limit_evidence import EVIDENCE
-from experiments.results.storage import store
-from experiments.results.storage.store import RESULTS_FORMAT, RUNS_COLUMNS, TABLES, Row
+from experiments.metrics.bottlenecks.evidence import EVIDENCE
+from experiments.schema.tables import TABLES
+from experiments.storage import store
+from experiments.storage.store import RESULTS_FORMAT, RUNS_COLUMNS, Row
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import measured

@@ -4,8 +4,8 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.overview.study import Study
-from experiments.overview.sweep_pair import Side, SweepPair
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import Side, SweepPair
 from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
 
 

@@ -4,10 +4,10 @@ import io
 
 import pandas as pd
 
+from experiments.analysis.sweep import Study
 from experiments.cli.result_table import print_result
-from experiments.overview.study import Study
-from experiments.overview.text_table import TextTable, text_table
 from experiments.terminal import Terminal
+from experiments.text.text_table import TextTable, text_table
 from tests.support.sweeps import without_noise
 
 

@@ -28,12 +28,12 @@ from dashboards.app.pages.runs.plot_catalog import (
 )
 from dashboards.app.pages.runs.url_state import LINEAR, LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.curves import LATENCIES
-from dashboards.plots.grid import facts_of
-from experiments.overview import setting_words
-from experiments.results.storage.notes import read_notes
+from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.drawing.curves import LATENCIES
+from dashboards.figures.drawing.grid import facts_of
+from experiments.storage.notes import read_notes
 from experiments.suite.run_config import DECLARED
+from experiments.text import setting_names
 
 _LABELS = {
     "figure": "Figure",
@@ -119,7 +119,7 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     points, swept = swept_points(results, state.folders)
     if swept is None:
         return {key: {} for key in CHOICES}
-    settings = {key: setting_words.heading(key) for key in swept.settings}
+    settings = {key: setting_names.heading(key) for key in swept.settings}
     measures = {key: metric.title for key, metric in METRICS.items()}
     numbers = {key: axis.title for key, axis in SETTINGS.items() if key in (*settings, state.y)}
 
@@ -128,7 +128,7 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
         return (
             _AUTOMATIC
             | settings
-            | ({chosen: setting_words.heading(chosen)} if chosen in DECLARED else {})
+            | ({chosen: setting_names.heading(chosen)} if chosen in DECLARED else {})
         )
 
     return {
@@ -148,7 +148,7 @@ def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict
     """Return the `ADAPTED` properties for the figure of this name, or for none if it is ""."""
     _, swept = swept_points(results, state.folders)
     keys = [*(swept.settings if swept else ()), state.x_axis]
-    x_options = _AUTOMATIC | {key: setting_words.heading(key) for key in keys if key in DECLARED}
+    x_options = _AUTOMATIC | {key: setting_names.heading(key) for key in keys if key in DECLARED}
     if name == CUSTOM:
         x_options |= {key: metric.title for key, metric in METRICS.items()}
     choices = CATALOGUE[name].choices if name else ()
@@ -176,7 +176,7 @@ def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
         if len(names) > 1 and drawn in names:
             yield _select(
                 {"printed": key, "drawn": drawn},
-                f"{setting_words.heading(key)} shown",
+                f"{setting_names.heading(key)} shown",
                 names,
                 drawn,
             )
@@ -218,7 +218,7 @@ def _filter(results: ResultIndex, state: RunsState) -> Any:
     by_setting = {key: swept.options(key) for key in swept.settings} if swept else {}
     groups: Any = [
         {
-            "group": setting_words.heading(key),
+            "group": setting_names.heading(key),
             "items": [{"value": v, "label": text} for v, text in names.items()],
         }
         for key, names in by_setting.items()

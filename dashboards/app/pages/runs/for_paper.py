@@ -20,8 +20,8 @@ from dashboards.app import export
 from dashboards.app.components import error_alert, note
 from dashboards.app.pages.runs import plot_catalog, selection_view
 from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.paper import images
-from dashboards.paper.recipe import Recipe
+from dashboards.export import images
+from dashboards.export.recipe import Recipe
 from experiments.errors import InputError
 
 _USUAL_WIDTH = f"{images.COLUMN_CM:g}cm"

@@ -5,10 +5,10 @@ An `Axis` has the column of either in the table of runs, and its title.
 
 from collections.abc import Mapping
 
-from dashboards.plots.builders import Axis
-from dashboards.plots.curves import LATENCIES
-from dashboards.plots.scatter import LATENCY, NUMBERS
-from experiments.results.measures import MEASURES
+from dashboards.figures.drawing.builders import Axis
+from dashboards.figures.drawing.curves import LATENCIES
+from dashboards.figures.scatter import LATENCY, NUMBERS
+from experiments.schema.measures import MEASURES
 
 
 def _metric_axes() -> dict[str, Axis]:

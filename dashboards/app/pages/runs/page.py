@@ -43,20 +43,13 @@ from dashboards.app.components import (
     note,
     sync_url,
 )
-from dashboards.app.pages import live, run, sweeps
-from dashboards.app.pages.runs import (
-    controls,
-    current_run,
-    for_paper,
-    selection_view,
-    table,
-    updates,
-)
+from dashboards.app.pages import current_run, live, run, sweeps
+from dashboards.app.pages.runs import controls, for_paper, selection_view, table, updates
 from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.style.phrases import count
-from experiments.results.estimates.points import is_valid
+from experiments.schema.validity import is_valid
+from experiments.text.phrases import count
 
 _VIEW = {
     "shown": State("runs-shown", "data"),

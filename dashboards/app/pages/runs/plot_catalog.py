@@ -1,7 +1,7 @@
 """Chooses and draws the figure of the page "Runs", and gives the `Recipe` that draws the same.
 
 The page makes a `Selection` of points, calls `select_plot` to choose a figure of the `CATALOGUE`,
-and then `draw` and `code`. The settings get their places from `dashboards.plots.layout`.
+and then `draw` and `code`. The settings get their places from `dashboards.figures.drawing.layout`.
 """
 
 from collections.abc import Collection
@@ -20,13 +20,13 @@ from dashboards.app.pages.runs.filters import SweptValues, Where
 from dashboards.app.pages.runs.metrics import METRICS
 from dashboards.app.pages.runs.url_state import LOGARITHMIC, RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.questions import QUESTIONS
-from dashboards.paper.recipe import Recipe, folder_names
-from dashboards.plots.catalogue import CATALOGUE, current_name
-from dashboards.plots.curves import varies
-from dashboards.plots.scatter import LATENCY, label_by_folder, short_names
-from dashboards.plots.view import View
-from experiments.overview.last_suite import accepted_p99_ms
+from dashboards.export.recipe import Recipe, folder_names
+from dashboards.figures.catalogue import CATALOGUE, current_name
+from dashboards.figures.drawing.curves import varies
+from dashboards.figures.drawing.view import View
+from dashboards.figures.scatter import LATENCY, label_by_folder, short_names
+from dashboards.figures.selection.questions import QUESTIONS
+from experiments.analysis.last_suite import accepted_p99_ms
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""

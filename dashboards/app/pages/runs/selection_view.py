@@ -14,20 +14,21 @@ import plotly.graph_objects as go
 from dashboards.app import components
 from dashboards.app.pages.runs import controls, plot_catalog, table
 from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.paper.captions import with_printed_values
-from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.curves import PERCENTILES
-from dashboards.plots.failures import Failure, attempt
-from dashboards.style import theme
-from experiments.analysis.result_checks import PERCENTILE
+from dashboards.export.captions import with_printed_values
+from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.drawing.curves import PERCENTILES
+from dashboards.figures.failures import Failure, attempt
+from dashboards.figures.style import theme
+from experiments.analysis.variation import KEYS, swept_settings
+from experiments.analysis.warnings.result_checks import PERCENTILE
 from experiments.errors import InputError
-from experiments.form.rerun import rerun_command
-from experiments.overview import tags
-from experiments.overview.setting_words import phrase
-from experiments.results.comparison.variation import KEYS, swept_settings
-from experiments.results.estimates.points import is_valid, varying_settings
-from experiments.results.rows import cell, points_in
-from experiments.results.storage.store import ResultsError
+from experiments.schema.points import varying_settings
+from experiments.schema.rows import cell, points_in
+from experiments.schema.validity import is_valid
+from experiments.storage.store import ResultsError
+from experiments.text import tags
+from experiments.text.commands import rerun_command
+from experiments.text.setting_names import phrase
 
 _NOT_SETTINGS = ("own_files",)
 """Columns that can distinguish points, but that a command cannot set."""

@@ -18,23 +18,23 @@ import msgspec
 import pandas as pd
 
 from dashboards.app.figure_table import to_csv
-from dashboards.app.pages.runs.current_run import describe
+from dashboards.app.pages.current_run import describe
 from dashboards.app.pages.runs.metrics import SETTINGS
 from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
-from dashboards.paper.tables import intervals, to_latex
-from dashboards.style import theme
-from experiments.results.bottlenecks.limit_words import short_name
-from experiments.results.bottlenecks.limits import Limit, is_unsustainable
-from experiments.results.comparison.variation import KEYS, changed_between_folders, swept_settings
-from experiments.results.estimates.estimate import ratio_in_words
-from experiments.results.estimates.intervals import ENDS
-from experiments.results.estimates.points import is_valid
-from experiments.results.measures import MEASURES, THROUGHPUT, in_tables
-from experiments.results.rows import RunOrPoint, as_run, cell, points_in, runs_in
-from experiments.results.storage.presentations import protocol_name
-from experiments.results.storage.tables import failure_reason
+from dashboards.export.tables import intervals, to_latex
+from dashboards.figures.style import theme
+from experiments.analysis.estimates.estimate import ratio_in_words
+from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.variation import KEYS, changed_between_folders, swept_settings
+from experiments.metrics.health import failure_reason
+from experiments.schema.bottleneck import Limit, is_unsustainable
+from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import MEASURES, THROUGHPUT, in_tables
+from experiments.schema.rows import RunOrPoint, as_run, cell, points_in, runs_in
+from experiments.schema.validity import is_valid
+from experiments.storage.presentations import protocol_name
 from experiments.suite.definition import PERCENTILES
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]

@@ -7,8 +7,8 @@ from typing import Any
 from urllib.parse import parse_qs, urlencode
 
 from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
-from dashboards.plots.curves import LATENCIES
-from experiments.results.comparison.variation import KEYS
+from dashboards.figures.drawing.curves import LATENCIES
+from experiments.analysis.variation import KEYS
 from experiments.suite.overrides import as_list
 
 PROTOCOL = "protocol"

@@ -8,8 +8,8 @@ from actors.protocols.messages import Accept, Propose
 from actors.protocols.node import Send, Store
 from actors.protocols.registry import PROTOCOLS
 from actors.services.null import NullService
-from experiments.calibration.prediction import config_with
-from experiments.results.metrics.run_metrics import run_metrics
+from experiments.extras.calibration.prediction import config_with
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from tests.actors.protocols.manual_network import replica
 

@@ -3,7 +3,7 @@
 import pytest
 
 from actors.checker.scenarios import Case, run_case
-from experiments.results.model.capacity import capacity
+from experiments.model.capacity import capacity
 from tests.support.simulated import measure, point
 
 LIMITED = {"profile": "tcp-10mbit", "request_bytes": 4000, "window": 12, "batch_bytes_max": 16_384}

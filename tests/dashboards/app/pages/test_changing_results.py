@@ -9,9 +9,9 @@ from flask import Flask
 
 from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
-from tests.dashboards.result_set import runs_of
 from tests.support.page_content import texts
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import runs_of
 
 
 def damage(folder: Path) -> None:

@@ -5,8 +5,8 @@ from urllib.parse import parse_qsl
 import pytest
 
 from dashboards.app.pages.design_form import FIELDS, parse_question
-from experiments.advice.question import Question
 from experiments.errors import ArgumentError
+from experiments.extras.advice.question import Question
 
 
 def asked_by(query: str) -> Question:

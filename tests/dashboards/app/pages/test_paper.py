@@ -14,18 +14,18 @@ from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import paper
 from dashboards.app.result_index import ResultIndex
-from dashboards.report import reproduction_report
-from dashboards.report.claim_table import shipped_side
+from dashboards.reproduction import reproduction_report
+from dashboards.reproduction.claim_table import shipped_side
 from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
-from experiments.results.storage.reproduction_files import write_scores
+from experiments.storage.reproduction_files import write_scores
 from tests.dashboards.app.browsing import Site, open_site
-from tests.dashboards.result_set import failed, runs_of
 from tests.experiments.reproduction.made_up_points import by_replicas, score
 from tests.experiments.reproduction.real_hosts.made_up import all_points, cluster
 from tests.support.page_content import drawn_by_code, graphs, texts
 from tests.support.pages.contrast import LOWEST_CONTRAST
 from tests.support.results.folders import SCORES, write_reproduction, write_suite
+from tests.support.results.result_set import failed, runs_of
 
 
 @pytest.fixture

@@ -10,7 +10,7 @@ from dashboards.app.pages import point_panel
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.result_checks import group_by_rule
+from experiments.analysis.warnings.result_checks import group_by_rule
 from tests.dashboards.app.browsing import Site, click_a_point
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces

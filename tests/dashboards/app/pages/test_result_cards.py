@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, expect
 from dashboards.app.pages import point_panel, result_cards, results
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.figure_choice.illustrations import CARDS
+from dashboards.figures.selection.illustrations import CARDS
 from dashboards.report.suite_report import render_folder
 from tests import released
 from tests.dashboards.app.browsing import Site

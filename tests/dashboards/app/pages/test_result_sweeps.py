@@ -19,10 +19,10 @@ from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.cli import compare
-from experiments.overview.headline import headline
-from experiments.results.storage import store, trash
-from experiments.results.storage.notes import update_notes
+from experiments.storage import store, trash
+from experiments.storage.notes import update_notes
 from experiments.suite import Suite
+from experiments.text.headline import headline
 from tests.dashboards.app.browsing import open_site
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results

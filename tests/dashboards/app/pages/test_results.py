@@ -12,13 +12,13 @@ from dashboards.app.pages import results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.rules import RULES
-from experiments.results.storage.store import RUNS_FILE
+from experiments.analysis.warnings.rules import RULES
+from experiments.storage.store import RUNS_FILE
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import Site, open_site
-from tests.dashboards.result_set import at_peak, legend_of, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import at_peak, legend_of, results_with_faults, runs_of
 from tests.support.sweeps import gain_by_hosts, sweep_of
 
 

@@ -9,11 +9,11 @@ import pytest
 
 from dashboards.app.pages.run import layout, run_link
 from dashboards.app.result_index import ResultIndex
-from experiments.results.storage import store
+from experiments.storage import store
 from experiments.suite.run_config import DECLARED, RunConfig
-from tests.dashboards.result_set import failed, results_with_faults, runs_of
 from tests.support.page_content import drawn_by_code, graphs, links, texts
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import failed, results_with_faults, runs_of
 
 
 def page(root: Path, folder: str, run_id: str) -> Any:

@@ -10,11 +10,11 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app import activity_bar
-from dashboards.paper import images
-from experiments.overview.summary import SUMMARY_FILE
-from experiments.results.storage import store
-from experiments.results.storage.progress_file import PROGRESS_FILE
+from dashboards.export import images
+from experiments.storage import store
+from experiments.storage.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
+from experiments.text.summary import SUMMARY_FILE
 from tests.dashboards.app.browsing import TRACES, open_site
 
 SUITE = "srds12_unloaded"

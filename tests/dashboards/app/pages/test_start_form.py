@@ -13,15 +13,15 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links, server, server_pipe, tasks
 from dashboards.app.components import warnings_alert
+from dashboards.app.form import size
+from dashboards.app.form.fields import Entry
+from dashboards.app.form.origins import EXAMPLE
+from dashboards.app.form.review import ready_to_start, review
 from dashboards.app.form_links import FormQuery
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.result_checks import group_by_rule
-from experiments.form import size
-from experiments.form.fields import Entry
-from experiments.form.origins import EXAMPLE
-from experiments.form.review import ready_to_start, review
-from experiments.results.storage import progress_file
-from experiments.results.storage.store import SUITE_FILE, ResultsWriter
+from experiments.analysis.warnings.result_checks import group_by_rule
+from experiments.storage import progress_file
+from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import expand, load_suite, shipped_suites
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC

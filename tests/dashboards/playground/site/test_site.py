@@ -12,9 +12,9 @@ import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from dashboards.playground.lessons import LESSONS
-from experiments.teaching.play_requests import FILES
+from experiments.extras.teaching.play_requests import FILES
 from tests.dashboards.playground.released_links import TO_CODE
-from tests.experiments.teaching.exercises.solutions import solution
+from tests.experiments.extras.teaching.exercises.solutions import solution
 from tests.support.static_site import QuietHandler, served
 
 requested: list[str] = []

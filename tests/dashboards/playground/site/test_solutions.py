@@ -6,17 +6,17 @@ import tarfile
 
 import pytest
 
-from dashboards.playground.site import build
-from experiments.teaching.exercises.catalogue import EXERCISES, Exercise
-from experiments.teaching.play_requests import FILES, answer_edited
-from tests.experiments.teaching.exercises.solutions import solution
+from dashboards import playground_site
+from experiments.extras.teaching.exercises.catalogue import EXERCISES, Exercise
+from experiments.extras.teaching.play_requests import FILES, answer_edited
+from tests.experiments.extras.teaching.exercises.solutions import solution
 
 
 @pytest.fixture(scope="module")
 def texts(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
     """Return the lines of each text on a site, also of those in its archive, without spaces."""
     folder = tmp_path_factory.mktemp("site")
-    build.write(folder)
+    playground_site.write(folder)
     with tarfile.open(folder / "paxoscope.tar.xz") as archive:
         packed = [file.read() for file in map(archive.extractfile, archive) if file]
     pages = [path.read_bytes() for path in folder.rglob("*") if path.suffix in {".html", ".js"}]

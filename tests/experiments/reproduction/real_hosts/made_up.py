@@ -5,8 +5,9 @@ import math
 import pandas as pd
 
 from actors.cluster.inventory import Node
-from experiments.reproduction.real_hosts import hardware, suites
+from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
+from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
 from tests.experiments.reproduction.made_up_points import saturating, table
 
 
@@ -58,8 +59,8 @@ def with_interval(rows: pd.DataFrame, share: float) -> pd.DataFrame:
 def all_points() -> dict[str, pd.DataFrame]:
     links = table("replicas", (3, 7), jpaxos=[600, 200], spaxos=[1150, 1130])
     return {
-        suites.REPLICAS: peaks(),
-        suites.LINKS: links.assign(request_bytes=1024, limited_by="uplink"),
-        suites.CLIENTS: saturating(1000)["srds12_clients"],
-        suites.UNLOADED: table("replicas", (3, 5), jpaxos=[13, 13], spaxos=[10, 10]),
+        REPLICAS: peaks(),
+        LINKS: links.assign(request_bytes=1024, limited_by="uplink"),
+        CLIENTS: saturating(1000)["srds12_clients"],
+        UNLOADED: table("replicas", (3, 5), jpaxos=[13, 13], spaxos=[10, 10]),
     }

@@ -17,6 +17,7 @@ from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId
 from experiments.reproduction.real_hosts import hardware, suites
 from experiments.runner.on_ray.sweep_nodes import placement_of
+from experiments.suite.measured_suites import LINKS, REPLICAS
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_scheduler import Group, Scheduler
 from tests.support.virtual_clock import run_in_virtual_time
@@ -110,7 +111,7 @@ def test_each_run_gets_what_the_plan_says(monkeypatch: pytest.MonkeyPatch, inven
     SpreadingScheduler(monkeypatch, boxes)
     found = hardware.on_nodes([box.node for box in boxes.values()], hardware.Setup.CLUSTER)
     planned = suites.suites_for(found, quick=True)
-    for name in planned.keys() & {suites.REPLICAS, suites.LINKS}:
+    for name in planned.keys() & {REPLICAS, LINKS}:
         for config in planned[name].points():
             places = _places(config, boxes)
             hosts = [place for actor, place in places.items() if actor.role == "replica"]
@@ -120,7 +121,7 @@ def test_each_run_gets_what_the_plan_says(monkeypatch: pytest.MonkeyPatch, inven
             assert len(host_cores) == config.replicas
             assert len(client_cores - host_cores) >= config.client_actors
             assert all(cores.isdisjoint(box.node.unlike_core_ids) for box, cores in hosts)
-            if name == suites.LINKS or _are_apart(found, found.hosts_max):
+            if name == LINKS or _are_apart(found, found.hosts_max):
                 actors_on = Counter(box for box, _ in hosts + clients)
                 assert {actors_on[box] for box, _ in hosts} == {1}
 
@@ -128,7 +129,7 @@ def test_each_run_gets_what_the_plan_says(monkeypatch: pytest.MonkeyPatch, inven
 def test_four_small_instances_measure_their_links_but_share_nodes_for_small_requests() -> None:
     nodes = [box.node for box in _machines(4, 2, threads=2)]
     found = hardware.on_nodes(nodes, hardware.Setup.CLUSTER)
-    assert suites.LINKS in suites.suites_for(found, quick=True)
+    assert LINKS in suites.suites_for(found, quick=True)
     assert not _are_apart(found, 3)
 
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.phases import SLOWEST
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.schema.phases import SLOWEST
 from experiments.suite.run_config import RunConfig
 from tests.support.breakdowns import IDLE_HOSTS, IDLE_PHASES_MS, phases_ms
 from tests.support.safety import assert_safe

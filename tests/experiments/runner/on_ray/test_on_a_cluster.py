@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from experiments.results.storage import store
+from experiments.storage import store
 from tests.support import ray_head
 from tests.support.command import Command
 from tests.support.ray_head import Head

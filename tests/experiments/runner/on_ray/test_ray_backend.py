@@ -18,17 +18,18 @@ from actors.protocols.clients.latency_histogram import bucket_value_s
 from actors.protocols.registry import PROTOCOLS
 from actors.transport.clock import TIMER_RESOLUTION_S
 from experiments.errors import ConnectionFailed, RunFailed, Terminated
-from experiments.results.bottlenecks.limits import Cause
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.metrics.stopping_rule import StoppingRule
-from experiments.results.storage import environment, store
-from experiments.results.storage.store import EVENTS_COLUMNS, TABLES, ResultsWriter
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_metrics import run_metrics
+from experiments.metrics.run_result import RunResult
+from experiments.metrics.stopping_rule import StoppingRule
 from experiments.runner import sweep
 from experiments.runner.on_ray.machine_speed import invalidate_if_late
 from experiments.runner.on_ray.ray_backend import DOUBLINGS_MAX, RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.sweep import pending_runs, run_all
+from experiments.schema.bottleneck import Cause
+from experiments.schema.tables import EVENTS_COLUMNS, TABLES
+from experiments.storage import environment, store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import measured

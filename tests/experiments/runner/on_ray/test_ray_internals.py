@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from experiments.results.storage import environment
+from experiments.storage import environment
 from tests.support.loopback import refusing_address
 from tests.support.on_ray import TIMEOUT_S
 

@@ -11,7 +11,6 @@ import ray
 
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed
-from experiments.results.storage import store
 from experiments.runner.events import Ended
 from experiments.runner.on_ray import ray_pool
 from experiments.runner.on_ray.ray_backend import RayBackend
@@ -20,6 +19,7 @@ from experiments.runner.on_ray.ray_pool import RayWorkerPool
 from experiments.runner.simulated import simulated_backend
 from experiments.runner.simulated.local_pool import map_unordered
 from experiments.runner.simulated.simulated_backend import SimulatedBackend, simulate
+from experiments.storage import store
 from experiments.suite import RunSpec
 from tests.support.command import Command
 from tests.support.fake_backend import FakeBackend

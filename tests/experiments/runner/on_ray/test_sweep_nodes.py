@@ -9,17 +9,17 @@ import pytest
 from msgspec.structs import replace
 
 from actors.cluster.demand import matching_nodes
+from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import download_runs
-from experiments.results.estimates.points import aggregate_repeats
-from experiments.results.storage import store
-from experiments.results.storage.tables import RunResult
+from experiments.metrics.run_result import RunResult
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_backend import NODE_LOSSES_MAX, RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.sweep_nodes import REPLACEMENT_S, SweepNodes
 from experiments.runner.suite_run import run_suite
 from experiments.runner.sweep import missing_runs, run_all
+from experiments.storage import store
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal

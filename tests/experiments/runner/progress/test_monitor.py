@@ -12,8 +12,6 @@ import ray.util.metrics
 
 from actors.cluster.telemetry import LiveMetrics, TelemetryUpdate
 from actors.protocols.clients import latency_histogram
-from experiments.results.storage import progress_file
-from experiments.results.storage.progress_file import HostUsage, Progress
 from experiments.runner.progress import monitor as monitor_module
 from experiments.runner.progress.monitor import (
     BOUNDS,
@@ -24,6 +22,8 @@ from experiments.runner.progress.monitor import (
     ProgressWriter,
     samples,
 )
+from experiments.storage import progress_file
+from experiments.storage.progress_file import HostUsage, Progress
 from experiments.suite import RunSpec, Suite, expand
 from tests.support.progress_views import Broadcast, progress_of
 

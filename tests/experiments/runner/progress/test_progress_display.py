@@ -6,17 +6,17 @@ from contextlib import contextmanager
 
 from rich.table import Table
 
-from experiments.analysis.result_checks import check_results
+from experiments.analysis.warnings.result_checks import check_results
 from experiments.cli.run import warnings_table
-from experiments.results.measures import WAITS
-from experiments.results.storage.store import Row
-from experiments.results.storage.tables import OK
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
+from experiments.schema.measures import WAITS
+from experiments.schema.validity import OK
+from experiments.storage.store import Row
 from experiments.suite import Suite, describe_run, expand
 from experiments.terminal import Terminal
-from tests.dashboards.result_set import failed, runs_of
 from tests.support.progress_views import Broadcast, progress_of
+from tests.support.results.result_set import failed, runs_of
 
 SUITE = Suite(
     name="s",

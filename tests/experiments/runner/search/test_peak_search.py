@@ -8,12 +8,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 import paxoscope
-from experiments.analysis.result_checks import group_by_rule
-from experiments.overview.study import Study
-from experiments.results.bottlenecks.limits import RESOURCES
-from experiments.results.estimates.estimate import AT_LEAST
-from experiments.results.storage import store
+from experiments.analysis.estimates.estimate import AT_LEAST
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.search.peak_search import PeakPlan
+from experiments.schema.bottleneck import RESOURCES
+from experiments.storage import store
 from experiments.suite import parse
 from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig
 from tests.benchmarks import peaks as benchmark

@@ -4,12 +4,12 @@ from pathlib import Path
 
 import pytest
 
-from experiments.results.bottlenecks.limits import Cause
-from experiments.results.storage import store
-from experiments.results.storage.store import ResultsWriter
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.search.peak_search import at_peaks
 from experiments.runner.sweep import pending_runs, run_all
+from experiments.schema.bottleneck import Cause
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter
 from experiments.suite import parse
 
 pytestmark = pytest.mark.ray

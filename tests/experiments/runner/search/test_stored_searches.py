@@ -4,13 +4,13 @@ from collections.abc import Iterator
 
 import pytest
 
-from experiments.planning import margins
-from experiments.results.rows import Run
+from experiments.runner.planning import margins
 from experiments.runner.search import peak_search
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.search.stored_searches import prefer_stored
+from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite, expand, parse
-from tests.laws.drawn import row
+from tests.properties.drawn import row
 
 BASE = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 50}
 BASE |= {"request_bytes": 200}

@@ -8,12 +8,12 @@ from msgspec.structs import replace
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.pilot import Pilot, simulate_pilot
 from actors.simulation.run import SimulationError
-from experiments.planning.windows import with_planned_windows
-from experiments.results.rows import Run
+from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.simulated import pilots
 from experiments.runner.simulated.causes import cause
 from experiments.runner.simulated.pilots import with_piloted_windows, with_piloted_windows_isolated
-from tests.laws.drawn import row
+from experiments.schema.rows import Run
+from tests.properties.drawn import row
 from tests.support.simulated import point
 
 CONVOY = {

@@ -9,13 +9,13 @@ import pytest
 from actors.services.workloads import WORKLOADS
 from actors.simulation.run import SimulationError
 from experiments.errors import RunFailed
-from experiments.results.metrics.run_metrics import run_metrics
-from experiments.results.storage import store
-from experiments.results.storage.store import TABLES
+from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.events import Ended
 from experiments.runner.simulated import simulated_backend
 from experiments.runner.simulated.local_pool import LocalWorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend, run_parallel, simulate
+from experiments.schema.tables import TABLES
+from experiments.storage import store
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend

@@ -14,12 +14,12 @@ from dashboards.app.pages.runs import selection_view
 from dashboards.app.pages.runs.plot_catalog import Selection
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.plots.latency import latency_by_clients
+from dashboards.figures.latency import latency_by_clients
 from tests.dashboards.app.browsing import POINTS, Site, click_a_point, open_site
-from tests.dashboards.result_set import failed, runs_of
 from tests.support.page_content import texts, unknown_choices, values
 from tests.support.results.folders import write_results
 from tests.support.results.grids import grid_runs
+from tests.support.results.result_set import failed, runs_of
 from tests.support.sweeps import sweep_of
 
 

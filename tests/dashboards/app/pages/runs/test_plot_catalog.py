@@ -23,21 +23,21 @@ from dashboards.app.pages.runs.plot_catalog import (
 )
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.paper import images
-from dashboards.plots.catalogue import CATALOGUE
-from dashboards.plots.grid import facts_of
-from dashboards.plots.layout import place_settings
+from dashboards.export import images
+from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.drawing.layout import place_settings
 from experiments.cli.app import app
 from experiments.errors import InputError
-from tests.dashboards.result_set import (
+from tests.support.results.designs import relieved_runs
+from tests.support.results.folders import write_results
+from tests.support.results.grids import grid_runs
+from tests.support.results.result_set import (
     counters_of,
     results_in_regions,
     results_with_faults,
     runs_of,
 )
-from tests.support.results.designs import relieved_runs
-from tests.support.results.folders import write_results
-from tests.support.results.grids import grid_runs
 
 pytestmark = pytest.mark.system
 

@@ -1,0 +1,1 @@
+"""How people write numbers, names and lists: parsing and formatting."""

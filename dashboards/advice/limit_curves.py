@@ -1,0 +1,70 @@
+"""Plots the computed peak throughput against the size of requests or the number of hosts.
+
+The figures show the designs of an `Advice`. Nothing is measured here: the peak follows from the
+resource of the hosts that would be saturated first.
+"""
+
+import plotly.graph_objects as go
+
+from dashboards.figures.style import theme
+from experiments.extras.advice.answer import Advice
+from experiments.extras.advice.computing import tuned_config
+from experiments.model.capacity import capacity
+from experiments.schema.bottleneck import Cause
+from experiments.schema.bottleneck_names import short_name
+from experiments.text import setting_names
+from experiments.text.markup import figure_text
+
+ALONG = {key: setting_names.title(key) for key in ("request_bytes", "replicas")}
+"""The settings against which it can plot, with the titles of their axes."""
+
+_VALUES = {
+    "request_bytes": [1 << bits for bits in range(5, 17)],  # 32 bytes to 64 KiB.
+    "replicas": [3, 5, 7, 9, 11],
+}
+"""The values at which the peaks are computed. The question's own value is added to them."""
+
+_SYMBOLS = {
+    Cause.CPU: "circle",
+    Cause.UPLINK: "triangle-up",
+    Cause.DOWNLINK: "triangle-up",
+    Cause.DISK: "square",
+}
+
+
+def limit_curves(advice: Advice, along: str) -> go.Figure:
+    """Plot a line for each design, whose markers show its limit, and a mark at the question."""
+    question = advice.question
+    asked_value = getattr(question.config(), along)
+    values = sorted({*_VALUES[along], asked_value})
+    # Leave out what another curve shows: the same peak, or another number of hosts.
+    designs = [
+        design
+        for design in advice.designs
+        if not design.moves_only_leader and along not in design.settings
+    ]
+    rates = []
+    figure = theme.figure("Computed peak throughput and bottleneck", height=420)
+    for design in designs:
+        peaks = [capacity(tuned_config(question, design, {along: value})) for value in values]
+        rates += [peak.throughput_rps for peak in peaks]
+        figure.add_scatter(
+            x=values,
+            y=[peak.throughput_rps for peak in peaks],
+            name=figure_text(design.name),
+            mode="lines+markers",
+            line=theme.line(design.variant, theme.dash(advice.designs.index(design))),
+            marker={"symbol": [_SYMBOLS[peak.limit.cause] for peak in peaks], "size": 8},
+            text=[short_name(peak.limit) for peak in peaks],
+            hovertemplate="%{y:,.3r} requests/s, bottleneck: %{text}",
+        )
+    figure.add_vline(asked_value, line={"color": theme.MUTED, "width": 6}, opacity=0.3)
+    if along == "replicas":
+        x_axis = {"title": {"text": ALONG[along]}, "tickvals": values}
+    else:
+        x_axis = theme.log_axis(ALONG[along], values)
+    return figure.update_layout(
+        xaxis=x_axis,
+        yaxis=theme.log_axis("Peak throughput (requests/s)", rates),
+        legend={"orientation": "h", "x": 0, "yanchor": "top", "y": -0.25},
+    )

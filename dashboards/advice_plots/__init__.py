@@ -1,1 +1,0 @@
-"""The figures of `paxoscope advise` and of the page "Design"."""

@@ -1,0 +1,133 @@
+"""Chooses the result folder of a sweep from the form, directly below the *root*.
+
+A sweep may continue an existing folder if it still has all the points of that folder's suite. So it
+can add repeats or values, but never mixes its runs with those of other settings.
+"""
+
+import itertools
+import os
+import re
+import unicodedata
+from collections.abc import Collection
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from dashboards.app.form import origins
+from dashboards.app.form.origins import Origin
+from experiments.errors import InputError
+from experiments.schema.validity import OK
+from experiments.storage import store, trash
+from experiments.suite import Suite, shipped_suites
+from experiments.suite.run_config import Value
+
+NAME_LENGTH_MAX = 60
+
+_PLAIN_NAME = re.compile(rf"\w(?:[\w .-]{{0,{NAME_LENGTH_MAX - 2}}}\w)?")
+
+
+class Destination(NamedTuple):
+    """The folder of a sweep."""
+
+    folder: str
+    suite_name: str
+    """The name that the suite has there. The ids of stored runs depend on it."""
+    finished_ids: frozenset[str] = frozenset()
+    """The runs that the folder has already."""
+    continued: Path | None = None
+    """The folder's path, if the sweep continues an existing one."""
+
+
+def is_plain_name(name: str) -> bool:
+    """Return whether a name can only mean a visible folder directly below the root."""
+    return bool(_PLAIN_NAME.fullmatch(name[:1] + _with_marks_as_letters(name[1:])))
+
+
+def _with_marks_as_letters(text: str) -> str:
+    """Return a text with a letter for each mark, such as a vowel sign of Hindi."""
+    return "".join("a" if unicodedata.category(each)[0] == "M" else each for each in text)
+
+
+def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) -> Destination:
+    """Return the folder of this name for a suite. Raise InputError if the suite must not use it.
+
+    A new folder leaves the names of shipped suites to them. `reserved` are for other commands.
+    """
+    if not is_plain_name(name):
+        raise InputError(
+            f"must have at most {NAME_LENGTH_MAX} letters, digits, spaces, dots or hyphens, "
+            "and begin and end with a letter or a digit"
+        )
+    folder = root / name
+    if name not in reserved and not folder.is_symlink():
+        with suppress(InputError):
+            former = origins.stored(folder, name).suite
+            if extends(suite, former):
+                return Destination(name, former.name, _finished_ids(folder), folder)
+    is_of_other_suite = name in shipped_suites() and not has_same_points(
+        origins.shipped(name).suite, suite
+    )
+    if name in reserved or is_of_other_suite:
+        raise InputError(f"{name} is reserved for a shipped suite; choose another name")
+    if _is_free(folder):
+        return Destination(name, name)
+    if os.path.isfile(folder / store.RUNS_FILE):
+        raise InputError(
+            f"{name} holds other settings; keep all its values, or choose another name"
+        )
+    raise InputError(f"the folder {name} is not empty; choose another name")
+
+
+def free_name(origin: Origin, suite: Suite, root: Path) -> str:
+    """Return the name of a new folder for a suite that was made from `origin`."""
+    if origin.kind == "suite" and suite == origins.shipped(origin.name).suite:
+        stem = origin.name
+    else:
+        words = re.finditer(r"\w+", _with_marks_as_letters(origin.name))
+        stem = "-".join(origin.name[slice(*word.span())] for word in words)[
+            : NAME_LENGTH_MAX - 10
+        ].strip("-")
+        stem = re.sub(r"-\d{1,2}$", "", stem) or origins.EXAMPLE.name
+        if origin.kind != "folder" or stem in shipped_suites():
+            stem = f"my-{stem}"
+    names = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
+    # A deleted sweep keeps its name, so that its links never show another one.
+    deleted = {each.name for each in trash.contents(root)}
+    return next(name for name in names if name not in deleted and _is_free(root / name))
+
+
+def has_same_points(suite: Suite, other: Suite) -> bool:
+    """Return whether two suites differ at most in their names, descriptions and repeats."""
+    return extends(suite, other) and extends(other, suite)
+
+
+def extends(suite: Suite, former: Suite) -> bool:
+    """Return whether a suite has all the points of a former one, whose values are not checked."""
+    if (suite.peak, suite.revision) != (former.peak, former.revision):
+        return False
+    values, former_values = _values_by_key(suite), _values_by_key(former)
+    if values.keys() != former_values.keys() or bool(suite.cases) != bool(former.cases):
+        return False
+    has_cases = all(suite.cases.get(name) == case for name, case in former.cases.items())
+    return has_cases and all(former_values[key] <= values[key] for key in values)
+
+
+def _values_by_key(suite: Suite) -> dict[str, set[Value]]:
+    in_base = {key: {value} for key, value in suite.base.items()}
+    return in_base | {key: set(values) for key, values in suite.axes.items()}
+
+
+def _is_free(folder: Path) -> bool:
+    """Return whether nothing has this path, or only an empty folder."""
+    if not os.path.lexists(folder):
+        return True
+    with suppress(OSError):
+        return not folder.is_symlink() and not any(folder.iterdir())
+    return False
+
+
+def _finished_ids(folder: Path) -> frozenset[str]:
+    if not os.path.isfile(folder / store.RUNS_FILE):
+        return frozenset()
+    runs = store.all_runs(folder)
+    return frozenset(runs.loc[runs["outcome"] == OK, "run_id"])

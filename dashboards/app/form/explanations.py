@@ -1,0 +1,160 @@
+"""Puts the review of a form into words: how each field was read, and how large the sweep is."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import msgspec
+
+from actors.notation.formatting import counted, listed
+from dashboards.app.form import size
+from dashboards.app.form.destination import Destination
+from dashboards.app.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
+from dashboards.app.form.origins import DEFAULTS, Origin
+from dashboards.app.form.review import Review
+from experiments.runner.progress.time_estimate import format_duration
+from experiments.suite import Suite
+from experiments.suite.randomness import is_random
+from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with
+
+
+class Reading(NamedTuple):
+    """How the entry of a field was understood."""
+
+    values: list[str]
+    """Each typed value, with its unit."""
+    remark: str = ""
+    """What applies if the field is empty, or where its values do not apply."""
+
+
+def reading(result: Review, key: str) -> Reading:
+    """Return how the valid entry of a field was understood."""
+    if key == PEAK:
+        return Reading([], _kept_by_search(result))
+    values = result.values.get(key, [])
+    typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
+    if key == "profile":
+        typed = [_profile_in_words(value) for value in values]
+    if key in SUITE_FIELDS:
+        return Reading(
+            typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
+        )
+    if result.suite is None:
+        return Reading(typed)
+    cases = result.suite.cases
+    setting_cases = [name for name, case in cases.items() if key in case]
+    if setting_cases and len(setting_cases) == len(cases):
+        remark = "Not used: every chosen case" if values else "Every chosen case"
+        return Reading(typed, f"{remark} has its own value.")
+    remarks = [] if values else [_default(result, key)]
+    if setting_cases:
+        remarks.append(f"Overridden in {len(setting_cases)} of the {len(cases)} cases.")
+    return Reading(typed, " ".join(remarks).strip())
+
+
+def _profile_in_words(name: Value) -> str:
+    """Return the main limits of a profile, whose name may say little."""
+    config = msgspec.convert(implied({"profile": name}), RunConfig)
+    if not config.is_limited:
+        return "no modelled limits"
+    links = (
+        with_unit("egress_mbit_s", config.egress_mbit_s) if config.egress_mbit_s else "unlimited"
+    )
+    return f"{links} links, {'modelled' if config.models_cpu else 'unlimited'} CPU"
+
+
+def _kept_by_search(result: Review) -> str:
+    """Return which settings a search for the peak must not choose, if there is one."""
+    if not any(result.values.get(PEAK, [])):
+        return ""
+    kept = [FIELDS[key].label for key in settings_with(Trait.TUNED) if key in result.values]
+    if not kept:
+        return ""
+    return f"The search keeps your values of {listed(kept)}. Clear a field to have it tuned."
+
+
+def _default(result: Review, key: str) -> str:
+    """Return what an empty setting is. That may follow from a profile, a workload or a disk."""
+    assert result.suite is not None
+    cases = result.suite.cases
+    points = [point for point in result.points if key not in cases.get(point.case, {})]
+    is_searched = result.suite.peak and any(not point.faults for point in points)
+    if is_searched and DECLARED[key].traits & Trait.TUNED:
+        return "The peak search may tune it."
+    defaults = dict.fromkeys(_default_value(point, key) for point in points)
+    return f"Default: {listed(defaults, 'or')}." if defaults else ""
+
+
+def _default_value(point: RunConfig, key: str) -> str:
+    """Return a default, or how it is chosen if the point holds only a placeholder."""
+    if key in point.planned.split():
+        return "chosen by pilot simulations"
+    value = with_unit(key, getattr(point, key))
+    if key not in ("warmup_s", "duration_s") or point.run_length == "fixed":
+        return value
+    return "until steady" if point.run_length == "until_steady" else f"at most {value}"
+
+
+def runs_in_words(suite: Suite) -> str:
+    """Return the number of runs of a suite, such as "12 runs"."""
+    if suite.peak:
+        return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
+    if suite.precision and suite.runs_per_point > suite.repeats:
+        return f"{size.count_points(suite) * suite.repeats:,} to {size.count_runs(suite):,} runs"
+    return counted(size.count_runs(suite), "run")
+
+
+def factors_in_words(suite: Suite) -> str:
+    """Return what multiplies to the runs of a suite, or "" if it has only one."""
+    times = " \N{MULTIPLICATION SIGN} "
+    if any(key in case for case in suite.cases.values() for key in suite.axes):
+        factors = [
+            f"{counted(size.count_points(suite), 'point')} in {counted(len(suite.cases), CASES)}"
+        ]
+    else:
+        factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
+        factors += [_axis_in_words(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
+    if (loads := size.count_loads(suite)) > 1:
+        factors.append(f"up to {loads} loads")
+    if suite.runs_per_point > suite.repeats:
+        factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
+    elif suite.repeats > 1:
+        factors.append(f"{suite.repeats} repeats")
+    return times.join(factors)
+
+
+def _axis_in_words(key: str, count: int) -> str:
+    if key == "protocol":
+        return f"{count} protocols"
+    return f"{count} values of {FIELDS[key].label.lower()}"
+
+
+def time_in_words(suite: Suite, destination: Destination, time_s: float) -> str:
+    """Return the expected time, given the result of `size.checked_time_s`."""
+    duration = f"About {format_duration(time_s)} on this machine"
+    if not destination.finished_ids:
+        return duration
+    missing = len(size.missing_runs(suite, destination))
+    if not missing:
+        return "All of these runs are finished"
+    if size.is_open_ended(suite):
+        return f"{duration}, for the remaining runs"
+    return f"{duration}, for the {counted(missing, 'missing run')}"
+
+
+def notes(origin: Origin, result: Review) -> Iterator[str]:
+    """Yield what the suite of a form has or lacks, although no field shows it."""
+    suite = result.suite
+    if suite is None:
+        return
+    for key, value in origin.kept.items():
+        yield f"The sweep keeps {key} = {value} from {origin.name}."
+    if origin.suite.description and not suite.description:
+        yield f"The description of {origin.name} is dropped, because the settings have changed."
+    is_continued = result.destination is not None and result.destination.finished_ids
+    if is_continued and any(point.backend != "simulation" for point in result.points):
+        yield "Runs on Ray depend on the machine. Add them only on the machine of the earlier runs."
+    if suite.repeats > 1 and result.points and not any(map(is_random, result.points)):
+        yield (
+            "These simulations have no random arrivals, delays or keys, so repeats may be "
+            "identical. Add jitter_ms to vary them."
+        )

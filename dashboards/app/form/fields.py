@@ -1,0 +1,159 @@
+"""The fields of the form: one for each setting, and for each key of a suite that can be edited.
+
+The *entry* of a field is what the user has typed or chosen in it. An empty one leaves the default.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.inspect import FloatType, IntType, LiteralType
+
+from experiments.errors import InputError, brief
+from experiments.suite import AUTO, ranges, value_lists
+from experiments.suite.parsing import check_top_level_value
+from experiments.suite.run_config import DECLARED, KINDS, Value, format_value, setting_unit
+from experiments.suite.self_contained import is_settable, read_self_contained, shipped_names
+from experiments.text import setting_names
+
+Entry = str | Sequence[str]
+"""A typed text, or the chosen ones among some choices."""
+
+NAME = "name"
+DESCRIPTION = "description"
+CASES = "case"
+PEAK = "peak"
+
+ENTRY_LENGTH_MAX = 10_000
+"""The most characters of an entry. A table of 20 regions fits."""
+
+
+class Field(NamedTuple):
+    """An input of the form."""
+
+    label: str
+    description: str
+    choices: Sequence[str] = ()
+    """The values to choose from. Empty if values are typed."""
+
+
+def _setting_field(key: str) -> Field:
+    kind = KINDS[key]
+    choices = kind.values if isinstance(kind, LiteralType) else shipped_names(key)
+    return Field(setting_names.heading(key), DECLARED[key].description, tuple(map(str, choices)))
+
+
+SUITE_FIELDS: Mapping[str, Field] = {
+    "repeats": Field("Repeats", "runs per point"),
+    PEAK: Field(
+        "Find the peak throughput",
+        "the search tunes the client count, windows and batch sizes that you leave empty",
+    ),
+    "precision": Field(
+        "Precision", "repeat each point until its 95% intervals are this narrow, in percent"
+    ),
+    "repeats_max": Field(
+        "Maximum repeats", "upper limit on runs per point when a precision is set"
+    ),
+    "loads_below_peak": Field(
+        "Loads below the peak", "number of lower client counts to measure for each peak"
+    ),
+}
+"""The fields for keys of the suite as a whole. Each has one value."""
+
+FIELDS: Mapping[str, Field] = {
+    **{key: _setting_field(key) for key in KINDS if key != CASES},
+    **SUITE_FIELDS,
+}
+"""The fields that take values, by key. The form also has a `NAME`, a `DESCRIPTION` and `CASES`."""
+
+COMMON: Mapping[str, Sequence[str]] = {
+    "Protocols and hosts": ("protocol", "replicas", "profile", "backend"),
+    "Load": ("clients", "request_bytes", "arrival_rate_rps", PEAK),
+    "Measurement": ("warmup_s", "duration_s", "repeats"),
+}
+"""The keys of the fields that the form always shows, by the title of their section."""
+
+COMMON_KEYS = tuple(key for keys in COMMON.values() for key in keys)
+
+FURTHER_KEYS = tuple(
+    sorted(
+        key for key in FIELDS if key not in COMMON_KEYS and (key not in KINDS or is_settable(key))
+    )
+)
+"""The keys of the fields that can be added to the form."""
+
+
+def read_entry(key: str, entry: Entry) -> list[Value]:
+    """Return the values of a field in their normal form; none if it leaves the default.
+
+    Raise ValueError, which names the wrong value but not the field.
+    """
+    if sum(map(len, entry)) > ENTRY_LENGTH_MAX:
+        raise ValueError(f"must have at most {ENTRY_LENGTH_MAX:,} characters")
+    items = _split(key, entry) if isinstance(entry, str) else list(entry)
+    if items == [AUTO]:
+        return []
+    if key in SUITE_FIELDS and len(items) > 1:
+        raise ValueError("must be one value")
+    values: list[Value] = []
+    for item in items:
+        value = _read_value(key, item)
+        if value in values:
+            raise ValueError(f"{with_unit(key, value)} is given twice")
+        values.append(value)
+    return values
+
+
+def entry_of(key: str, values: Sequence[Value]) -> Entry:
+    """Return the entry that is read as these values."""
+    if FIELDS[key].choices:
+        return [str(value) for value in values]
+    if key == PEAK:
+        return "true" if any(values) else ""
+    return value_lists.join(values)
+
+
+def is_number_field(key: str) -> bool:
+    """Return whether the values of a field are numbers."""
+    return isinstance(KINDS[key], IntType | FloatType) if key in KINDS else key != PEAK
+
+
+def with_unit(key: str, value: Value) -> str:
+    """Return a value of a field as it was understood, such as "2,000 bytes"."""
+    if key == "arrival_rate_rps" and not value:
+        return "closed loop"
+    unit = "%" if key == "precision" else setting_names.unit(key)
+    return f"{format_value(value)} {unit}".strip()
+
+
+def _split(key: str, text: str) -> list[str]:
+    if not is_number_field(key):
+        return value_lists.split_texts(text)
+    are_whole = isinstance(KINDS[key], IntType) if key in KINDS else key != "precision"
+    items, doubt = value_lists.split_numbers(text, setting_unit(key), are_whole=are_whole)
+    if doubt:
+        raise ValueError(f"{brief(text)} {doubt}")
+    return [value for item in items for value in _values_of(key, item)]
+
+
+def _values_of(key: str, item: str) -> list[str]:
+    """Return the values that an item of a list stands for: several if it is a range."""
+    if not ranges.is_range(key, item):
+        return [item]
+    try:
+        return list(map(str, ranges.expand(key, item)))
+    except ValueError as error:
+        raise ValueError(f"{brief(item)!r}: {error}") from error
+
+
+def _read_value(key: str, text: str) -> Value:
+    if key in SUITE_FIELDS:
+        try:
+            value: Value = check_top_level_value(key, text)
+        except InputError as error:
+            raise ValueError(str(error).removeprefix(f"{key} = ")) from error
+        return value
+    try:
+        return read_self_contained(key, text)
+    except ValueError as error:
+        raise ValueError(f"{brief(text)!r}: {error}") from error

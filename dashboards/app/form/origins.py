@@ -1,0 +1,137 @@
+"""The *origin* of a form: the suite with which it is filled in, before the user changes it.
+
+That is the example, a shipped suite, or the suite of a result folder. A folder may come from
+anyone, so its suite is only decoded here. Its values are checked like typed ones.
+"""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Literal, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry_of, read_entry
+from experiments.errors import InputError
+from experiments.extras.advice.question import Question
+from experiments.storage import store
+from experiments.suite import Suite, cases, load_suite, shipped_suites
+from experiments.suite.run_config import Value
+from experiments.suite.self_contained import check_settings
+
+DEFAULTS = Suite(name="defaults")
+
+_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure", "percentile")
+"""The keys of a suite that have no field. The form keeps their values."""
+
+
+class Origin(NamedTuple):
+    """A suite to start from."""
+
+    kind: Literal["example", "suite", "folder"]
+    name: str
+    """The name of the shipped suite or of the folder."""
+    suite: Suite
+
+    @property
+    def entries(self) -> dict[str, Entry]:
+        """The entries of the fields that the suite sets, and all its cases."""
+        keys = [*self.suite.base, *self.suite.axes, *SUITE_FIELDS]
+        entries = {key: entry_of(key, values) for key in keys if (values := self.values_of(key))}
+        return entries | {CASES: list(self.suite.cases)}
+
+    @property
+    def kept(self) -> dict[str, Value]:
+        """What the suite sets and the form cannot edit, beside its cases."""
+        values = {key: getattr(self.suite, key) for key in _UNEDITABLE_KEYS}
+        return {key: value for key, value in values.items() if value != getattr(DEFAULTS, key)}
+
+    def values_of(self, key: str) -> list[Value]:
+        """Return the values that the suite gives a field; none if it leaves the default."""
+        if key in SUITE_FIELDS:
+            value = getattr(self.suite, key)
+            return [] if value == getattr(DEFAULTS, key) else [value]
+        if key in self.suite.axes:
+            return self.suite.axes[key]
+        return [self.suite.base[key]] if key in self.suite.base else []
+
+    def with_changes(self, changes: Mapping[str, str]) -> "Origin":
+        """Return the origin with other entries, which also replace the settings of its cases.
+
+        So a change has the effect of `--set`. Raise InputError.
+        """
+        suite = self.suite
+        for key, entry in changes.items():
+            if key not in FIELDS:
+                raise InputError(f"{key!r}: no such setting")
+            try:
+                suite = _with_values(suite, key, read_entry(key, entry))
+            except ValueError as error:
+                raise InputError(f"{key}: {error}") from error
+        return self._replace(suite=suite)
+
+
+EXAMPLE = Origin(
+    "example",
+    "sweep",
+    Suite(
+        name="sweep",
+        base={
+            "replicas": 3,
+            "profile": "ethernet-10mbit",
+            "backend": "simulation",
+            "request_bytes": 1000,
+        },
+        axes={"protocol": ["jpaxos", "spaxos"], "clients": [3, 6, 12, 24]},
+    ),
+)
+"""What a new form holds: a small comparison that can be started as it is."""
+
+
+def shipped(name: str) -> Origin:
+    """Return a shipped suite by its name, never by a path. Raise InputError."""
+    if name not in shipped_suites():
+        raise InputError(f"{name}: no such suite; `paxoscope list` shows the shipped suites")
+    return Origin("suite", name, load_suite(name))
+
+
+def stored(folder: Path, name: str) -> Origin:
+    """Return the suite that ran last in the result folder of this name. Raise InputError."""
+    try:
+        document = store.read_suite(folder)
+        suite = msgspec.convert(document, Suite)
+    except msgspec.ValidationError as error:
+        raise InputError(f"{name}: its suite cannot be read: {error}") from error
+    if suite.name == Question().suite({}).name:  # It is only one round of that command.
+        raise InputError(f"{name}: comes from `paxoscope advise`; use the Design page")
+    unknown = document.keys() - Suite.__struct_fields__
+    unknown |= {*suite.base, *suite.axes} - (FIELDS.keys() - SUITE_FIELDS.keys())
+    if unknown:
+        raise InputError(f"{name}: its suite has {min(unknown)}, for which the form has no field")
+    return Origin("folder", name, suite)
+
+
+def _with_values(suite: Suite, key: str, values: list[Value]) -> Suite:
+    if key in SUITE_FIELDS:
+        return replace(suite, **{key: values[0] if values else getattr(DEFAULTS, key)})
+    base = {other: value for other, value in suite.base.items() if other != key}
+    axes = {other: axis for other, axis in suite.axes.items() if other != key}
+    if len(values) == 1:
+        base[key] = values[0]
+    elif values:
+        axes[key] = values
+    return replace(suite, base=base, axes=axes, cases=_cases_without(suite, key, values))
+
+
+def _cases_without(suite: Suite, key: str, values: list[Value]) -> dict[str, dict[str, Value]]:
+    """Return the cases without a setting, under names that still describe them."""
+    # Renaming reads the values of the cases. If they are refused, the form says so at the cases.
+    with suppress(InputError):
+        for case in suite.cases.values():
+            check_settings(case)
+        _, changed = cases.override(
+            suite.cases, {key: values[0] if len(values) == 1 else values or "auto"}
+        )
+        return {name: dict(case) for name, case in changed.items()}
+    return suite.cases

@@ -1,0 +1,167 @@
+"""Turns the entries of the form into a suite, or says at each field what is wrong.
+
+Each value is read by itself, as in a file. If all are valid, the suite is counted. If it is not too
+large, its points are searched for conflicts, and its folder is chosen.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from dashboards.app.form import destination, size
+from dashboards.app.form.destination import Destination
+from dashboards.app.form.fields import (
+    CASES,
+    DESCRIPTION,
+    ENTRY_LENGTH_MAX,
+    FIELDS,
+    NAME,
+    SUITE_FIELDS,
+    Entry,
+    read_entry,
+    with_unit,
+)
+from dashboards.app.form.origins import Origin
+from experiments.errors import InputError, brief
+from experiments.runner.rerun import hardware_change
+from experiments.suite import Suite, parse
+from experiments.suite.run_config import RunConfig, Value, conflicts
+from experiments.suite.self_contained import check_settings
+
+WHOLE_SWEEP = ""
+"""The key of an error that belongs to no field."""
+
+
+@dataclass
+class Review:
+    """What the entries of a form mean."""
+
+    values: dict[str, list[Value]] = field(default_factory=dict)
+    """The values of each field that is valid by itself and not empty."""
+    errors: dict[str, str] = field(default_factory=dict)
+    """What is wrong, by the key of a field. That field may be empty, or absent from the form."""
+    suite: Suite | None = None
+    """None if a value is wrong. A suite that is too large, or has a wrong name, is there."""
+    points: Sequence[RunConfig] = ()
+    """The points of the suite, unless it is too large."""
+    destination: Destination | None = None
+
+
+def review(
+    origin: Origin, entries: Mapping[str, Entry], root: Path, reserved: Collection[str] = ()
+) -> Review:
+    """Return what the entries of a form mean. Its results go below `root`.
+
+    `reserved` are names that its folder must not have.
+    """
+    result = Review()
+    for key, entry in entries.items():
+        _read_field(result, key, entry)
+    cases = _chosen_cases(result, origin, entries.get(CASES, ()))
+    if result.errors:
+        return result
+    try:
+        result.suite = _described(_suite(origin, result.values, cases), origin, entries)
+        size.check_runs(result.suite)
+    except InputError as error:
+        result.errors[WHOLE_SWEEP] = str(error)
+        return result
+    result.points = list(result.suite.points())
+    for key, conflict in _conflicts(result.suite, result.points):
+        result.errors.setdefault(key, conflict)
+    if result.errors:
+        result.suite = None
+        return result
+    try:
+        size.check_memory(result.points)
+    except InputError as error:
+        result.errors[WHOLE_SWEEP] = str(error)
+        return result
+    name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, result.suite, root)
+    try:
+        chosen = destination.choose(name, result.suite, root, reserved)
+        change = hardware_change(root / chosen.folder, result.suite)
+        if change and not change.is_only_cpu:
+            raise InputError(f"{name} ran on {change.before.in_words}; choose another name")
+        result.destination = chosen
+    except InputError as error:
+        result.errors[NAME] = str(error)
+    else:
+        result.suite = replace(result.suite, name=result.destination.suite_name)
+    return result
+
+
+def ready_to_start(result: Review) -> tuple[Suite, Destination]:
+    """Return the suite of a form and its folder. Raise InputError if it must not be started."""
+    for key, error in result.errors.items():
+        raise InputError(f"{key}: {error}" if key else error)
+    assert result.suite is not None
+    assert result.destination is not None
+    size.checked_time_s(result.suite, result.destination)
+    return result.suite, result.destination
+
+
+def _read_field(result: Review, key: str, entry: Entry) -> None:
+    if key in (NAME, DESCRIPTION, CASES):
+        return
+    if key not in FIELDS:
+        result.errors[WHOLE_SWEEP] = f"{brief(key)!r}: no such setting"
+        return
+    try:
+        if values := read_entry(key, entry):
+            result.values[key] = values
+    except ValueError as error:
+        result.errors[key] = str(error)
+
+
+def _chosen_cases(result: Review, origin: Origin, names: Entry) -> dict[str, dict[str, Value]]:
+    cases = {name: case for name, case in origin.suite.cases.items() if name in list(names)}
+    for name, case in cases.items():
+        try:
+            check_settings(case)
+        except InputError as error:
+            result.errors.setdefault(CASES, f"{name}: {error}")
+    return cases
+
+
+def _suite(
+    origin: Origin, values: Mapping[str, list[Value]], cases: Mapping[str, Mapping[str, Value]]
+) -> Suite:
+    """Return the suite with these checked values. Its axes keep the order of the origin."""
+    top_level = {key: values[key][0] for key in SUITE_FIELDS if key in values}
+    keys = [key for key in dict.fromkeys([*origin.suite.axes, *values]) if key in values]
+    settings = {key: values[key] for key in keys if key not in SUITE_FIELDS}
+    axes = {
+        key: axis for key, axis in settings.items() if len(axis) > 1 or key in origin.suite.axes
+    }
+    base = {key: axis[0] for key, axis in settings.items() if key not in axes}
+    tables = {"base": base, "axes": axes, "cases": dict(cases)}
+    if not (settings or cases):
+        raise InputError("The form has no settings. Choose at least a protocol.")
+    return parse({"name": origin.suite.name, **origin.kept, **top_level, **tables})
+
+
+def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Suite:
+    """Return the suite with its description. A new sweep of other points inherits none."""
+    description = str(entries.get(DESCRIPTION, "")).strip()
+    if len(description) > ENTRY_LENGTH_MAX:
+        raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")
+    is_continued = origin.kind == "folder" and entries.get(NAME) == origin.name
+    if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
+        description = origin.suite.description
+    return replace(suite, description=description)
+
+
+def _conflicts(suite: Suite, points: Sequence[RunConfig]) -> Iterator[tuple[str, str]]:
+    """Yield each conflict between settings, with the key of the field that has the wrong value."""
+    for point in points:
+        for key, requirement in conflicts(point):
+            value = brief(with_unit(key, getattr(point, key)))
+            if key in suite.cases.get(point.case, {}):
+                yield CASES, f"{point.case}: {key} = {value}: {requirement}"
+            elif point.case:
+                yield key, f'{value}, in the case "{point.case}": {requirement}'
+            else:
+                yield key, f"{value}: {requirement}"

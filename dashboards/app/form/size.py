@@ -1,0 +1,111 @@
+"""How large a sweep is, and how large one may be that a browser starts."""
+
+import math
+from collections.abc import Iterable
+from functools import lru_cache
+
+from dashboards.app.form.destination import Destination
+from experiments.errors import InputError
+from experiments.runner.plan import Forecast
+from experiments.runner.progress.suite_estimate import forecast_of
+from experiments.runner.progress.time_estimate import format_duration, still_progress
+from experiments.suite import RunSpec, Suite
+from experiments.suite.run_config import RunConfig
+
+RUNS_MAX = 2000
+HOURS_MAX = 6
+PEAKS_MAX = 200
+"""The most points of a suite that searches peaks. Estimating one search takes up to 0.1 s."""
+
+MEMORY_MAX_GB = 2
+"""The most memory that the clients of one run and their requests may need."""
+
+_BYTES_PER_CLIENT = 250
+_BYTES_PER_CLIENT_AND_REPLICA = 175
+"""Both are measured, in docs/internals/benchmarks.md."""
+
+_USE_A_TERMINAL = "Use fewer values, or download the suite and run it in a terminal."
+
+
+def count_points(suite: Suite) -> int:
+    """Return the number of points of a suite, without expanding it."""
+    return sum(
+        math.prod(len(values) for key, values in suite.axes.items() if key not in case)
+        for case in suite.cases.values() or [{}]
+    )
+
+
+def count_runs(suite: Suite) -> int:
+    """Return the most runs that a suite has, without the trials of its searches for peaks."""
+    return count_points(suite) * count_loads(suite) * suite.runs_per_point
+
+
+def count_loads(suite: Suite) -> int:
+    """Return the most loads that a point is measured at. Only a search chooses several."""
+    has_clients = "clients" in suite.base or "clients" in suite.axes
+    if not suite.peak or has_clients or suite.base.get("faults"):
+        return 1
+    return 1 + suite.loads_below_peak
+
+
+def check_runs(suite: Suite) -> None:
+    """Raise InputError if a suite has too many runs."""
+    if suite.peak and (points := count_points(suite)) > PEAKS_MAX:
+        raise InputError(
+            f"The sweep has {points:,} points, and the limit for a peak search is "
+            f"{PEAKS_MAX}. {_USE_A_TERMINAL}"
+        )
+    if (runs := count_runs(suite)) > RUNS_MAX:
+        raise InputError(
+            f"The sweep has up to {runs:,} runs, and the limit is {RUNS_MAX:,}. {_USE_A_TERMINAL}"
+        )
+
+
+def check_memory(points: Iterable[RunConfig]) -> None:
+    """Raise InputError if the clients of a point, each with one request, need too much memory."""
+    for point in points:
+        state_bytes = _BYTES_PER_CLIENT + _BYTES_PER_CLIENT_AND_REPLICA * point.replicas
+        needed_gb = point.clients * (state_bytes + point.request_bytes) / 1e9
+        if needed_gb > MEMORY_MAX_GB:
+            raise InputError(
+                f"{point.clients:,} clients with requests of {point.request_bytes:,} bytes on "
+                f"{point.replicas} hosts need about {needed_gb:,.1f} GB of memory, and the limit "
+                f"is {MEMORY_MAX_GB} GB. Use fewer clients, or download the suite and run it in a "
+                "terminal."
+            )
+
+
+def is_open_ended(suite: Suite) -> bool:
+    """Return whether the results of a suite decide how many runs it has."""
+    return suite.peak or suite.precision > 0
+
+
+def missing_runs(suite: Suite, destination: Destination) -> list[RunSpec]:
+    """Return the unfinished runs of a suite, as far as they are known."""
+    return [entry.run for entry in _forecast(suite.to_toml(), destination)]
+
+
+def expected_time_s(suite: Suite, destination: Destination | None = None) -> float:
+    """Return how long the unfinished runs of a suite take, as `--dry-run` estimates it."""
+    return _expected_s(suite.to_toml(), destination)
+
+
+def checked_time_s(suite: Suite, destination: Destination) -> float:
+    """Return `expected_time_s`. Raise InputError if that is too long."""
+    time_s = expected_time_s(suite, destination)
+    if time_s > 3600 * HOURS_MAX:
+        raise InputError(
+            f"The sweep takes about {format_duration(time_s)}, and the limit is {HOURS_MAX} hours. "
+            f"{_USE_A_TERMINAL}"
+        )
+    return time_s
+
+
+@lru_cache(maxsize=32)  # The start needs the time again.
+def _expected_s(toml: str, destination: Destination | None) -> float:
+    return still_progress(_forecast(toml, destination)).remaining_s()
+
+
+@lru_cache(maxsize=4)  # Planning searches takes seconds. A finished run changes the destination.
+def _forecast(toml: str, destination: Destination | None) -> list[Forecast]:
+    return forecast_of(Suite.from_toml(toml), destination.continued if destination else None)

@@ -1,0 +1,1 @@
+"""Exports results for papers: print figures, captions and LaTeX tables."""

@@ -1,0 +1,277 @@
+"""Writes the captions of a paper: what a figure or the table shows, and under which conditions.
+
+The caption of a figure has three parts:
+
+1. The `caption` of its plot, a template whose placeholders, such as `{faults}`, `_PHRASES` fills.
+2. The meaning of the marks that this figure has, such as error bars.
+3. The setup: hosts, round trips, load and workload.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import PurePath
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.export.tables import table_caveats
+from dashboards.figures.catalogue import entry_of
+from dashboards.figures.drawing.curves import at_lowest_load, size_name, varies
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.drawing.highest_load import at_highest_load
+from dashboards.figures.drawing.view import View
+from dashboards.figures.latency import delay_measures
+from dashboards.figures.offloading import baseline_protocol, low_load_points
+from dashboards.figures.style import theme
+from experiments.analysis.comparison_table.question import P99
+from experiments.analysis.comparison_table.table import REGION
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.regions import placement
+from experiments.analysis.sweep import Study
+from experiments.analysis.variation import KEYS
+from experiments.schema.measures import MEAN_LATENCY, WAIT
+from experiments.schema.peak_roles import BELOW, has_peaks
+from experiments.schema.rows import runs_in
+from experiments.schema.validity import is_valid
+from experiments.storage.presentations import protocol_name
+from experiments.suite.definition import PERCENTILES
+from experiments.text.fault_descriptions import describe_faults
+from experiments.text.methods.about_hosts import target_of_leader_faults
+from experiments.text.methods.about_workload import read_paths_in_words, workload_name
+from experiments.text.methods.clauses import protocol_names, sentence
+from experiments.text.methods.setup import (
+    BESIDE_HOST_0,
+    has_clients_beside_host_0,
+    hosts_of,
+    where_clients_were,
+)
+from experiments.text.phrases import count, either, kind_of_intervals, span, values
+from experiments.text.setting_names import noun
+
+
+def of_table(study: Study) -> str:
+    """Return the caption of the table of results, with the meaning of its marks.
+
+    The caption is made from the runs. The description of their suite may be wrong, because the
+    settings of a suite can be overridden.
+    """
+    table = study.table()
+    valid = study.runs[is_valid(study.runs)]
+    parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
+    if intervals := kind_of_intervals(table.points):
+        parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
+    is_p99_shown = P99 in (PERCENTILES[study.percentile], table.question.measure)
+    if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in table.unfolded):
+        parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
+    if (table.points["overloaded"] > 0).any():
+        parts.append("A dash replaces the latency of an overloaded point.")
+    notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(study, table))
+    return " ".join([*parts, *notes])
+
+
+def of_figure(
+    plot: theme.Plot[...], figure: go.Figure, runs: pd.DataFrame, *, has_own_axes: bool = False
+) -> str:
+    """Return the caption of a figure that `plot` has drawn from these runs.
+
+    If the user has chosen its axes, they replace the first sentence of the plot's caption.
+    """
+    shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
+    if run_ids := facts_of(figure).get("run_ids"):
+        shown_runs = shown_runs[shown_runs["run_id"].isin(run_ids)]
+
+    def fill(placeholder: re.Match[str]) -> str:
+        return _PHRASES[placeholder["name"]](shown_runs)
+
+    filled_caption = re.sub(r"\{(?P<name>\w+)\}", fill, plot.caption)
+    if has_own_axes and "panels" in facts_of(figure):
+        _, _, further_sentences = filled_caption.partition(". ")
+        filled_caption = f"{_axes_sentence(figure)} {further_sentences}"
+    words = filled_caption.split()  # This drops the extra space that an empty phrase leaves.
+    return " ".join([*words, *_explain_marks(figure, shown_runs), _setup_sentence(shown_runs)])
+
+
+def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points that have the values which a figure prints."""
+    printed = facts_of(figure).get("printed", ())
+    where = {each["setting"]: each["value"] for each in printed if each["setting"] in KEYS}
+    where |= facts_of(figure).get("where", {})
+    return table[View(where=where).is_shown(table)]
+
+
+# --- What a figure shows ------------------------------------------------------------------------
+
+
+def _axes_sentence(figure: go.Figure) -> str:
+    """Name the axes of a figure with a layout, as in "Latency (p50) vs. request size"."""
+    facts = facts_of(figure)
+
+    def names(key: str) -> str:
+        titles = dict.fromkeys(panel[key].partition(" (")[0] for panel in facts["panels"])
+        nouns = [re.sub(r", (.*)", r" (\1)", title) for title in titles if title]
+        return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
+
+    x = names("x_title")
+    relation = f"vs. {x}" if x else f"by {noun(facts['x'] or REGION)}"
+    return sentence(f"{names('y_title')} {relation}")
+
+
+def _high_load_phrase(runs: pd.DataFrame) -> str:
+    if runs["arrival_rate_rps"].all():  # The rate is 0 in runs with closed-loop clients.
+        return "at the highest offered load"
+    most_clients = count(runs["clients"].agg(["max"]), "client")
+    return "at the peak" if has_peaks(runs) else f"with {most_clients}"
+
+
+def _drawn_load_phrase(runs: pd.DataFrame) -> str:
+    """Name the load of runs that are all drawn. It has a number only if they share it."""
+    rates = runs["arrival_rate_rps"]
+    if len(at_highest_load(runs)) < len(runs):
+        return "at each load"
+    if has_peaks(runs) and runs["tuned"].all() and (runs["peak_role"] != BELOW).all():
+        return "at the peak"
+    if varies(rates) or (not rates.any() and varies(runs["clients"])):
+        return "at the load that the figure names for each line"
+    if rates.any():
+        return f"at an offered load of {values(rates)} requests/s"
+    return f"with {count(runs['clients'], 'client')}"
+
+
+def _low_load_phrase(runs: pd.DataFrame) -> str:
+    idle = low_load_points(aggregate_repeats(runs))
+    return f"{count(idle['clients'], 'client')} and {_workload_phrase(idle)}"
+
+
+def _delays_phrase(runs: pd.DataFrame) -> str:
+    """Name what the bars of delays show for these runs."""
+    names = {MEAN_LATENCY: "mean latency", WAIT: "downtime"}
+    text = " and ".join(names[each] for each in delay_measures(runs["faults"])).capitalize()
+    has_faults = runs["faults"] != ""
+    if not has_faults.any():
+        return text
+    kinds = "with" if has_faults.all() else "with and without"
+    return f"{text} over the whole measurement window, in runs {kinds} faults"
+
+
+def _faults_sentence(runs: pd.DataFrame) -> str:
+    """Describe the faults of runs. Return "" if they differ: then the methods describe them."""
+    schedules = runs["faults"].unique()
+    if len(schedules) != 1:
+        return ""
+    return " ".join([sentence(describe_faults(schedules[0])), *target_of_leader_faults(runs)])
+
+
+def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
+    """Return a function that gives `text` for runs with repeats, and "" for other runs.
+
+    In `text`, `{intervals}` stands for the name of the intervals around the medians.
+    """
+
+    def phrase(runs: pd.DataFrame) -> str:
+        kind = kind_of_intervals(aggregate_repeats(runs))
+        return text.format(intervals=kind) if kind else ""
+
+    return phrase
+
+
+_PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
+    "baseline": lambda runs: protocol_name(baseline_protocol(runs)),
+    "delays": _delays_phrase,
+    "drawn_load": _drawn_load_phrase,
+    "faults": _faults_sentence,
+    "fewest_clients": lambda runs: count(at_lowest_load(runs)["clients"], "client"),
+    "high_load": _high_load_phrase,
+    "low_load": _low_load_phrase,
+    "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
+    "pooled": _if_repeated("The samples of all repeats are pooled."),
+    "reads": lambda runs: read_paths_in_words({*runs["reads_from"]}),
+    "size": lambda runs: size_name(runs).lower(),
+    "trials": lambda runs: count(aggregate_repeats(runs)["repeats"], "valid trial"),
+    "unmodelled_cpu": lambda runs: (
+        "We did not model CPU cost." if runs["cpu_us_per_request"].isna().all() else ""
+    ),
+    "worst_runs": _if_repeated("Of the repeats, we show the one in which a client waited longest."),
+}
+"""For each placeholder of a caption, what makes its text from the runs that the figure shows."""
+
+_MARKS = {
+    "bound: ": "The dashed line is the latency bound. Pale discs mark the best settings within it.",
+}
+"""The meaning of marks that a figure does not explain, by how their name in the legend begins."""
+
+
+def _explain_marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
+    """Yield a sentence for each kind of mark that a figure has, and one for its error bars."""
+    names = [trace.name or "" for trace in figure.select_traces({"type": "scatter"})]
+    yield from facts_of(figure).get("marks", ())
+    for prefix, explanation in _MARKS.items():
+        if any(name.startswith(prefix) for name in names):
+            yield explanation
+    if theme.has_error_bars(figure):
+        intervals = kind_of_intervals(aggregate_repeats(runs))
+        yield f"We plot the median of the repeats, and error bars show {intervals}."
+
+
+# --- Conditions ---------------------------------------------------------------------------------
+
+
+def _setup_sentence(runs: pd.DataFrame) -> str:
+    """Return a sentence with the hosts, the load and the workload of valid runs."""
+    phrases = (
+        hosts_of(*runs_in(runs)),
+        _round_trips_phrase(runs),
+        _load_phrase(runs),
+        _clients_phrase(runs),
+        _workload_phrase(runs),
+    )
+    return f"Setup: {'; '.join(filter(None, phrases))}."
+
+
+def _load_phrase(runs: pd.DataFrame) -> str:
+    rates = runs.loc[runs["arrival_rate_rps"] > 0, "arrival_rate_rps"]
+    clients = runs.loc[runs["arrival_rate_rps"] == 0, "clients"]
+    closed = [count(clients, "closed-loop client")] if len(clients) else []
+    offered = [f"an open-loop load of {values(rates)} requests/s"] if len(rates) else []
+    return either([*closed, *offered])
+
+
+def _clients_phrase(runs: pd.DataFrame) -> str:
+    rows = runs_in(runs)
+    in_regions = [row for row in rows if row["regions"]]
+    place = where_clients_were(rows)
+    if not place and in_regions and all(map(has_clients_beside_host_0, in_regions)):
+        place = BESIDE_HOST_0
+    return f"clients {place}" if place else ""
+
+
+def _workload_phrase(runs: pd.DataFrame) -> str:
+    def describe(group: pd.DataFrame) -> str:
+        # The service "null" does no work, "kv" is a key-value store, and any other is a file.
+        service, trace = group[["service", "kv_trace"]].iloc[0]
+        if service == "null":
+            return f"payloads of {count(group['request_bytes'], 'byte')}"
+        if service != "kv":
+            return f"the service {PurePath(service).name}"
+        if trace:
+            return f"the trace {PurePath(trace).name}"
+        return workload_name(group) or "a key-value store"
+
+    return either(describe(group) for _, group in runs.groupby(["service", "kv_trace", "workload"]))
+
+
+def _round_trips_phrase(runs: pd.DataFrame) -> str:
+    """Return the modelled round trips, of runs without regions and between regions; or ""."""
+    deployments = runs[["regions", "replicas", "client_actors"]].drop_duplicates().to_numpy()
+    between_regions_ms: list[float] = []
+    for regions, replicas, client_actors in deployments:
+        between_regions_ms += placement(regions, replicas, client_actors).round_trips_ms
+    delayed = runs.query("network_delay_ms > 0")
+    without_regions_ms = 2 * delayed.query("regions == ''")["network_delay_ms"]
+    added_ms = 2 * delayed.query("regions != ''")["network_delay_ms"]
+    phrases = []
+    if len(without_regions_ms):
+        phrases.append(f"{values(without_regions_ms)} ms")
+    if between_regions_ms:
+        added = f" plus {values(added_ms)} ms" if len(added_ms) else ""
+        phrases.append(f"{span(between_regions_ms)} ms between regions{added}")
+    return f"round trips of {either(phrases)}" if phrases else ""

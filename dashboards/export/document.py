@@ -1,0 +1,160 @@
+"""Writes what a paper needs from a folder of results: figures, a table, methods and references.
+
+Each figure becomes a PDF. The methods paragraph, the table and the captions are written twice, as
+LaTeX and as Markdown. A comment at the head of the LaTeX file records the width of the figures and
+a digest of the results, from which `update` sees whether the files are out of date.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+import plotly.graph_objects as go
+
+from dashboards.export import captions, images
+from dashboards.export.tables import result_table, to_latex, to_markdown
+from dashboards.figures import headline, throughput
+from dashboards.figures.drawing.curves import has_curves_by_clients
+from dashboards.figures.failures import Failure
+from dashboards.figures.selection.illustrations import Illustration, first_figures
+from dashboards.figures.selection.questions import BY_CLIENTS, of_paper
+from dashboards.figures.style import theme
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.errors import InputError
+from experiments.schema.validity import is_valid
+from experiments.storage import store
+from experiments.storage.atomic_files import make_folder, replace_files
+from experiments.storage.bundle import PAPER
+from experiments.storage.table_files import digest
+from experiments.text.markup import latex_text, markdown_text
+from experiments.text.methods import references
+from experiments.text.methods.paragraph import cited, methods
+from experiments.text.methods.references import LATEX, MARKDOWN
+
+LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
+
+_TEXT_WIDTH_MAX_CM = 19
+
+
+_THROUGHPUT_BY: Mapping[str, theme.Plot[...]] = {
+    "clients": throughput.throughput_by_clients,
+    "replicas": throughput.throughput_by_replicas,
+    "request_bytes": throughput.throughput_by_request_size,
+}
+"""These stand in for the throughput of a sweep along a setting, so files keep their names."""
+
+_PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
+
+
+def update(folder: Path) -> None:
+    """Write the files for a paper into a result folder, unless they are up to date."""
+    if _results_stamp(folder) not in _read_latex(folder / PAPER):
+        write(folder, folder / PAPER, width_in(folder / PAPER))
+
+
+def width_in(out: Path) -> float:
+    """Return the column width in cm with which the folder `out` was written, or the default."""
+    match = re.search(r"for columns of ([0-9.]+)cm", _read_latex(out))
+    return float(match[1]) if match else images.COLUMN_CM
+
+
+def _read_latex(out: Path) -> str:
+    path = out / LATEX_FILE
+    return path.read_text("utf-8") if path.is_file() else ""
+
+
+def write(folder: Path, out: Path, width_cm: float) -> None:
+    """Write the files for a paper with columns of this width into the folder `out`.
+
+    Raises InputError if there is no valid run, or no browser to draw with.
+    """
+    study = Study(store.runs(folder), folder)
+    if not is_valid(study.runs).any():
+        raise InputError(f"{folder}: no run is valid, so there is nothing to write")
+    figure_by_name, caption_by_name = {}, {}
+    for name, figure, caption in _figures(study):
+        figure_by_name[name], caption_by_name[name] = figure, caption
+    make_folder(out)
+    float_by_name = _save_images(figure_by_name, out, width_cm)
+    head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
+    texts = {
+        LATEX_FILE: f"{head}\n{_latex_document(study, caption_by_name, float_by_name)}",
+        MARKDOWN_FILE: _markdown_document(study, caption_by_name),
+        REFERENCES_FILE: references.bibtex(cited(study.runs)),
+    }
+    replace_files({out / name: text.encode() for name, text in texts.items()}, out)
+
+
+def _figures(study: Study) -> Iterator[tuple[str, go.Figure, str]]:
+    """Yield the name of each figure's file, the figure and its caption."""
+    question = study.table().question
+    first = [each.plot for each in first_figures(study, question)]
+    further = of_paper(aggregate_repeats(study.runs), study.p99_ms_max)
+    if question.varied and not has_curves_by_clients(study.points):
+        further = [plot for plot in further if plot not in BY_CLIENTS]  # They would have no lines.
+    if _THROUGHPUT_BY.get(headline.place(study.points, question).x) in further:
+        first = [plot for plot in first if plot is not headline.throughput]
+    for plot in [*first, *further]:
+        figure = Illustration(plot).draw(study)
+        if isinstance(figure, Failure):
+            raise InputError(f"{study.folder}: {figure.heading}. {figure.reason}")
+        is_along_subject = plot in (headline.throughput, headline.latency)
+        caption = captions.of_figure(plot, figure, study.runs, has_own_axes=is_along_subject)
+        yield plot.__name__, figure, caption
+
+
+def _save_images(
+    figure_by_name: Mapping[str, go.Figure], out: Path, width_cm: float
+) -> dict[str, str]:
+    """Write each figure as a PDF, and return its environment of LaTeX by its name.
+
+    A figure that would be higher than a page spans two columns, if the page has two.
+    """
+    has_two_columns = 2 * width_cm <= _TEXT_WIDTH_MAX_CM
+    floats = {}
+    files: dict[float, dict[Path, go.Figure]] = {}
+    for name, figure in figure_by_name.items():
+        is_wide = has_two_columns and images.height_problem(images.for_paper(figure, width_cm))
+        floats[name] = "figure*" if is_wide else "figure"
+        own_width_cm = 2 * width_cm if is_wide else width_cm
+        files.setdefault(own_width_cm, {})[out / f"{name}.pdf"] = figure
+    for own_width_cm, figure_by_path in files.items():
+        images.save(figure_by_path, own_width_cm)
+    return floats
+
+
+def _latex_document(
+    study: Study,
+    caption_by_name: Mapping[str, str],
+    float_by_name: Mapping[str, str],
+) -> str:
+    """Return the methods, the table and the figures as LaTeX."""
+    table = _latex_float("table*", to_latex(result_table(study.table())), captions.of_table(study))
+    figure_blocks = (
+        _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
+        for name in caption_by_name
+    )
+    return "\n".join([f"{methods(study.runs, LATEX, study.folder)}\n", table, *figure_blocks])
+
+
+def _markdown_document(study: Study, caption_by_name: Mapping[str, str]) -> str:
+    """Return the methods, the table and the figures as Pandoc's Markdown."""
+    caption = markdown_text(captions.of_table(study))
+    table = f"{to_markdown(result_table(study.table()))}\n: {caption}\n"
+    figure_blocks = (
+        f"![{markdown_text(caption_by_name[name])}]({name}.pdf)\n" for name in caption_by_name
+    )
+    return "\n".join([f"{methods(study.runs, MARKDOWN, study.folder)}\n", table, *figure_blocks])
+
+
+def _results_stamp(folder: Path) -> str:
+    """Return a text with a digest of the table of runs, which changes whenever that table does."""
+    return f"from {store.RUNS_FILE} {digest((folder / store.RUNS_FILE).read_bytes())}"
+
+
+def _latex_float(kind: str, content: str, caption: str) -> str:
+    return (
+        f"\\begin{{{kind}}}\n\\centering\\small\n{content}\\caption{{{latex_text(caption)}}}\n"
+        f"\\end{{{kind}}}\n"
+    )

@@ -1,0 +1,278 @@
+"""Plots the latency breakdown: one stacked bar per protocol, with a segment per phase.
+
+Means add up and medians do not, so a bar pools the sampled requests of all repeats.
+"""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.figures.drawing.curves import Curve, split_into_curves
+from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
+from dashboards.figures.drawing.highest_load import load_notes, with_drawn_runs
+from dashboards.figures.drawing.horizontal_bars import (
+    end_labels,
+    length_axis,
+    name_axis,
+    share_length_axis,
+)
+from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
+from dashboards.figures.serving_hosts import Split, host_groups, needed_split
+from dashboards.figures.style import theme
+from experiments.analysis.variation import LOADS, usual_load
+from experiments.errors import InputError
+from experiments.schema.peak_roles import has_peaks
+from experiments.schema.phases import ALL, PHASE_COLUMNS, PHASES, SLOWEST, Phase, mean_phases
+from experiments.suite.run_config import one_of
+from experiments.text.numbers import OVERLOADED, rounded
+from experiments.text.setting_names import phrase
+
+REQUESTS = {ALL: "All requests", SLOWEST: "Slowest 1%"}
+"""The values of the option `requests`, with their labels."""
+
+_AXIS_TITLES = {ALL: "Mean latency (ms)", SLOWEST: "Mean of the slowest 1% (ms)"}
+
+_DARK, _LIGHT = theme.SCHEMES["light"].ink, theme.SCHEMES["light"].paper
+_COLOURS = {
+    "phase_ms_client": ("#d9bfa3", _DARK),
+    "phase_ms_to_host": ("#c5ccd6", _DARK),
+    "phase_ms_batching": ("#f0c05a", _DARK),
+    "phase_ms_dissemination": ("#6cc9ae", _DARK),
+    "phase_ms_ordering": ("#6c5bd0", _LIGHT),
+    "phase_ms_execution": ("#f4a3b8", _DARK),
+    "phase_ms_to_client": ("#5f6b7a", _LIGHT),
+}
+"""Each phase's fill and text colour. The network legs are grey. No protocol has these fills."""
+
+_BAR_PIXELS = 32
+
+
+class _Bar(NamedTuple):
+    curve: Curve
+    hosts: str
+    """The label of its serving hosts, or "" for all of them."""
+    phases_ms: "pd.Series[float]"
+    samples: int
+
+    @property
+    def name(self) -> str:
+        return f"{self.curve.name}: {self.hosts}" if self.hosts else f"<b>{self.curve.name}</b>"
+
+    @property
+    def total_ms(self) -> float:
+        return float(self.phases_ms.sum())
+
+
+def has_breakdown(points: pd.DataFrame) -> bool:
+    """Return whether the runs have recorded a latency breakdown."""
+    return not traced_runs(points).empty
+
+
+def traced_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points that have a breakdown."""
+    return runs[runs.reindex(columns=PHASE_COLUMNS).notna().all(axis=1)]
+
+
+@theme.plot(
+    "Latency breakdown",
+    "Each bar follows a request from left to right. A segment is the mean time in one phase, and "
+    "the number after the bar is the total. Thin bars split a protocol by serving host.",
+    caption="Mean latency by phase. {pooled}",
+    suits=has_breakdown,
+)
+def latency_breakdown(
+    runs: pd.DataFrame,
+    phases: pd.DataFrame,
+    view: View = AUTOMATIC,
+    requests: str = ALL,
+    *,
+    by_host: bool | None = None,
+) -> go.Figure:
+    """Plot the phases of "all" `requests`, or of the "slowest" 1%.
+
+    `by_host` adds a bar per serving host. By default, hosts get bars only if they differ.
+    """
+    if requests not in REQUESTS:
+        raise InputError(f"requests {requests!r}: {one_of(requests, REQUESTS)}")
+    runs = runs[runs["run_id"].isin(phases["run_id"])]
+    if runs.empty:
+        raise InputError("figure 'latency_breakdown': these runs have no breakdown")
+    layout = _place(runs, view)
+    phases = phases[phases["run_id"].isin(layout.points["run_id"])]
+    splits = _splits(layout, phases[phases["subset"] == ALL], by_host=by_host)
+    bars = [
+        [bar for each in panel.curves for bar in _bars(each, phases, requests, splits[each.name])]
+        for panel in layout.panels
+    ]
+    subplots = _subplots(layout.panels, bars, _AXIS_TITLES[requests])
+    figure = draw_grid(
+        latency_breakdown.title,
+        layout,
+        subplots,
+        notes=[*load_notes(layout), *_notes(layout.points, phases)],
+        panel_height=height_for_bars(subplots, _BAR_PIXELS),
+        barmode="stack",
+        uniformtext={"mode": "hide", "minsize": 10},
+    )
+    # Hiding a phase would leave the totals wrong.
+    figure.update_layout(
+        legend={"traceorder": "normal", "itemclick": False, "itemdoubleclick": False}
+    )
+    return with_drawn_runs(figure, layout)
+
+
+# --- Numbers ------------------------------------------------------------------------------------
+
+
+def _place(runs: pd.DataFrame, view: View) -> Layout:
+    """Give the lowest, middle and highest load a column each, unless the view places the load."""
+    load = usual_load(runs)
+    if view.columns or load in (view.rows, *view.where):
+        return place_settings(runs, view, x="")
+    if has_peaks(runs):
+        return _place_search(runs, view)
+    curves = split_into_curves(runs, load)
+    shared = set.intersection(*(set(curve.rows[load]) for curve in curves))
+    run_ids: list[str] = []
+    for curve in curves:
+        loads = sorted(shared if len(shared) > 1 else set(curve.rows[load]))
+        is_kept = curve.rows[load].isin([loads[0], loads[len(loads) // 2], loads[-1]])
+        run_ids.extend(curve.rows.loc[is_kept, "run_id"])
+        if len(loads) > 1:
+            view = replace(view, columns=load)
+    return place_settings(runs[runs["run_id"].isin(run_ids)], view, x="")
+
+
+def _place_search(runs: pd.DataFrame, view: View) -> Layout:
+    """Put a peak search's lowest load beside its peak. Each protocol has its own client counts."""
+    peak = place_settings(runs, view, x="", directions=["rows"])
+    lowest = place_settings(runs, view, x="", directions=["rows"], at_load="lowest")
+    have_same_rows = [row.labels for row in peak.panels] == [row.labels for row in lowest.panels]
+    has_lower_loads = set(lowest.points["run_id"]) != set(peak.points["run_id"])
+    if not (peak.tuning and has_lower_loads and have_same_rows and peak.printed == lowest.printed):
+        return place_settings(runs, view, x="")
+    panels = [
+        panel._replace(column=column, settings={"clients": label}, labels=[*panel.labels, label])
+        for pair in zip(lowest.panels, peak.panels, strict=True)
+        for column, (label, panel) in enumerate(zip(("lowest load", "peak"), pair, strict=True))
+    ]
+    points = pd.concat([lowest.points, peak.points])
+    tuning = "with the client counts and settings from the peak search"
+    return replace(peak, panels=panels, points=points, tuning=tuning)
+
+
+def _splits(layout: Layout, phases: pd.DataFrame, *, by_host: bool | None) -> Mapping[str, Split]:
+    """Return the split per curve name. It is the same in all panels, so that their bars line up."""
+    splits: defaultdict[str, Split] = defaultdict(lambda: Split.NONE)
+    for curve in (curve for panel in layout.panels for curve in panel.curves):
+        if by_host:
+            splits[curve.name] = Split.EACH_HOST
+        elif by_host is None:
+            splits[curve.name] = max(splits[curve.name], needed_split(_rows_of(curve, phases)))
+    return splits
+
+
+def _rows_of(curve: Curve, phases: pd.DataFrame) -> pd.DataFrame:
+    """Return a point's phases. An overloaded point has none: they grow with the run length."""
+    return phases[phases["run_id"].isin([] if _is_overloaded(curve) else curve.rows["run_id"])]
+
+
+def _is_overloaded(curve: Curve) -> bool:
+    return bool(curve.rows["overloaded"].median() > 0)
+
+
+def _bars(curve: Curve, phases: pd.DataFrame, requests: str, split: Split) -> Iterator[_Bar]:
+    """Yield a point's overall bar, followed by the bars of its serving hosts."""
+    rows = _rows_of(curve, phases)
+    groups = {"": rows["host"].tolist(), **host_groups(rows[rows["subset"] == ALL], split)}
+    for label, hosts in groups.items():
+        served = rows[(rows["subset"] == requests) & rows["host"].isin(hosts)]
+        yield _Bar(curve, label, mean_phases(served).fillna(0.0), int(served["samples"].sum()))
+
+
+def _notes(runs: pd.DataFrame, phases: pd.DataFrame) -> Iterator[str]:
+    for clients, own in runs[runs["clients"] < runs["replicas"]].groupby("clients"):
+        if phases.loc[phases["run_id"].isin(own["run_id"]), "leads"].all():
+            yield f"With {phrase('clients', clients)}, only the leader's host serves requests."
+    if (error_ms := np.max(runs.get("clock_error_ms", 0.0))) > 0:
+        yield f"Clock skew may shift up to {rounded(error_ms)} ms between To host and To client."
+
+
+# --- Drawing ------------------------------------------------------------------------------------
+
+
+def _subplots(panels: Sequence[Panel], bars: Sequence[Sequence[_Bar]], title: str) -> list[Subplot]:
+    """Return a subplot per panel. A row shares its bar names, and equal loads share a scale."""
+    every_bar = [bar for own in bars for bar in own]
+    phases = [each for each in PHASES if any(bar.phases_ms[each.column] for bar in every_bar)]
+    curve_names = [bar.curve.name for bar in every_bar]
+    bars_by_row: defaultdict[int, list[_Bar]] = defaultdict(list)
+    for panel, own in zip(panels, bars, strict=True):
+        bars_by_row[panel.row] += own
+
+    subplots = []
+    by_load: defaultdict[Hashable, list[Subplot]] = defaultdict(list)
+    for panel, own in zip(panels, bars, strict=True):
+        in_row = sorted(bars_by_row[panel.row], key=lambda bar: curve_names.index(bar.curve.name))
+        x = length_axis(title, max((bar.total_ms for bar in own), default=0.0))
+        ticks = {bar.name: bar.hosts or bar.name for bar in in_row}
+        y = name_axis(ticks) | {"tickvals": list(ticks), "ticktext": list(ticks.values())}
+        traces = [*(_segments(own, each) for each in phases), _totals(own)] if own else []
+        subplot = Subplot(panel.row, panel.column, panel.labels, traces, x, y, "", f"{panel.row}")
+        subplots.append(subplot)
+        by_load[tuple(map(panel.settings.get, LOADS))].append(subplot)
+    for alike in by_load.values():
+        share_length_axis(alike)
+    return subplots
+
+
+def _segments(bars: Sequence[_Bar], phase: Phase) -> Json:
+    fill, ink = _COLOURS[phase.column]
+    bars = [bar for bar in bars if bar.total_ms]
+    lengths_ms = [float(bar.phases_ms[phase.column]) for bar in bars]
+    return {
+        "type": "bar",
+        "orientation": "h",
+        "name": phase.label,
+        "legendgroup": phase.label,
+        "x": lengths_ms,
+        "y": [bar.name for bar in bars],
+        "width": [0.52 if bar.hosts else 0.8 for bar in bars],
+        "marker": {"color": fill, "line": {"width": 0}},
+        "text": [rounded(length_ms) if length_ms else "" for length_ms in lengths_ms],
+        "textposition": "inside",
+        "insidetextanchor": "middle",
+        "textangle": 0,
+        "textfont": {"color": ink, "size": 11},
+        "hoverinfo": "text",
+        "hovertext": [_hover_text(bar, phase) for bar in bars],
+        "customdata": [bar.curve.rows.index.tolist()[0] for bar in bars],
+    }
+
+
+def _totals(bars: Sequence[_Bar]) -> Json:
+    names = [bar.name for bar in bars]
+    return end_labels(names, [bar.total_ms for bar in bars], map(_total_text, bars))
+
+
+def _total_text(bar: _Bar) -> str:
+    if _is_overloaded(bar.curve):
+        return OVERLOADED
+    if not bar.samples:
+        return "none sampled" if bar.hosts else "too few samples"
+    return rounded(bar.total_ms) if bar.hosts else f"<b>{rounded(bar.total_ms)}</b>"
+
+
+def _hover_text(bar: _Bar, phase: Phase) -> str:
+    length_ms = bar.phases_ms[phase.column]
+    facts = {
+        phase.label: f"{rounded(length_ms)} ms ({length_ms / bar.total_ms:.0%})",
+        "Total": f"{rounded(bar.total_ms)} ms",
+        "Sampled requests": f"{bar.samples:,}",
+    }
+    return theme.hover(bar.name, facts)

@@ -1,0 +1,416 @@
+"""The catalogue of all figures of a result folder: which tables each reads, and what it shows.
+
+Reports, papers, the dashboard and the reproduction all take their figures from here. The name of a
+figure is that of its function. To add a figure, write the function and add an `Entry` to
+`_ENTRIES`. Reports show it once `dashboards.figures.selection.questions` also lists it.
+"""
+
+import inspect
+import math
+from collections.abc import Callable, Collection, Mapping, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.figures import headline, latency, model_validation, open_loop, throughput, tuning
+from dashboards.figures.breakdown import latency_breakdown, traced_runs
+from dashboards.figures.compared_pair import largest_gain
+from dashboards.figures.designs import designs
+from dashboards.figures.distribution import latency_cdf, latency_distribution
+from dashboards.figures.drawing.grid import facts_of, with_printed_values
+from dashboards.figures.drawing.layout import AUTOMATIC, View, offered_values
+from dashboards.figures.host_load import compared_settings, host_usage, read_load
+from dashboards.figures.host_service import service_by_host
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.latency_under_load import latency_under_load
+from dashboards.figures.offloading import has_gains, has_relief, relief
+from dashboards.figures.scatter import custom
+from dashboards.figures.style import theme
+from dashboards.figures.time_series.events import has_faults, select_runs
+from dashboards.figures.time_series.faults import runs_with_faults
+from dashboards.figures.time_series.partitions import costs_of_broken_links
+from dashboards.figures.time_series.run import run_over_time
+from dashboards.figures.time_series.side_by_side import faults_over_time
+from dashboards.figures.transport_cost import cost_per_curve, transport_costs
+from experiments.analysis.comparison_table.cells import WARNINGS
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.last_suite import accepted_p99_ms
+from experiments.analysis.sweep import Study, read_regions
+from experiments.errors import InputError
+from experiments.schema.validity import is_valid
+from experiments.storage.joined_runs import measurements_of
+from experiments.suite.evaluations import FIGURES as OF_REPRODUCTION
+from experiments.text.setting_names import phrase
+
+Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
+"""Reads the arguments of a figure from a result folder, for some of its runs."""
+
+_OLD_NAMES = {
+    # In links to the page Runs.
+    "throughput": "throughput_by_clients",
+    "percentiles": "latency_by_clients",
+    "replicas": "throughput_by_replicas",
+    "workloads": "throughput_by_workload",
+    "hosts": "usage_of_hosts",
+    "faults": "runs_with_faults",
+    "failover": "waits_after_faults",
+    "regions": "latency_by_region",
+    "map": "latency_map",
+    "reads": "readers",
+    "reads-writes": "reads_and_writes",
+    "best-settings": "best_settings",
+    "unloaded": "latency_without_load",
+    # In reproductions.
+    **{figure.old_id: figure.plot for figure in OF_REPRODUCTION.values() if figure.old_id},
+}
+"""The current name of each figure, by the name that it had in release 0.1.0."""
+
+
+_PANELS = ("rows", "columns")
+_BARS = ("x", *_PANELS, "log_y")
+_LINES = (*_BARS, "log_x")
+_LATENCY_LINES = (*_LINES, "percentile")
+"""The fields of a `View` that each kind of figure follows."""
+
+
+def _read_points(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    return [aggregate_repeats(runs)]
+
+
+def _all_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs
+
+
+class Entry(NamedTuple):
+    """A figure, and what is needed to choose, draw and describe it."""
+
+    plot: theme.Plot[...]
+    read: Read = _read_points
+    shown: Callable[[pd.DataFrame], pd.DataFrame] = _all_runs
+    """Selects the valid runs that the figure shows. Its caption describes only these."""
+    options: Sequence[str] = ()
+    """The names of its optional arguments."""
+    suits_suite: theme.Suits | None = None
+    """For a figure that only the reproduction can use: the test that replaces `plot.suits`."""
+    also_suits: theme.Suits | None = None
+    """Further points for which a user can choose the figure, although reports do not."""
+
+    suits_filtered: theme.Suits | None = None
+    """The test of the points that a filter leaves, if the figure needs less than `suits` asks."""
+    follows: Sequence[str] = _LINES
+    """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
+    of_study: Callable[[Study], Sequence[Any]] | None = None
+    """Returns what `read` does from a `Study` that the caller has already."""
+
+    def suits(self, points: pd.DataFrame) -> bool:
+        """Return whether the figure applies to a table of points, which must not be empty."""
+        return self.suits_unasked(points) or bool(self.also_suits and self.also_suits(points))
+
+    def suits_unasked(self, points: pd.DataFrame) -> bool:
+        """Return whether the figure may be shown to a user who has not chosen it."""
+        return (self.suits_suite or self.plot.suits)(points)
+
+    @property
+    def choices(self) -> Sequence[str]:
+        """The fields of a view that a user can choose, beside `where`."""
+        return self.follows if self.takes_view else ()
+
+    @property
+    def takes_points(self) -> bool:
+        """Whether it needs no other table than the points."""
+        return self.read is _read_points
+
+    @property
+    def takes_view(self) -> bool:
+        """Whether it has a `Layout`. Of any other figure, a view can only choose the runs."""
+        return "view" in inspect.signature(self.plot).parameters
+
+    def draw_study(self, study: Study, view: View = AUTOMATIC, **options: object) -> go.Figure:
+        """Draw the figure from the runs of a study that count, without computing its points again.
+
+        So a marker carries its index in the study's points, or its run id. Raises as `draw` does.
+        """
+        assert study.folder is not None
+        if self.of_study:
+            tables = self.of_study(study)
+        elif self.takes_points and study.p99_ms_max == math.inf:  # A bound drops points.
+            tables = [study.points.drop(columns=WARNINGS)]
+        else:
+            runs = study.runs.set_axis(study.runs["run_id"].tolist())
+            return self.draw(study.folder, runs, view, **options)
+        if self.takes_view:
+            options["view"] = view
+        return self.plot(*tables, **options)
+
+    def draw(
+        self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
+    ) -> go.Figure:
+        """Draw the figure from some runs of a folder.
+
+        Raises ResultsError for unreadable tables, and InputError if the view does not fit.
+        """
+        if "p99_ms_max" in self.options:  # By default, use the latency bound of these results.
+            options.setdefault("p99_ms_max", accepted_p99_ms(folder))
+        name = self.plot.__name__
+        for key in _LATENCY_LINES:
+            if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):
+                advice = f"its options are {', '.join([*self.choices, 'where'])}"
+                raise InputError(f"figure {name!r}: {key} is not supported; {advice}")
+        if self.takes_view:
+            options["view"] = view
+        if not view.where or (self.takes_view and (self.takes_points or self.of_study)):
+            return self.plot(*self.read(folder, runs), **options)
+        shown = runs[view.is_shown(runs)]
+        if not is_valid(shown).any():
+            raise InputError(f"figure {name!r}: the where filter matches no valid run")
+        suits = self.suits_filtered or self.suits
+        if not suits(aggregate_repeats(shown)) and suits(aggregate_repeats(runs)):
+            advice = "widen the filter, or choose another figure"
+            raise InputError(
+                f"figure {name!r}: the where filter matches no run that it can show; {advice}"
+            )
+        figure = self.plot(*self.read(folder, shown), **options)
+        return _with_filter(figure, view, runs, shown)
+
+
+def _with_filter(
+    figure: go.Figure, view: View, runs: pd.DataFrame, shown: pd.DataFrame
+) -> go.Figure:
+    """Complete a figure that has seen only the `shown` runs: print the filter, or offer others."""
+    facts = facts_of(figure)
+    if "printed" in facts:
+        offers = [
+            each | {"values": offered_values(runs, each["setting"])} for each in facts["printed"]
+        ]
+        return figure.update_layout(meta={**facts, "printed": offers})
+    phrases = (
+        " or ".join(phrase(key, value, runs["service"]) for value in offered_values(shown, key))
+        for key in view.where
+    )
+    return with_printed_values(figure, "; ".join(phrases))
+
+
+def entry_of(plot: theme.Plot[...]) -> Entry:
+    """Return the entry of a figure. One that is not in the catalogue is drawn from points."""
+    for entry in CATALOGUE.values():
+        if entry.plot is plot:
+            return entry
+    return Entry(plot)
+
+
+def current_name(name: str, offered: Collection[str]) -> str:
+    """Translate the name of a figure in an earlier release to its name today.
+
+    A name among those `offered` stays, even if it once meant another figure.
+    """
+    if name in offered:
+        return name
+    return _OLD_NAMES.get(name, name)
+
+
+def _reproduction_entry(plot: theme.Plot[...], follows: Sequence[str] = _LINES) -> Entry:
+    """Return the entry of a figure that only suits its own suites of the reproduction."""
+    own_suites = set(OF_REPRODUCTION[plot.__name__].suites)
+
+    def suits(points: pd.DataFrame) -> bool:
+        suites = set(points["suite"])
+        suite_count = len(suites)
+        # The dashboard can combine folders. Two with the same suite would give duplicate points.
+        has_one_folder_per_suite = (
+            "folder" not in points or points["folder"].nunique() == suite_count
+        )
+        return suites <= own_suites and has_one_folder_per_suite
+
+    return Entry(plot, suits_suite=suits, follows=follows)
+
+
+# --- What a figure reads ------------------------------------------------------------------------
+
+
+def _reader_of_runs(select: Callable[[pd.DataFrame], pd.DataFrame], *names: str) -> Read:
+    """Return a reader of the valid runs that `select` chooses, and of their tables `names`."""
+
+    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+        chosen = select(runs[is_valid(runs)])
+        return [chosen, *_read_tables(folder, chosen, names)]
+
+    return read
+
+
+def _reader_of_first_run(*names: str) -> Read:
+    """Return a reader of the row of the first run, and of its tables `names`."""
+
+    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+        return [runs.iloc[0], *_read_tables(folder, runs.head(1), names)]
+
+    return read
+
+
+def _read_tables(folder: Path, runs: pd.DataFrame, names: Sequence[str]) -> list[pd.DataFrame]:
+    return [measurements_of(name, folder, runs) for name in names]
+
+
+def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs[has_faults(runs)]
+
+
+def _has_any_fault(points: pd.DataFrame) -> bool:
+    return bool(points["faults"].any())
+
+
+def _open_loop_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs[runs["arrival_rate_rps"] > 0]
+
+
+def _worst_runs(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the repeat with the longest wait of each point with faults."""
+    worst_ids = [run.row["run_id"] for run in select_runs(runs)]
+    return runs[runs["run_id"].isin(worst_ids)]
+
+
+def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    """Return the runs with faults, including those that failed."""
+    return [_with_faults(runs)]
+
+
+def _of_throughput(study: Study) -> Sequence[Any]:
+    return [None, study.points]
+
+
+def _of_host_load(study: Study) -> Sequence[Any]:
+    comparison = largest_gain(study.table())
+    if comparison is None or study.folder is None:
+        raise InputError("figure 'host_usage': needs two protocols with equal settings")
+    load = read_load(study.folder, study.runs, comparison)
+    return [load, compared_settings(comparison, study.points)]
+
+
+def _study_entry(
+    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], **further: Any
+) -> Entry:
+    """Return the entry of a figure that shows only what counts in the comparison table."""
+
+    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+        study = Study(runs, folder)
+        if study.points.empty:
+            raise InputError(f"figure {plot.__name__!r}: no point meets the latency target")
+        return of_study(study)
+
+    return Entry(plot, read, of_study=of_study, **further)
+
+
+def _headline_entry(
+    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], *options: str
+) -> Entry:
+    """Return the entry of a first-screen figure. At least its hover labels show a percentile."""
+    return _study_entry(plot, of_study, options=("subject", *options), follows=_LATENCY_LINES)
+
+
+def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    """Read the latency by region, which is the only argument of the figures of regions."""
+    return [read_regions(folder, runs)]
+
+
+def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+    valid = runs[is_valid(runs)]
+    return [cost_per_curve(valid, measurements_of("counters", folder, valid))]
+
+
+# --- The figures --------------------------------------------------------------------------------
+
+
+_ENTRIES = (
+    # The first screen of a folder chooses among these, so `suits` is always False.
+    _headline_entry(headline.throughput, _of_throughput),
+    _headline_entry(headline.latency, lambda study: [study.points_by_region]),
+    _headline_entry(headline.longest_wait, lambda study: [study.points]),
+    _headline_entry(headline.request_cost, lambda study: [study.points], "measure"),
+    Entry(
+        faults_over_time,
+        read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
+        shown=_with_faults,
+        suits_filtered=_has_any_fault,
+        follows=("columns",),
+    ),
+    _study_entry(host_usage, _of_host_load),
+    _reproduction_entry(tuning.throughput_by_batch_and_window),
+    _reproduction_entry(tuning.ablation, _BARS),
+    _reproduction_entry(latency.latency_without_load, _BARS),
+    _reproduction_entry(model_validation.calibration),
+    Entry(designs),
+    Entry(
+        latency.waits_after_faults,
+        read=_read_trials,
+        shown=_with_faults,
+        suits_filtered=_has_any_fault,
+        follows=(*_PANELS, "log_x"),
+    ),
+    Entry(
+        costs_of_broken_links,
+        read=_reader_of_runs(_with_faults, "timeline", "events"),
+        suits_filtered=_has_any_fault,
+        follows=_BARS,
+    ),
+    Entry(
+        runs_with_faults,
+        read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
+        shown=_with_faults,
+        follows=_PANELS,
+    ),
+    Entry(
+        latency.latency_by_region,
+        read=_read_by_region,
+        also_suits=latency.are_in_regions,
+        follows=(*_PANELS, "log_y"),
+    ),
+    Entry(latency.latency_map, read=_read_by_region, shown=latency.with_most_hosts, follows=()),
+    Entry(transport_costs, read=_read_transport_costs),
+    Entry(model_validation.capacity_and_throughput),
+    Entry(relief, also_suits=has_relief, suits_filtered=has_gains),
+    Entry(throughput.landscape),
+    Entry(throughput.throughput_by_workload, follows=_BARS),
+    Entry(tuning.readers, follows=_BARS),
+    Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
+    Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
+    Entry(latency.delays, follows=_BARS),
+    Entry(throughput.throughput_by_clients),
+    Entry(latency.latency_by_clients, follows=_LATENCY_LINES),
+    Entry(latency.latency_by_throughput, options=("percentile",), follows=_LATENCY_LINES),
+    Entry(throughput.throughput_by_replicas),
+    Entry(throughput.throughput_by_request_size),
+    Entry(tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")),
+    Entry(
+        latency_breakdown,
+        read=_reader_of_runs(traced_runs, "phases"),
+        shown=traced_runs,
+        options=("requests", "by_host"),
+        follows=_PANELS,
+    ),
+    Entry(
+        usage_of_hosts,
+        read=_reader_of_runs(_all_runs, "counters"),
+        options=("scale",),
+        follows=_PANELS,
+    ),
+    Entry(
+        service_by_host,
+        read=_reader_of_runs(_all_runs, "counters"),
+        follows=_PANELS,
+    ),
+    Entry(latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS),
+    # These suit no points by themselves. A page or a user asks for them by name.
+    Entry(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
+    Entry(
+        latency_under_load,
+        read=_reader_of_runs(_all_runs, "latency"),
+        options=("percentile",),
+        follows=_LATENCY_LINES,
+    ),
+    Entry(run_over_time, read=_reader_of_first_run("timeline", "latency", "counters", "events")),
+    Entry(latency_distribution, read=_reader_of_first_run("latency", "timeline")),
+)
+
+CATALOGUE: Mapping[str, Entry] = {entry.plot.__name__: entry for entry in _ENTRIES}
+"""All figures by name, from the most specific to the most general."""

@@ -1,0 +1,68 @@
+"""Picks the two rows of a comparison table between which a protocol gains most."""
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from dashboards.figures.drawing.curves import Curve
+from experiments.analysis.comparison_table.cells import Direction
+from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.estimates.estimate import Contrast, contrast
+from experiments.analysis.estimates.speedups import Gain, gain_over
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.rows import Point
+
+
+class Comparison(NamedTuple):
+    """The slowest and the fastest protocol with equal settings, at their highest throughputs."""
+
+    along: str
+    """The setting of the load."""
+    curves: tuple[Curve, ...]
+    """The curves of all protocols with these settings, the slowest first."""
+    slower: Point
+    faster: Point
+    settings: Mapping[str, Any]
+    """The values of the varied settings."""
+
+    @property
+    def contrast(self) -> Contrast:
+        """The measured throughputs of both protocols, whether they are peaks or not."""
+        return contrast(self.faster, self.slower, THROUGHPUT)
+
+    @property
+    def gain(self) -> Gain:
+        """The peak of the faster protocol relative to that of the slower one."""
+        return gain_over(self.faster, self.slower)
+
+    @property
+    def ratio(self) -> float:
+        """The throughput of the faster protocol divided by that of the slower one."""
+        return self.contrast.times.value
+
+
+def largest_gain(table: ComparisonTable) -> Comparison | None:
+    """Return the comparison with the largest clear gain, if any two protocols can be compared."""
+    by_settings = defaultdict(list)
+    for row in table.folded:
+        if row.highest[THROUGHPUT] > 0:
+            by_settings[tuple(row.settings.values())].append(row)
+    groups = [sorted(rows, key=_throughput_rps) for rows in by_settings.values() if len(rows) > 1]
+    if not groups:
+        return None
+    rows = max(groups, key=_gain)
+    curves = tuple(Curve.of(row.protocol, pd.DataFrame(row.points)) for row in rows)
+    settings = {key: rows[0].settings[key] for key in table.question.varied}
+    return Comparison(table.question.load, curves, rows[0].highest, rows[-1].highest, settings)
+
+
+def _throughput_rps(row: Row) -> float:
+    return row.highest[THROUGHPUT]
+
+
+def _gain(slowest_first: Sequence[Row]) -> tuple[bool, float]:
+    ratio = slowest_first[-1].ratio(slowest_first[0], THROUGHPUT)
+    assert ratio is not None
+    return ratio.direction is Direction.BETTER, ratio.times.value

@@ -1,0 +1,1 @@
+"""The parts that figures share: layouts, grids, axes, curves, bars and marks."""

@@ -1,0 +1,86 @@
+"""Lays out figures that show runs at one load, with several panels side by side for each."""
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.figures.drawing.curves import busiest
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.drawing.layout import Layout, View, place_settings
+from experiments.analysis.variation import LOADS
+from experiments.errors import InputError
+from experiments.schema.rows import Point, cell, records_of
+from experiments.text import setting_names
+from experiments.text.markup import plain_text
+
+
+def has_points(points: pd.DataFrame) -> bool:
+    """Return whether there are valid runs."""
+    return not points.empty
+
+
+def at_highest_load(runs: pd.DataFrame, loads: Collection[str] = LOADS) -> pd.DataFrame:
+    """Return the runs with the highest offered load of each case, and most clients of each curve.
+
+    Of the two, only the settings among `loads` select runs.
+    """
+    if "arrival_rate_rps" in loads:
+        rates = runs["arrival_rate_rps"].to_numpy()
+        highest = runs.groupby("case")["arrival_rate_rps"].transform("max").to_numpy()
+        runs = runs[(rates == 0) | (rates == highest)]
+    return busiest(runs) if "clients" in loads else runs
+
+
+def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str] = LOADS) -> Layout:
+    """Return the layout of valid runs. It has no x axis, and leaves the columns to the figure.
+
+    Of the settings `loads`, it has only the highest values, unless the view gives them panels.
+    """
+    without_panels = {*loads} - {view.rows, view.columns}
+    runs = at_highest_load(runs[view.is_shown(runs)], without_panels)
+    where = {key: _present(runs, key, values) for key, values in view.where.items()}
+    return place_settings(
+        runs, replace(view, where=where), x="", directions=("rows",), at_load="highest"
+    )
+
+
+def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
+    """Record in a figure which runs it shows, for its caption."""
+    run_ids = sorted(layout.points["run_id"])
+    return figure.update_layout(meta={**facts_of(figure), "run_ids": run_ids})
+
+
+def load_notes(layout: Layout) -> Iterator[str]:
+    """Yield the loads in words, unless a printed value, a title or the legend has them."""
+    if layout.tuning:
+        return
+    is_shared = len({*map(_load_phrase, records_of(layout.points))}) == 1
+    notes = []
+    for panel in layout.panels:
+        loads = {plain_text(curve.name): _load_phrase(curve.records[0]) for curve in panel.curves}
+        for name, load in loads.items():
+            if load in re.split("[,;] ", ", ".join([layout.note, *panel.labels, name])):
+                continue
+            owner = [*panel.labels, *([name] if len({*loads.values()}) > 1 else [])]
+            notes.append(load if is_shared else f"{', '.join(owner)}: {load}.")
+    yield from dict.fromkeys(notes)
+
+
+def _load_phrase(run: Point) -> str:
+    key = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
+    return setting_names.phrase(key, cell(run, key))
+
+
+def _present(runs: pd.DataFrame, key: str, wanted: Sequence[Any]) -> Sequence[Any]:
+    """Return the wanted values of a load that some run has. Any other filter stays as it is."""
+    present = []
+    for value in wanted if key in LOADS else ():
+        with suppress(InputError):
+            View(where={key: value}).is_shown(runs)
+            present.append(value)
+    return present or wanted

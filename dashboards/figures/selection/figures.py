@@ -1,0 +1,108 @@
+"""Finds the figures that can be drawn from a result folder, and draws one by its name."""
+
+from pathlib import Path
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.figures import headline
+from dashboards.figures.catalogue import CATALOGUE, current_name, entry_of
+from dashboards.figures.compared_pair import largest_gain
+from dashboards.figures.drawing.curves import has_latency
+from dashboards.figures.drawing.view import View
+from dashboards.figures.host_load import host_usage
+from dashboards.figures.selection.illustrations import card_figures, first_figures
+from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
+from dashboards.figures.style import theme
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.errors import InputError
+from experiments.schema.validity import is_valid
+from experiments.storage import store
+from experiments.suite.run_config import one_of
+
+BY_NAME_ONLY = (
+    "custom",
+    "request_cost",
+    "latency_under_load",
+    "run_over_time",
+    "latency_distribution",
+    "service_by_host",
+)
+"""Figures that `figure` draws on request, even if `names` leaves them out."""
+
+
+def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
+    """Return the names of the figures that suit a result folder, or some of its runs.
+
+    The figures of the first screen come first, and then the others of the report. The list is
+    empty if no run is valid. Raises ResultsError if the runs cannot be read.
+    """
+    if runs is None:
+        runs = store.runs(folder)
+    points = aggregate_repeats(runs)
+    if points.empty:
+        return []
+    study = Study(runs, folder, points)
+    plots = []
+    if len(study.points):
+        table = study.table()
+        plots = [each.plot for each in first_figures(study, table.question)]
+        plots += [headline.throughput, headline.latency]
+        plots += [host_usage] if largest_gain(table) else []
+    plots += of_report(points, study.p99_ms_max)
+    if len(study.points):
+        plots += [each.plot for each in card_figures(study, study.table())]
+    plots += [entry.plot for entry in CATALOGUE.values() if entry.suits(points)]
+    return list(dict.fromkeys(plot.__name__ for plot in plots))
+
+
+def figure(
+    folder: Path,
+    name: str = "",
+    runs: pd.DataFrame | None = None,
+    view: View | None = None,
+    **options: object,
+) -> go.Figure:
+    """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
+
+    Without a `view`, its fields can be among the `options`. Raises InputError if the figure or the
+    view does not suit the runs, or ResultsError if a table cannot be read.
+    """
+    if runs is None:
+        runs = store.runs(folder)
+    name = _checked_name(folder, name, runs)
+    entry = CATALOGUE[name]
+    if view is None:
+        # The option `x` of the figure with custom axes may also be a measure.
+        own = {"x": options.pop("x")} if "x" in options and "x" in entry.options else {}
+        view = View.taken_from(options)
+        options |= own
+    for key in options:
+        if key not in entry.options:
+            known = dict.fromkeys([*entry.options, *entry.choices, "where"])
+            raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, known)}")
+    return entry.draw(folder, runs, view, **options)
+
+
+def draw(plot: theme.Plot[...], folder: Path, runs: pd.DataFrame) -> go.Figure:
+    """Draw a figure from some runs of a result folder. Raises as `figure` does."""
+    return entry_of(plot).draw(folder, runs)
+
+
+def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
+    """Return today's name of a figure that suits some runs. Raises InputError for any other."""
+    if not is_valid(runs).any():
+        raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
+    if name in BY_NAME_ONLY:
+        return name
+    points = aggregate_repeats(runs)
+    if name in CATALOGUE and CATALOGUE[name].suits(points):
+        return name  # This saves the comparison table.
+    suitable = names(folder, runs)
+    name = current_name(name, suitable) or suitable[0]  # It may be of an earlier release.
+    # Empty figures are not offered, but a program that names one still gets it.
+    is_empty = not has_latency(points) and name in (plot.__name__ for plot in LATENCY_CURVES)
+    if name not in suitable and not is_empty:
+        raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
+    return name

@@ -1,0 +1,91 @@
+"""Chooses the figures of a sweep for its page, its report and its paper: first, and further."""
+
+import math
+from collections.abc import Iterator, Mapping
+from functools import partial
+from typing import Any, NamedTuple
+
+import plotly.graph_objects as go
+
+from dashboards.figures import headline
+from dashboards.figures.breakdown import has_breakdown, latency_breakdown
+from dashboards.figures.catalogue import entry_of
+from dashboards.figures.drawing.curves import has_curves_by_clients, has_latency
+from dashboards.figures.drawing.view import View
+from dashboards.figures.failures import Failure, attempt
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.latency import latency_by_region, latency_by_throughput
+from dashboards.figures.selection.questions import BY_CLIENTS, of_report
+from dashboards.figures.style import theme
+from dashboards.figures.time_series.side_by_side import faults_over_time
+from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.comparison_table.table import ComparisonTable, is_latency
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.schema.measures import WAIT
+
+CARDS = (latency_by_throughput, latency_breakdown, usage_of_hosts)
+"""The figures directly below the table, in order."""
+
+
+class Illustration(NamedTuple):
+    """A figure, and the arguments with which `Results.figure` draws it."""
+
+    plot: theme.Plot[...]
+    options: Mapping[str, Any] = {}
+
+    def with_options(self, **options: object) -> "Illustration":
+        """Return the same figure with further arguments."""
+        return self._replace(options={**self.options, **options})
+
+    def draw(self, study: Study) -> go.Figure | Failure:
+        """Draw the figure from the runs of a study that count. It must have a folder."""
+        return attempt(self.plot, partial(self._figure, study))
+
+    def _figure(self, study: Study) -> go.Figure:
+        options = dict(self.options)
+        view = View.taken_from(options)
+        return entry_of(self.plot).draw_study(study, view, **options)
+
+
+def first_figures(study: Study, question: Question) -> list[Illustration]:
+    """Return the two figures of the first screen, that of the main measure first."""
+    is_usual = question.subject == Question.of(study.points).subject
+    options = {} if is_usual else {"subject": question.subject}
+    throughput = Illustration(headline.throughput, options)
+    latency = Illustration(headline.latency, options)
+    if question.measure == WAIT:
+        has_faults = study.points["faults"].any()
+        beside = Illustration(faults_over_time) if has_faults else latency
+        return [Illustration(headline.longest_wait, options), beside]
+    if question.measure in headline.COSTS:
+        cost = Illustration(headline.request_cost, {**options, "measure": question.measure})
+        return [cost, latency if is_latency(question.measure) else throughput]
+    return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
+
+
+def further_figures(
+    study: Study, table: ComparisonTable, percentile: str = ""
+) -> list[Illustration]:
+    """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures."""
+    all_points = study.points if study.p99_ms_max == math.inf else aggregate_repeats(study.runs)
+    left_out: set[object] = {*CARDS, latency_by_region}
+    # Curves by client count add nothing if they are single markers, or all on the first screen.
+    has_curves = has_curves_by_clients(study.points)
+    if not (has_curves and headline.place(study.points, table.question).printed):
+        left_out.update(BY_CLIENTS)
+    plots = [plot for plot in of_report(all_points, study.p99_ms_max) if plot not in left_out]
+    return [*card_figures(study, table, percentile), *map(Illustration, plots)]
+
+
+def card_figures(
+    study: Study, table: ComparisonTable, percentile: str = ""
+) -> Iterator[Illustration]:
+    """Yield the `CARDS` that apply to a study. `percentile` defaults to its suite's."""
+    if study.p99_ms_max < math.inf:
+        return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
+    if has_latency(study.points) and any(row.loads for row in table.folded):
+        yield Illustration(latency_by_throughput, {"percentile": percentile or study.percentile})
+    if has_breakdown(study.points):
+        yield Illustration(latency_breakdown)
+    yield Illustration(usage_of_hosts)

@@ -1,0 +1,183 @@
+"""Chooses the figures that follow the first screen, from a table of questions.
+
+Each figure has a test `suits(points)`, such as whether there were faults. `of_report` collects the
+figures of all `QUESTIONS` that suit, and `of_paper` adapts that list to a paper. Results without a
+specific question get the `GENERAL` figures.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import pandas as pd
+
+from dashboards.figures import latency, open_loop, throughput, tuning
+from dashboards.figures.breakdown import latency_breakdown
+from dashboards.figures.designs import designs
+from dashboards.figures.distribution import latency_cdf
+from dashboards.figures.drawing.curves import has_curves_by_clients, has_latency
+from dashboards.figures.drawing.layout import place_settings
+from dashboards.figures.host_service import service_by_host
+from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.model_validation import capacity_and_throughput
+from dashboards.figures.offloading import relief
+from dashboards.figures.style import theme
+from dashboards.figures.time_series.faults import runs_with_faults
+from dashboards.figures.time_series.partitions import costs_of_broken_links
+from dashboards.figures.transport_cost import transport_costs
+from experiments.schema.peak_roles import BELOW, without_lower_loads
+
+Plots = Sequence[theme.Plot[...]]
+
+
+class Question(NamedTuple):
+    """A question that an experiment can ask, with the figures that answer it."""
+
+    text: str
+    """The question itself. It documents the table, and is not shown to users."""
+    figures: Plots = ()
+    """The main figures. A study asks this question if one of them suits its points."""
+    asides: Plots = ()
+    """Further figures. A report shows those that suit, even if the question is not asked."""
+
+
+QUESTIONS = (
+    Question(
+        "Which way to offload a leader is best, and what does it give up?",
+        figures=[designs],
+    ),
+    Question(
+        "How long do clients wait after a fault?",
+        figures=[latency.waits_after_faults, costs_of_broken_links, runs_with_faults],
+    ),
+    Question(
+        "Which protocol has the lowest latency in each region of the world?",
+        figures=[latency.latency_by_region, latency.latency_map],
+    ),
+    Question(
+        "What is the latency under a load that does not saturate the hosts?",
+        figures=[open_loop.latency_at_equal_load],
+        asides=[latency.delays],
+    ),
+    Question(
+        "Do the simulator and real processes reach the computed capacity of the hosts?",
+        figures=[capacity_and_throughput],
+        asides=[transport_costs],
+    ),
+    Question(
+        "How much throughput does offloading the leader gain?",
+        figures=[relief],
+    ),
+    Question(
+        "Which protocol has the highest throughput in each workload?",
+        figures=[throughput.throughput_by_workload],
+    ),
+    Question(
+        "How do throughput and latency depend on the way in which reads are served?",
+        figures=[tuning.readers],
+        asides=[tuning.reads_and_writes],
+    ),
+    Question(
+        "What does a slow host cost its own clients?",
+        figures=[service_by_host],
+    ),
+)
+"""The questions, from the most specific to the most general."""
+
+LATENCY_CURVES = (latency.latency_by_clients, latency.latency_by_throughput)
+"""The figures that are empty if every point is overloaded."""
+
+BY_CLIENTS = (throughput.throughput_by_clients, *LATENCY_CURVES)
+"""The figures whose lines lead from few clients to many."""
+
+GENERAL = (*BY_CLIENTS, usage_of_hosts)
+"""The figures for results that ask no specific question."""
+
+
+def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[...]]:
+    """Yield the figures of a report on these points.
+
+    A comparison of designs gets only its own figure, which covers its faults and regions, too. Any
+    other report has up to three parts:
+
+    1. The figures of all `QUESTIONS` that suit the points.
+    2. The figure of the best settings, if the experiment looked for them.
+    3. The `GENERAL` figures, if the parts above leave results unshown. Or else only the latency
+       against the throughput, if a search for the peak has also measured lower loads.
+
+    `p99_ms_max` is the bound on the latency that the user gave to `paxoscope tune`, or inf. Only
+    whether there is a bound matters here.
+    """
+    if points.empty:
+        return
+    if designs.suits(points):
+        yield designs
+        return
+
+    main = _suitable_plots(points, [plot for question in QUESTIONS for plot in question.figures])
+    asides = _suitable_plots(points, [plot for question in QUESTIONS for plot in question.asides])
+    # The figure of the runs with faults is long, so it comes last among these.
+    yield from sorted(main + asides, key=lambda plot: plot is runs_with_faults)
+
+    has_latency_bound = math.isfinite(p99_ms_max)
+    if has_latency_bound or _has_unshown_settings(points, main):
+        yield tuning.best_settings
+        main.append(tuning.best_settings)
+
+    if not main or _has_curves_beside_faults(points):
+        yield from (plot for plot in GENERAL if has_latency(points) or plot not in LATENCY_CURVES)
+    elif _has_loads_below_peak(points) and not tuning.has_many_settings(points):
+        yield latency.latency_by_throughput
+
+
+def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
+    """Return the figures for a paper. The arguments are those of `of_report`.
+
+    A paper has the figures of a report, with two changes if these include the `GENERAL` ones. It
+    adds the latency breakdown and distribution. And if the sweep varied the hosts or request size
+    instead of the clients, figures along those settings replace the figures along the clients.
+    """
+    plots = list(of_report(points, p99_ms_max))
+    has_general_figures = all(plot in plots for plot in GENERAL if plot not in LATENCY_CURVES)
+    if not has_general_figures:
+        return plots
+    plots += _suitable_plots(points, [latency_breakdown, latency_cdf])
+    if has_curves_by_clients(points):
+        return plots
+    replacements = _plots_by_hosts_or_request_size(points)
+    if not replacements:
+        return plots
+    return replacements + [plot for plot in plots if plot not in BY_CLIENTS]
+
+
+def _has_unshown_settings(points: pd.DataFrame, main: Plots) -> bool:
+    """Return whether there are too many settings for the panels of the general figures."""
+    if main or not tuning.has_many_settings(points):
+        return False
+    return len(place_settings(points).points) < len(without_lower_loads(points))
+
+
+def _has_curves_beside_faults(points: pd.DataFrame) -> bool:
+    """Return whether some points have faults, and the rest vary the number of clients.
+
+    The figures of faults do not show that rest.
+    """
+    fault_free = points[points["faults"] == ""]
+    return 0 < len(fault_free) < len(points) and has_curves_by_clients(fault_free)
+
+
+def _has_loads_below_peak(points: pd.DataFrame) -> bool:
+    """Return whether a search for the peak throughput has also measured some lower loads."""
+    return bool((points["peak_role"] == BELOW).any())
+
+
+def _plots_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.Plot[...]]:
+    """Return the one figure along both settings if it suits, or else those along one of them."""
+    if throughput.landscape.suits(points):
+        return [throughput.landscape]
+    by_one_setting = [throughput.throughput_by_replicas, throughput.throughput_by_request_size]
+    return _suitable_plots(points, by_one_setting)
+
+
+def _suitable_plots(points: pd.DataFrame, plots: Plots) -> list[theme.Plot[...]]:
+    return [plot for plot in plots if plot.suits(points)]

@@ -1,0 +1,43 @@
+"""Names runs and points for legends, hover labels and panels. All texts are plain."""
+
+from collections.abc import Mapping
+
+from experiments.schema.rows import RunOrPoint, cell
+from experiments.schema.variants import variant_of
+from experiments.storage.presentations import protocol_name
+from experiments.storage.store import CONFIGURATION_COLUMNS
+from experiments.suite.defaults import defaults
+from experiments.suite.derived import derived_defaults
+from experiments.suite.run_config import IMPLIED, format_value
+from experiments.text.setting_names import phrase
+
+_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]
+
+
+def repeat_name(number: int) -> str:
+    """Return the display name of a repeat. `number` counts from 0, the name from 1."""
+    return f"repeat {number + 1}"
+
+
+def point_name(run: RunOrPoint) -> str:
+    """Return the protocol, the number of hosts and the load of a run, as plain text."""
+    return ", ".join([protocol_name(variant_of(run)), *hosts_and_load(run)])
+
+
+def hosts_and_load(run: RunOrPoint) -> tuple[str, str]:
+    """Return a run's cluster size and load, such as "3 hosts" and "12 clients"."""
+    load = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
+    return phrase("replicas", run["replicas"]), phrase(load, cell(run, load))
+
+
+def non_default_settings(row: RunOrPoint) -> dict[str, str]:
+    """Return the settings of a point that differ from their defaults, by name."""
+    preset_names = [str(cell(row, key)) for key in IMPLIED]
+    default = defaults(*preset_names)
+    values: Mapping[str, object] = row
+    derived = {**default, **derived_defaults(values)}
+    return {
+        key: format_value(values[key])
+        for key in _SETTINGS
+        if not values[key] == default[key] == derived[key]
+    }

@@ -1,1 +1,0 @@
-"""Figures, tables and a description of the method, as papers need them."""

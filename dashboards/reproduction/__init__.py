@@ -1,0 +1,1 @@
+"""The figures and the reports of reproductions, calibrations and the validation."""

@@ -1,0 +1,127 @@
+"""Describes the tables of claims, which the report and the page "S-Paxos paper" both show.
+
+A row has a claim, the claimed value, ours and the verdict. Everything else is folded below it. The
+paper's claims are judged on modelled and on real hosts, so a row also quotes the other `Side`.
+"""
+
+from collections.abc import Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple
+
+from experiments.reproduction import of_real_hosts
+from experiments.reproduction.claims import in_groups
+from experiments.reproduction.groups import PAPER, Group, remark_on
+from experiments.reproduction.real_hosts.place import place_of_hardware, place_of_reproduction
+from experiments.reproduction.real_hosts.stored import hardware_of, shipped_measurement
+from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
+
+_MARK = "\N{DAGGER}"
+
+
+class Side(NamedTuple):
+    """The verdicts of one reproduction."""
+
+    scores: Sequence[Score]
+    place: str
+    is_measured: bool
+    origin: str
+
+    @classmethod
+    def read(cls, folder: Path, origin: str = "") -> "Side":
+        """Return the verdicts in a folder. Raises ResultsError."""
+        is_measured = hardware_of(folder) is not None
+        return cls(read_scores(folder), place_of_reproduction(folder), is_measured, origin)
+
+    def counterpart(self, score: Score) -> Score | None:
+        """Return its verdict on the claim that a score of the other side judges."""
+        claim_id = score["id"].removeprefix(of_real_hosts.PREFIX)
+        wanted = of_real_hosts.PREFIX + claim_id if self.is_measured else claim_id
+        return next((own for own in self.scores if own["id"] == wanted), None)
+
+
+class Row(NamedTuple):
+    """A claim with its verdict."""
+
+    score: Score
+    mark: str
+    """Follows our value if the verdict has a caveat, or if a warning concerns its runs."""
+    verdict: str
+    colour: str
+    reasons: list[str]
+    """The folded paragraphs."""
+
+    @property
+    def texts(self) -> tuple[str, ...]:
+        """The cells before the verdict."""
+        ours = f"{self.score['ours']}\N{NO-BREAK SPACE}{self.mark}".strip()
+        return self.score["claim"], self.score["paper"], ours
+
+
+class Table(NamedTuple):
+    """The claims of one group."""
+
+    group: Group
+    rows: list[Row]
+
+    @property
+    def headings(self) -> tuple[str, ...]:
+        """The headings of its four columns."""
+        return "Claim", self.group.claimant, "Ours", "Verdict"
+
+    @property
+    def counts(self) -> list[tuple[str, str]]:
+        """How many rows have each verdict, in words, with the colour of that verdict."""
+        counts = self.group.counts([row.score for row in self.rows])
+        colours = {row.score["verdict"]: row.colour for row in self.rows}
+        return [(text, colours.get(verdict, "gray")) for verdict, text in counts.items()]
+
+    @property
+    def footnote(self) -> str:
+        """The line below it."""
+        if any(row.mark for row in self.rows):
+            return f"{_MARK} This number has a caveat. Expand the row to read it."
+        return "Expand a row for details."
+
+
+@cache
+def shipped_side() -> Side:
+    """Return the verdicts of the measurement that comes with Paxoscope."""
+    shipped = shipped_measurement()
+    scores = of_real_hosts.scorecard(shipped.hardware, shipped.points)
+    place = place_of_hardware(shipped.hardware)
+    return Side(scores, place, is_measured=True, origin="our stored measurement")
+
+
+def other_side(side: Side, candidates: Sequence[Side] = ()) -> Side | None:
+    """Return the first side of the other kind that shares a claim, or else the shipped one."""
+    for other in (*candidates, shipped_side()):
+        if other.is_measured != side.is_measured and any(map(other.counterpart, side.scores)):
+            return other
+    return None
+
+
+def tables(side: Side, other: Side | None, warnings: Mapping[str, Sequence[str]]) -> list[Table]:
+    """Return a table for each group, the main one first. `warnings` are by claim id."""
+    return [
+        Table(group, [_row(score, group, other, warnings.get(score["id"], ())) for score in scores])
+        for group, scores in in_groups(side.scores).items()
+    ]
+
+
+def _row(score: Score, group: Group, other: Side | None, warnings: Sequence[str]) -> Row:
+    caveats = [text for text in (score.get("caveat"), *warnings) if text]
+    reasons = [*(f"{_MARK} {caveat}" for caveat in caveats), score["reason"]]
+    if other and (counterpart := other.counterpart(score)):
+        reasons.append(_quote(counterpart, other))
+    verdict = score["verdict"]
+    mark = _MARK if caveats else ""
+    return Row(score, mark, group.word_for(verdict), VERDICT_COLOURS[verdict], reasons)
+
+
+def _quote(score: Score, side: Side) -> str:
+    """Return the value and the verdict of the other side, with what must be read with them."""
+    source = f"For comparison, {side.place} ({side.origin})"
+    return (
+        f"{source}: {score['ours']}, {PAPER.word_for(score['verdict'])}. {remark_on(score)}".strip()
+    )

@@ -1,0 +1,329 @@
+"""Renders the HTML report of a reproduction.
+
+An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites that it is drawn
+from. The report begins with its `Opening`: the main figure and the table of claims. All else is
+folded. The dashboard shows the same opening.
+
+A reproduction is a folder with one result folder per suite, and these files:
+
+    scorecard.json             the scores, with the data of their figures
+    commands.txt               the commands that made the results
+    messages/counts.parquet    the messages per request of each protocol, counted and as a formula
+"""
+
+import shlex
+from collections.abc import Mapping, Sequence
+from functools import partial
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.failures import Failure, attempt
+from dashboards.figures.style import theme
+from dashboards.playground import player
+from dashboards.playground.lessons import LESSONS
+from dashboards.report import html
+from dashboards.report.run_table import environment
+from dashboards.reproduction import claim_table, provenance
+from dashboards.reproduction.claim_evidence import draw_evidence
+from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim, draw_speedups
+from dashboards.reproduction.claim_table import Side, Table
+from dashboards.reproduction.claim_warnings import ClaimWarnings
+from experiments.analysis.warnings.result_checks import (
+    RuleSummary,
+    at_percentile,
+    check_results,
+    group_by_rule,
+)
+from experiments.reproduction.real_hosts import peak_table
+from experiments.reproduction.real_hosts.place import MODELLED_PLACES
+from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
+from experiments.reproduction.real_hosts.suites import why_left_out
+from experiments.reproduction.real_hosts.words import hardware_in_words
+from experiments.schema.validity import is_valid
+from experiments.storage.reproduction_files import MESSAGES, Score, known_options, runs_of_suite
+from experiments.storage.store import RUNS_FILE, read_table
+from experiments.storage.table_files import to_pandas
+from experiments.suite.evaluations import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
+from experiments.text.phrases import span
+from experiments.text.tags import rule_name
+
+COUNTS = Path(MESSAGES) / "counts.parquet"
+
+_ONE_REQUEST_LESSON = "1"
+"""The key of the playground's lesson that animates the messages of a single request."""
+
+_PROTOCOLS_OF_PAPER = ("multipaxos", "jpaxos", "spaxos")
+"""The protocols that the S-Paxos paper and the claims about its messages compare."""
+
+
+_AXIS_TITLE = {"title": {"font": {"size": 12}, "standoff": 8}}
+_BESIDE_EACH_OTHER = {
+    "height": 320,
+    "margin": {"l": 8, "r": 16, "t": 28 + theme.TITLE_PIXELS, "b": 8},
+    "legend": theme.LEGEND_BELOW | {"font": {"size": 12}},
+    "xaxis": _AXIS_TITLE,
+    "yaxis": _AXIS_TITLE,
+}
+"""The layout of main figures with one panel. It leaves room for the table on the first screen."""
+
+
+class MainFigure(NamedTuple):
+    """A figure above the table of claims."""
+
+    title: str
+    drawn: go.Figure | Failure
+    source: Figure | None = None
+    """None if it is drawn from the scorecard."""
+
+
+class Opening(NamedTuple):
+    """The result of a reproduction, as both the report and the dashboard show it."""
+
+    title: str
+    tags: list[tuple[str, str]]
+    """Where it ran, the counts of the main table, and general warnings. Each has its colour."""
+    figures: list[MainFigure]
+    tables: list[Table]
+    """The first is the main one. The others are folded."""
+    outdated: str
+    hardware: list[str]
+    """Sentences about real hosts; none if they are modelled."""
+    warnings: list[RuleSummary]
+
+
+def available_figures(folder: Path) -> list[Figure]:
+    """Return the figures whose results are in a reproduction, those of its evaluation first."""
+    ordered = dict.fromkeys([*evaluation_of(folder).figures, *FIGURES])
+    figures = [FIGURES[figure_id] for figure_id in ordered]
+    return [figure for figure in figures if _has_results(folder, figure)]
+
+
+def _has_results(folder: Path, figure: Figure) -> bool:
+    """Return whether a reproduction has all tables that a figure is drawn from."""
+    if not figure.suites:  # It is the table of messages per request.
+        return (folder / COUNTS).exists()
+    return all((folder / suite / RUNS_FILE).exists() for suite in figure.suites)
+
+
+def expected_figures(folder: Path) -> list[str]:
+    """Return the ids of the figures that a reproduction has once it is complete."""
+    hardware = hardware_of(folder)
+    left_out = why_left_out(hardware).keys() if hardware else set[str]()
+    figure_ids = evaluation_of(folder).figures_for(quick=is_quick(folder))
+    return [name for name in figure_ids if left_out.isdisjoint(FIGURES[name].suites)]
+
+
+def missing_results_command(folder: Path) -> str:
+    """Return the command that adds the missing results to a reproduction."""
+    options = known_options(folder)
+    command = ["paxoscope", "reproduce"]
+    if "evaluation" in options:
+        command.append(str(options["evaluation"]))
+    if is_quick(folder):
+        command.append("--quick")
+    backend = options.get("backend")
+    if isinstance(backend, str):
+        command += ["--backend", backend]
+    command += ["--out", str(folder)]
+    return shlex.join(command)
+
+
+def is_quick(folder: Path) -> bool:
+    """Return whether a reproduction was made with `--quick`."""
+    return known_options(folder).get("quick") is True
+
+
+def evaluation_of(folder: Path) -> Evaluation:
+    """Return the evaluation that was reproduced, or the default one if it is not known."""
+    name = str(known_options(folder).get("evaluation"))
+    return EVALUATIONS.get(name, EVALUATIONS[DEFAULT])
+
+
+def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()) -> Opening:
+    """Return what the report and the dashboard show first. Raises ResultsError.
+
+    `others` are further reproductions, of which one may stand beside this one.
+    """
+    side = Side.read(folder)
+    other = claim_table.other_side(side, others)
+    of_claims = ClaimWarnings()
+    summaries = []
+    if suites := _suites(figures):
+        runs = _runs(folder, suites)
+        warnings = _warnings(runs)
+        of_claims = ClaimWarnings.of(side.scores, runs, warnings)
+        summaries = group_by_rule(warnings, runs)
+    tables = claim_table.tables(side, other, of_claims.by_claim)
+    tags = [(side.place, "gray")]
+    if is_quick(folder):
+        tags.append(("quick: fewer and shorter runs", "gray"))
+    if tables:
+        tags += tables[0].counts
+    tags += [(rule_name(rule), "yellow") for rule in of_claims.general]
+    hardware = hardware_of(folder)
+    return Opening(
+        title=evaluation_of(folder).title,
+        tags=tags,
+        figures=_main_figures(folder, figures, side, other),
+        tables=tables,
+        outdated=_outdated_note(side.scores),
+        hardware=hardware_in_words(hardware, runs_by_suite(folder)) if hardware else [],
+        warnings=summaries,
+    )
+
+
+def render(folder: Path, figures: Sequence[Figure]) -> str:
+    """Return the report as HTML. Raises ResultsError if results are missing or unreadable."""
+    first = opening(folder, figures)
+    suites = _suites(figures)
+    return html.render(
+        "reproduction.html",
+        title=f"Paxoscope: {first.title}",
+        opening=first,
+        about=evaluation_of(folder).about,
+        player=player,
+        draw_evidence=draw_evidence,
+        draw_cost=partial(draw_cost, folder),
+        peak_table=peak_table,
+        peaks=peak_table.peak_rows(summarise(folder).points) if first.hardware else [],
+        figures=[_figure_section(folder, figure) for figure in figures],
+        provenance=_provenance(_runs(folder, suites), figures) if suites else None,
+        commands=provenance.commands(folder),
+        suites=suites,
+    )
+
+
+def _suites(figures: Sequence[Figure]) -> list[str]:
+    return list(dict.fromkeys(suite for figure in figures for suite in figure.suites))
+
+
+def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
+    """Return the runs of some suites, of any outcome."""
+    return pd.concat([runs_of_suite(folder / suite) for suite in suites], ignore_index=True)
+
+
+def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, Any]:
+    """Return the values with which the template shows how the runs were made."""
+    profiles = [str(profile) for profile in runs["profile"].unique()]
+    return {
+        "runs": len(runs),
+        "fit": provenance.fit(runs),
+        "profiles": profiles,
+        "limits": provenance.limits(runs, profiles),
+        "excluded": provenance.excluded_runs(runs, figures),
+        "durations": provenance.durations(runs),
+        "environment": environment(runs),
+    }
+
+
+def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the warnings about the valid runs, with the column `suite`.
+
+    Each suite is checked separately. Another section lists the runs that do not count.
+    """
+    valid = runs[is_valid(runs)]
+    by_suite = [
+        at_percentile(check_results(rows)).assign(suite=suite)
+        for suite, rows in valid.groupby("suite", sort=False)
+    ]
+    no_warnings = check_results(valid.head(0))  # It has the columns even if no run is valid.
+    return pd.concat([no_warnings, *by_suite], ignore_index=True)
+
+
+# --- The scorecard ------------------------------------------------------------------------------
+
+
+def _outdated_note(scores: Sequence[Score]) -> str:
+    """Return a remark if some verdicts are from a release that did not search for peaks, or "".
+
+    Scores from those releases are recognised by their lack of `evidence`.
+    """
+    if all("evidence" in score for score in scores):
+        return ""
+    return (
+        "Some verdicts come from an earlier release, whose fixed client counts understate "
+        "S-Paxos's peak throughput. Rerun the reproduction to search for the peaks."
+    )
+
+
+# --- Figures ------------------------------------------------------------------------------------
+
+
+def draw(folder: Path, figure: Figure) -> go.Figure | None:
+    """Draw a figure of the evaluation. Return None if it has no valid runs.
+
+    `figure` must have suites. Raises ResultsError.
+    """
+    runs = _runs(folder, figure.suites)
+    if not is_valid(runs).any():
+        return None
+    # The folder of the first suite is enough. A figure of several suites is drawn from the points
+    # of `runs` alone, and reads no further tables from a folder.
+    return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
+
+
+def _main_figures(
+    folder: Path, figures: Sequence[Figure], side: Side, other: Side | None
+) -> list[MainFigure]:
+    """Return the first figure with valid runs, after both speedups or before the main claim."""
+    main_figures = []
+    speedups = draw_speedups(side.scores)
+    if speedups is not None:
+        title = "Peak throughput of S-Paxos vs. JPaxos"
+        main_figures.append(MainFigure(title, speedups.update_layout(_BESIDE_EACH_OTHER)))
+    for figure in (figure for figure in figures if figure.suites):
+        drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
+        if drawn is None:
+            continue
+        main_figures.append(MainFigure(figure.title, drawn, figure))
+        if isinstance(drawn, go.Figure):
+            drawn.update_layout(title=None)
+            if "xaxis2" in drawn.layout:  # Several panels need the whole width.
+                return main_figures
+            drawn.update_layout(_BESIDE_EACH_OTHER)
+        break
+    if speedups is None and (of_claim := draw_main_claim(side, other)):
+        title, drawn = of_claim
+        main_figures.append(MainFigure(title, drawn.update_layout(_BESIDE_EACH_OTHER)))
+    return main_figures
+
+
+def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
+    """Return the values with which the template shows a figure."""
+    if not figure.suites:
+        return _messages_section(folder, figure)
+    runs = _runs(folder, figure.suites)
+    counts = is_valid(runs)
+    drawn: go.Figure | Failure | None = None
+    description = ""
+    if counts.any():
+        plot = CATALOGUE[figure.plot].plot
+        drawn = attempt(plot, partial(draw, folder, figure))
+        description = plot.describe(drawn) if isinstance(drawn, go.Figure) else ""
+    backends = set(runs["backend"])
+    repeats_by_suite = runs.groupby("suite")["repeat"].nunique().tolist()
+    return {
+        **figure._asdict(),
+        "runs": len(runs),
+        "repeats": span(repeats_by_suite or [0]),
+        "places": [place for backend, place in MODELLED_PLACES.items() if backend in backends],
+        "profiles": sorted(set(runs["profile"])),
+        "excluded": int((~counts).sum()),
+        "drawing": drawn,
+        "description": description,
+    }
+
+
+def _messages_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
+    """Return the values for the table of messages per request, and for an animation of them."""
+    table = to_pandas(read_table(folder / COUNTS, folder))
+    if evaluation_of(folder) is EVALUATIONS[DEFAULT]:
+        table = table[table["protocol"].isin(_PROTOCOLS_OF_PAPER)]
+    counts = table.to_dict("records")
+    one_request = next(lesson for lesson in LESSONS if lesson.key == _ONE_REQUEST_LESSON)
+    recording = player.record(one_request, ["jpaxos", "spaxos"])
+    return {**figure._asdict(), "counts": counts, "played": recording, "description": ""}

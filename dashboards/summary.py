@@ -1,0 +1,157 @@
+"""`Findings`: the comparison table of a suite as a few texts, for programs."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pandas as pd
+
+from dashboards.figures import headline as figures
+from dashboards.figures.compared_pair import Comparison, largest_gain
+from dashboards.figures.designs import designs
+from dashboards.figures.selection.illustrations import first_figures
+from dashboards.figures.style import theme
+from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
+from experiments.analysis.estimates.estimate import leading
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.extras.advice.answer import stored_advice
+from experiments.metrics.health import failure_reason
+from experiments.schema.bottleneck import is_unsustainable
+from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.rows import Point, runs_in
+from experiments.schema.validity import is_valid
+from experiments.schema.variants import Variant
+from experiments.text import numbers
+from experiments.text.headline import headline
+from experiments.text.names import Names
+from experiments.text.phrases import count
+
+
+class Fact(NamedTuple):
+    """A secondary finding: a row of the comparison table."""
+
+    title: str
+    """What the fact is about, or the conditions under which it holds."""
+    value: str
+    """The result itself, as text."""
+    text: str
+    """An explanation of the result."""
+    settings: Mapping[str, Any]
+    """Settings of the runs that show this fact."""
+
+
+class Findings(NamedTuple):
+    """A text summary of a result set. Print it to see the full summary."""
+
+    sentence: str
+    """The main finding: the line that answers the sweep, or else its best row."""
+    reason: str = ""
+    """The cause of the main finding, such as a saturated resource. May be empty."""
+    facts: Sequence[Fact] = ()
+    """Further results."""
+    plot: theme.Plot[...] | None = None
+    """The function that draws the figure of `sentence`. None selects the throughput figure."""
+    conditions: str = ""
+    """A description of the run conditions."""
+    comparison: Comparison | None = None
+    """The protocol comparison in `sentence`. If there are several, the one with the most gain."""
+    regions: pd.DataFrame | None = None
+    """The latency in each region, if `sentence` is about regions."""
+    runs: pd.DataFrame | None = None
+    """The runs that were compared, if the folder also has runs with earlier settings."""
+    points: Sequence[Point] = ()
+    """The points that `sentence` is based on, if only a subset."""
+    varied: Sequence[str] = ()
+    """The settings that `sentence` aggregates over, apart from the protocol."""
+
+    def __repr__(self) -> str:
+        """Return the texts, one a line."""
+        facts = [f"- {fact.title}: {fact.value}. {fact.text}".strip() for fact in self.facts]
+        return "\n".join(filter(None, [self.sentence, self.reason, *facts, self.conditions]))
+
+
+def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
+    """Return the findings of the `Study` of one suite. `points` are those of the runs."""
+    return findings_of(Study(runs, folder, points))
+
+
+def findings_of(study: Study) -> Findings:
+    """Return the findings of a study, or the answer that `paxoscope advise` has stored for it."""
+    if advice := stored_advice(study.folder):
+        plot = designs if designs.suits(aggregate_repeats(study.all_runs)) else None
+        details = " ".join([*advice.reasons, advice.model_errors]).strip()
+        return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
+    if study.points.empty:
+        return _without_points(study)
+    table = study.table()
+    head = headline(study, table)
+    names = Names(table)
+    main, *_ = first_figures(study, table.question)
+    facts = [_fact(table, names, row) for row in table.rows]
+    comparison = largest_gain(table)
+    return Findings(
+        head.answer or _best_row(table, facts),
+        " ".join(filter(None, [*_outages(study), _limits(names, comparison)])),
+        facts,
+        plot=None if main.plot is figures.throughput else main.plot,
+        conditions=head.conditions,
+        comparison=comparison,
+        regions=study.regions,
+        runs=None if study.runs is study.all_runs else study.runs,
+        points=[row.cell(table.question.measure).point for row in table.rows],
+        varied=[key for key in table.keys if key != REGION],
+    )
+
+
+def _without_points(study: Study) -> Findings:
+    if is_valid(study.runs).any():
+        return Findings(f"No configuration meets the p99 target of {study.p99_ms_max:g} ms.")
+    reasons = dict.fromkeys(map(failure_reason, runs_in(study.runs)))
+    return Findings("No run is valid, so there is nothing to compare.", "\n".join(reasons))
+
+
+def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
+    measure = table.question.measure
+    phrases = [names.phrase(key, value) for key, value in row.settings.items()]
+    value = f"{numbers.cell_text(row.cell(measure))} {MEASURES[measure].unit}"
+    text = ""
+    if row.baseline and (ratio := table.against_protocol(row)) and ratio.has_number:
+        baseline = names.contender(row.baseline.contender)
+        name = numbers.measure_name(measure)
+        text = f"That is {numbers.ratio_text(ratio)} the {name} of {baseline}."
+    # Runs have the values that a search has chosen, and no region of their own.
+    point: Mapping[str, Any] = row.highest
+    settings = {key: point[key] for key in row.settings if key != REGION}
+    settings["protocol"] = Variant.named(row.protocol).protocol
+    return Fact(", ".join([names.contender(row.contender), *phrases]), value, text, settings)
+
+
+def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
+    measure = table.question.measure
+    points = [row.cell(measure).point for row in table.rows]
+    sustainable = [point for point in points if not is_unsustainable(point)]
+    best, *tied = leading(sustainable or points, measure)
+    fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
+    others = f", with no clear lead over {count([len(tied)], 'other row')}" if tied else ""
+    superlative = "highest" if measure == THROUGHPUT else "lowest"
+    if 0 < len(sustainable) < len(points):
+        superlative += " sustainable"
+    return (
+        f"The {superlative} {numbers.measure_name(measure)} is {fact.value}: {fact.title}{others}."
+    )
+
+
+def _outages(study: Study) -> list[str]:
+    causes = dict.fromkeys(filter(None, study.runs["outage"]))
+    return [f"The service was down: {cause}." for cause in causes]
+
+
+def _limits(names: Names, comparison: Comparison | None) -> str:
+    points = (comparison.slower, comparison.faster) if comparison else ()
+    return " ".join(
+        f"{names.phrase('protocol', point['protocol'])} was limited by {limit}."
+        for point in points
+        if (limit := limit_in_words(point))
+    )

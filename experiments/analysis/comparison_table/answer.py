@@ -1,0 +1,282 @@
+"""Decides which line answers a sweep, if any. `experiments.text.answer_line` writes it.
+
+There are four forms: `Gain`, `Lead`, `Enough` and `Cost`. The list is closed. A sweep that none of
+them fits is answered by its figure and its table.
+
+A form reads a *section* of the table: the rows that differ only in the protocol and the subject.
+If one further setting varies, the line is about its first value, provided that the sections of all
+other values tell the same. No form quotes a point whose throughput is unsustainable.
+"""
+
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from experiments.analysis.comparison_table.cells import Cell, Direction, Ratio, falls_short_of_peak
+from experiments.analysis.comparison_table.question import MEDIAN
+from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values, is_latency
+from experiments.analysis.estimates.estimate import contrast, ranked
+from experiments.analysis.variation import is_quantity
+from experiments.schema.bottleneck import Kind, Limit, is_unsustainable
+from experiments.schema.measures import THROUGHPUT
+
+_PROTOCOLS_IN_COST_MAX = 3
+
+
+class Compared(NamedTuple):
+    """A row, and the ratio of one of its measures to that of another row."""
+
+    row: Row
+    ratio: Ratio
+
+
+class Gain(NamedTuple):
+    """The ratio of a protocol to the first one, at one or both ends of the subject."""
+
+    ends: Sequence[Compared]
+
+    @property
+    def gist(self) -> Hashable:
+        """What another section must have in common with this answer."""
+        return tuple((each.row.contender, each.ratio.direction) for each in self.ends)
+
+
+class Lead(NamedTuple):
+    """Along the subject, the lead of one of two protocols ends, or that of the other begins."""
+
+    until: Row | None
+    """The last row of the protocol that leads at first, if one does."""
+    since: Row
+    """The first row of the protocol that leads in the end, or else the first without a leader."""
+    has_leader_since: bool
+
+    @property
+    def gist(self) -> Hashable:
+        """What another section must have in common with this answer."""
+        return self.until and self.until.contender, self.has_leader_since
+
+
+class Enough(NamedTuple):
+    """From one value of the subject on, the only protocol gains nothing more."""
+
+    row: Row
+
+    @property
+    def gist(self) -> Hashable:
+        """What another section must have in common with this answer."""
+        return ()
+
+
+class Cost(NamedTuple):
+    """What one value of the subject changes against the first, for each sustainable protocol."""
+
+    changes: Sequence[Compared]
+
+    @property
+    def gist(self) -> Hashable:
+        """What another section must have in common with this answer."""
+        return tuple(
+            (row.contender, ratio.cell.measure, ratio.direction) for row, ratio in self.changes
+        )
+
+
+Form = Gain | Lead | Enough | Cost
+
+
+class Answer(NamedTuple):
+    """The line that answers a sweep."""
+
+    form: Form
+    section: dict[str, Any]
+    """The value of the further setting for which the form holds, if there is one."""
+
+
+class _Section(NamedTuple):
+    measure: str
+    curves: Sequence[Sequence[Row]]
+    """The rows of each protocol, in the order of the subject. The first is the baseline."""
+
+
+def answer(table: ComparisonTable) -> Answer | None:
+    """Return the first form that holds for a table, if any does."""
+    measure, keys, rows = table.question.measure, table.keys, table.rows
+    # A folded row has only the latency of its lowest load, and the other loads may tell otherwise.
+    if is_latency(measure) and table.is_folded and table.question.has_common_loads:
+        keys, rows = [*keys, table.question.load], table.unfolded
+    further = [key for key in keys if key != table.question.subject]
+    if len(further) > 1:
+        return None
+    sections: defaultdict[Values, defaultdict[Values, list[Row]]]
+    sections = defaultdict(lambda: defaultdict(list))
+    for row in rows:
+        sections[tuple(row.settings[key] for key in further)][row.contender].append(row)
+    if any(len(curves) < len(table.contenders) for curves in sections.values()):
+        return None
+    parts = [
+        _Section(measure, [curves[each] for each in table.contenders])
+        for curves in sections.values()
+    ]
+    for find in _forms(table):
+        first, *others = map(find, parts)
+        if first and all(other and other.gist == first.gist for other in others):
+            return Answer(first, dict(zip(further, next(iter(sections)), strict=True)))
+    return None
+
+
+def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
+    """Return the forms that suit the subject, the most telling first."""
+    subject = table.question.subject
+    if subject == table.question.load:  # More load is expected to change the measure.
+        return _gain, _lead, _enough, _tie
+    if subject and all(is_quantity(subject, value) for value in table.values(subject)):
+        return _lead, _gain, _enough, _cost, _tie
+    return _cost, _gain, _tie
+
+
+def _is_sustainable(ratio: Ratio) -> bool:
+    return not (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point))
+
+
+def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
+    ratios = ((row, row.ratio(row.baseline, measure)) for row in curve)
+    return [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
+
+
+def _skips_clear_ratio(section: _Section) -> bool:
+    """Return whether an unsustainable point has a clear ratio, which could contradict a range."""
+    ratios = (row.ratio(row.baseline, section.measure) for curve in section.curves for row in curve)
+    return any(each and each.direction.is_clear and not _is_sustainable(each) for each in ratios)
+
+
+def _gain(section: _Section) -> Gain | None:
+    """Of the protocols that clearly differ from the first, compare the one that ends best."""
+    others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
+    differing = [each for each in others if any(c.ratio.direction.is_clear for c in each)]
+    return _at_ends(differing, section.measure)
+
+
+def _tie(section: _Section) -> Gain | None:
+    """State a tie only if no protocol differs clearly anywhere."""
+    if _skips_clear_ratio(section):
+        return None
+    others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
+    if any(compared.ratio.direction.is_clear for each in others for compared in each):
+        return None
+    return _at_ends([each for each in others if each], section.measure)
+
+
+def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Gain | None:
+    """Return the ends of the curve that ends best. No row may go against what they say."""
+    if not curves:
+        return None
+    best = ranked([each[-1].ratio.cell.point for each in curves], measure)[0]
+    compared = next(each for each in curves if each[-1].ratio.cell.point is best)
+    # The latency of an overloaded system has no ratio, so the subject ends before it.
+    numbers = [each for each in compared if each.ratio.has_number]
+    ends = [numbers[0], numbers[-1]] if len(numbers) > 1 else numbers
+    known = [each for each in ends if each.ratio.direction != Direction.OPEN]
+    stated = {each.ratio.direction for each in known}
+    clear = {each.ratio.direction for each in compared if each.ratio.direction.is_clear}
+    return Gain(known) if known and clear <= stated else None
+
+
+def _lead(section: _Section) -> Lead | None:
+    """Find where the direction changes. With only two values, the ratios at both say more."""
+    if len(section.curves) != 2 or _skips_clear_ratio(section):
+        return None
+    compared = _against_baseline(section.curves[1], section.measure)
+    directions = [each.ratio.direction for each in compared]
+    if len(compared) < 3 or Direction.OPEN in (directions[0], directions[-1]):
+        return None
+    if directions[0] == directions[-1]:
+        return None
+    head = _length_of_first_run(directions)
+    tail = len(directions) - _length_of_first_run(directions[::-1])
+    if any(direction.is_clear for direction in directions[head:tail]):
+        return None
+    until = _leader(compared[head - 1])
+    since = _leader(compared[tail])
+    return Lead(until, since or compared[tail].row, has_leader_since=since is not None)
+
+
+def _length_of_first_run(directions: Sequence[Direction]) -> int:
+    """Return the place of the first direction that differs from the first one."""
+    return next(index for index, each in enumerate(directions) if each != directions[0])
+
+
+def _leader(compared: Compared) -> Row | None:
+    leaders = {Direction.BETTER: compared.row, Direction.WORSE: compared.row.baseline}
+    return leaders.get(compared.ratio.direction)
+
+
+def _enough(section: _Section) -> Enough | None:
+    """Find the first value from which all tie with the best. The first and last do not count."""
+    if len(section.curves) != 1:
+        return None
+    (curve,) = section.curves
+    cells = [row.cell(section.measure) for row in curve]
+    best = ranked([each.point for each in cells], section.measure)[0]
+    verdicts = [contrast(each.point, best, section.measure).verdict for each in cells]
+    ties = [verdict == "equal" for verdict in verdicts]
+    if not any(ties):
+        return None
+    first = ties.index(True)
+    is_plateau = 0 < first < len(curve) - 1 and all(ties[first:]) and verdicts[first - 1] == "ahead"
+    may_move = any(
+        each.estimate.is_lower_bound or is_unsustainable(each.point) for each in cells[first:]
+    )
+    may_move |= section.measure == THROUGHPUT and falls_short_of_peak(cells[-1].point)
+    return Enough(curve[first]) if is_plateau and not may_move else None
+
+
+def _cost(section: _Section) -> Cost | None:
+    """Find the value with the largest clear effect on the main measure, or else on the median."""
+    if len(section.curves) > _PROTOCOLS_IN_COST_MAX:
+        return None
+    for measure in dict.fromkeys([section.measure, MEDIAN]):
+        clear = [
+            changes
+            for changes in _changes_by_value(section, measure)
+            if any(each.ratio.direction.is_clear for each in changes)
+        ]
+        if clear:
+            largest = max(clear, key=lambda each: sum(abs(c.ratio.difference) for c in each))
+            return None if _may_be_outdone(largest, section) else Cost(largest)
+    return None
+
+
+def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared]]:
+    """Yield the changes at each value of the subject where all protocols have a telling ratio.
+
+    A protocol that left a replica behind is skipped, so that it does not hide the others.
+    """
+    by_value: defaultdict[Values, list[Compared]] = defaultdict(list)
+    for row in (row for curve in section.curves for row in curve):
+        if ratio := row.ratio(row.origin, measure):
+            by_value[tuple(row.settings.values())].append(Compared(row, ratio))
+    for changes in by_value.values():
+        quotable = [each for each in changes if _is_sustainable(each.ratio)]
+        is_complete = len(changes) == len(section.curves)
+        if is_complete and all(_is_telling(each.ratio, section.measure) for each in quotable):
+            yield quotable
+
+
+def _is_telling(ratio: Ratio, main_measure: str) -> bool:
+    if ratio.cell.measure != main_measure and any(map(_is_queueing, (ratio.cell, ratio.base))):
+        return False
+    return ratio.has_number and ratio.bound != "unknown"
+
+
+def _is_queueing(latency: Cell) -> bool:
+    """Return whether clients queue at a saturated resource: latency = clients / throughput."""
+    point = latency.point
+    is_saturated = Limit.of(point).cause.kind in (Kind.RESOURCE, Kind.HARNESS)
+    return is_saturated and point["clients"] > point["replicas"]
+
+
+def _may_be_outdone(changes: Sequence[Compared], section: _Section) -> bool:
+    """Return whether a value looks like the best, while another has not shown what it can do."""
+    named = [each.row for each in changes]
+    others = (row for curve in section.curves for row in curve if row not in named)
+    is_gain = any(each.ratio.direction is Direction.BETTER for each in changes)
+    return is_gain and any(row.is_below_peak and row.origin for row in others)

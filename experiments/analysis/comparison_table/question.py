@@ -1,0 +1,111 @@
+"""What a sweep asks: which protocols it compares, along which subject, and by which measure."""
+
+from collections.abc import Sequence
+from typing import NamedTuple, Self
+
+import pandas as pd
+
+from experiments.analysis.comparison_table.dimensions import Dimension, find_dimensions
+from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
+from experiments.errors import InputError
+from experiments.schema import suite_order
+from experiments.schema.measures import THROUGHPUT, WAIT
+from experiments.schema.peak_roles import BEST, as_asked, without_lower_loads
+from experiments.schema.points import CHOSEN
+from experiments.schema.variants import with_variants
+from experiments.suite import AUTO
+from experiments.suite.definition import MAIN_MEASURES
+from experiments.suite.run_config import one_of
+
+MEDIAN = "latency_ms_p50"
+P99 = "latency_ms_p99"
+
+_OF_SEARCHES = ("tuned", "peak_role")
+
+
+class Question(NamedTuple):
+    """The roles of the settings that a sweep has varied, and its main measure."""
+
+    contender: Dimension
+    """The protocol, and the settings of which each protocol has its own values."""
+    dimensions: Sequence[Dimension]
+    """All that was varied beside the protocol and the load, in the order of the suite."""
+    load: str
+    """The setting that defines the load."""
+    has_common_loads: bool
+    """Whether the user has varied the load. A search gives each protocol its own loads."""
+    subject: str
+    """The setting that the user asks about. It is empty if only the protocol varies."""
+    measure: str
+    """The main measure, which the bars and the ratios of the table show."""
+
+    @classmethod
+    def of(cls, points: pd.DataFrame, subject: str = "", measure: str = "") -> Self:
+        """Return the question of some points, of which there must be at least one.
+
+        `subject` and `measure` replace those that the suite names, or that follow from the points.
+        Raise InputError if the points cannot have them.
+        """
+        named = suite_order.named(points)
+        load = usual_load(points)
+        asked = as_asked(_without_steps_to_peaks(with_variants(points)))
+        swept = swept_settings(asked)
+        has_common_loads = load in swept
+        axes = [key for key in named.axes if key in swept and key != load]
+        found = find_dimensions(asked, load if has_common_loads else "", axes)
+        contender = _without_choices(found.pop(PROTOCOL), asked)
+        found.pop(load, None)
+        dimensions = [found[key] for key in dict.fromkeys([*named.order, *found]) if key in found]
+
+        question = cls(contender, dimensions, load, has_common_loads, "", "")
+        subjects = question.subjects
+        if subject and subject not in subjects:
+            advice = one_of(subject, subjects) if subjects else "must be left out: nothing varies"
+            raise InputError(f"subject {subject!r}: {advice}")
+        if measure and measure not in MAIN_MEASURES:
+            raise InputError(f"measure {measure!r}: {one_of(measure, MAIN_MEASURES)}")
+        usual_subject = named.subject if named.subject in subjects else next(iter(subjects), "")
+        usual_measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
+        return question._replace(subject=subject or usual_subject, measure=measure or usual_measure)
+
+    @property
+    def varied(self) -> list[str]:
+        """The settings that were varied beside the protocol and the load."""
+        return [dimension.key for dimension in self.dimensions]
+
+    @property
+    def subjects(self) -> list[str]:
+        """The settings that can be the subject, the usual one first."""
+        return [*self.varied, self.load] if self.has_common_loads else self.varied
+
+    def companions(self, key: str) -> Sequence[str]:
+        """Return the settings that change only together with one that was varied."""
+        return next((each.companions for each in self.dimensions if each.key == key), ())
+
+
+def _without_steps_to_peaks(points: pd.DataFrame) -> pd.DataFrame:
+    """Return the points without the lower loads of searches, unless there are no others yet."""
+    at_peaks = without_lower_loads(points)
+    return at_peaks if len(at_peaks) else points
+
+
+def _without_choices(contender: Dimension, asked: pd.DataFrame) -> Dimension:
+    """Return the contender without the settings that searches have chosen for some protocols."""
+    given = [
+        key
+        for key in contender.companions
+        if key not in _OF_SEARCHES and not {CHOSEN, AUTO} & set(asked[key])
+    ]
+    return Dimension(PROTOCOL, given)
+
+
+def _usual_measure(points: pd.DataFrame) -> str:
+    if (points["peak_role"] == BEST).all():
+        return THROUGHPUT
+    if points["faults"].any():
+        return WAIT
+    if points["regions"].any():
+        return MEDIAN
+    if points["arrival_rate_rps"].all():
+        return P99
+    return THROUGHPUT

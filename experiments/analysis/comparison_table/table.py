@@ -1,0 +1,229 @@
+"""The comparison table of a sweep, which everything that shows or judges a comparison reads.
+
+It has a row for each protocol and combination of settings. Unless the load is the subject, it is
+*folded* into its row, which then has the highest throughput, and the latency at the lowest load.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from experiments.analysis.comparison_table.cells import Cell, Ratio, falls_short_of_peak
+from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.estimates.speedups import best_of
+from experiments.analysis.variation import rows_of
+from experiments.schema import suite_order
+from experiments.schema.bottleneck import Limit
+from experiments.schema.measures import MEASURES, WAIT
+from experiments.schema.peak_roles import AT, BEST, as_asked
+from experiments.schema.points import CHOSEN, FOLDER
+from experiments.schema.rows import Point, cell, points_in
+from experiments.schema.variants import with_variants
+
+REGION = "region"
+"""A further column of points whose latencies are those of the clients in one region."""
+
+BELOW_PEAK = "is_below_peak"
+"""A further column of points: whether the throughput of its row is only a lower bound."""
+
+Values = tuple[Any, ...]
+
+
+@dataclass(eq=False)
+class Row:
+    """One protocol with one combination of settings."""
+
+    contender: Values
+    """Its values of the keys of `Question.contender`. The first is the protocol."""
+    settings: Mapping[str, Any]
+    """Its values of `ComparisonTable.keys`, with placeholders for what a search has chosen."""
+    points: Sequence[Point]
+    """In the order of their load. There are several only if that is folded."""
+    highest: Point
+    """The point with the highest throughput."""
+    is_below_peak: bool
+    """Whether it presents a peak or a highest throughput that is only a lower bound.
+
+    The throughput at a load that the user chose is exact, whatever its bottleneck.
+    """
+    loads: Sequence["Row"] = ()
+    """The rows that are folded into this one."""
+    baseline: "Row | None" = field(default=None, repr=False)
+    """The row of the first protocol with the same settings, unless this is it."""
+    origin: "Row | None" = field(default=None, repr=False)
+    """The row of the same protocol with the first value of the subject, unless this is it."""
+
+    @property
+    def protocol(self) -> str:
+        """The name of its protocol, or of its `Variant`."""
+        return str(self.contender[0])
+
+    @property
+    def limit(self) -> Limit:
+        """What limited its highest throughput."""
+        return Limit.of(self.highest)
+
+    def cell(self, measure: str) -> Cell:
+        """Return a latency at its lowest load, or any other measure at its highest throughput."""
+        point = self.points[0] if is_latency(measure) else self.highest
+        return Cell.of(point, measure, is_below_peak=self.is_below_peak)
+
+    def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
+        """Return a measure relative to that of another row, if the two can be compared."""
+        if other is None:
+            return None
+        own, base = self.cell(measure), other.cell(measure)
+        is_folded = bool(self.loads or other.loads)
+        if is_folded and is_latency(measure) and load_of(own.point) != load_of(base.point):
+            return None
+        return Ratio.of(own, base)
+
+
+def is_latency(measure: str) -> bool:
+    """Return whether a measure is a time that requests take."""
+    return MEASURES[measure].unit == "ms"
+
+
+def load_of(point: Point) -> Values:
+    """Return the offered rate and the clients of a point."""
+    return point["arrival_rate_rps"], point["clients"]
+
+
+def with_bounds(points: pd.DataFrame, question: Question) -> pd.DataFrame:
+    """Return points with the column `BELOW_PEAK`, so that a figure has the marks of their table."""
+    numbers = np.arange(len(points))
+    table = ComparisonTable(points.assign(**{BELOW_PEAK: numbers}), question)
+    highest: list[Mapping[str, Any]] = [row.highest for row in table.rows if row.is_below_peak]
+    return points.assign(**{BELOW_PEAK: np.isin(numbers, [each[BELOW_PEAK] for each in highest])})
+
+
+class ComparisonTable:
+    """The rows of some points, of which there must be at least one."""
+
+    def __init__(self, points: pd.DataFrame, question: Question) -> None:
+        self.points = with_variants(points)
+        self.question = question
+        self._combination = [*question.varied, *([REGION] if REGION in points else [])]
+        self._with_load = [*self._combination, question.load]
+        self.is_folded = question.subject != question.load
+        self.keys = self._combination if self.is_folded else self._with_load
+        """The settings that tell the `rows` of one protocol apart."""
+
+    @property
+    def rows(self) -> Sequence[Row]:
+        """The rows, in the order of their settings and then of their protocols."""
+        return self.folded if self.is_folded else self.unfolded
+
+    @cached_property
+    def unfolded(self) -> Sequence[Row]:
+        """A row for each point."""
+        rows = [each for row in self.folded for each in row.loads or [self._at_one_load(row)]]
+        return self._linked(rows, self._with_load)
+
+    @cached_property
+    def contenders(self) -> Sequence[Values]:
+        """The distinct `Row.contender`, the baseline first."""
+        distinct = {contender for contender, _ in self._curves}
+        return self._sorted(distinct, self.question.contender.keys)
+
+    def values(self, key: str) -> list[Any]:
+        """Return the values that the `rows` have of one of the `keys`, in order."""
+        distinct = {row.settings[key] for row in self.rows}
+        return sorted(distinct, key=suite_order.sort_key(self.points, key))
+
+    def against_protocol(self, row: Row) -> Ratio | None:
+        """Return the main measure of a row relative to that of the first protocol."""
+        return row.ratio(row.baseline, self.question.measure)
+
+    def against_first(self, row: Row) -> Ratio | None:
+        """Return the main measure of a row relative to that with the first value of the subject."""
+        return row.ratio(row.origin, self.question.measure)
+
+    @cached_property
+    def _curves(self) -> Mapping[tuple[Values, Values], list[Point]]:
+        """The points of each contender and combination, in the order of their load."""
+        points = self.points.sort_values(self.question.load, kind="stable")
+        asked = as_asked(points)
+        contenders = rows_of(asked, self.question.contender.keys)
+        combinations = rows_of(asked, self._combination)
+        curves = defaultdict(list)
+        keys = zip(contenders, combinations, strict=True)
+        for key, point in zip(keys, points_in(points), strict=True):
+            curves[key].append(point)
+        return curves
+
+    @cached_property
+    def folded(self) -> Sequence[Row]:
+        """A row for each protocol and combination, with all its loads."""
+        rows = []
+        for (contender, combination), points in self._curves.items():
+            highest = best_of(points)
+            has_loads = len(points) > 1
+            is_highest = has_loads or self.question.has_common_loads
+            is_below_peak = (
+                self.question.measure != WAIT
+                and (is_highest or bool(highest["tuned"]))
+                and falls_short_of_peak(highest, is_one_of_several_loads=is_highest)
+            )
+            settings = dict(zip(self._combination, combination, strict=True))
+            row = Row(contender, settings, points, highest, is_below_peak)
+            if has_loads:
+                row.loads = [self._at_one_load(row, point) for point in points]
+            rows.append(row)
+        linked = self._linked(rows, self._combination)
+        self._linked([each for row in rows for each in row.loads], self._with_load)
+        return linked
+
+    def _at_one_load(self, row: Row, point: Point | None = None) -> Row:
+        """Return the row of one point of a folded row, by default of its only one."""
+        point = point or row.highest
+        load = self.question.load
+        # Peaks are compared with each other, although each has its own number of clients.
+        is_found_peak = point["peak_role"] in (AT, BEST) and load in point["tuned"].split()
+        settings = {**row.settings, load: CHOSEN if is_found_peak else cell(point, load)}
+        is_below_peak = row.is_below_peak and point is row.highest and point["peak_role"] == AT
+        return Row(row.contender, settings, [point], point, is_below_peak)
+
+    def _linked(self, rows: Iterable[Row], keys: Sequence[str]) -> list[Row]:
+        """Return rows in order, each with its `baseline` and its `origin`."""
+        by_place = {(*row.settings.values(), *row.contender): row for row in rows}
+        all_keys = [*keys, *self.question.contender.keys]
+        places = self._sorted(by_place, all_keys)
+        subject = self.question.subject
+        for place in places:
+            row = by_place[place]
+            if row.contender != self.contenders[0]:
+                row.baseline = by_place.get((*row.settings.values(), *self.contenders[0]))
+        if subject in keys and places:
+            at = keys.index(subject)
+            order = suite_order.sort_key(self.points, subject)
+            first = min({place[at] for place in places}, key=order)
+            for place in places:
+                row, origin = by_place[place], by_place.get((*place[:at], first, *place[at + 1 :]))
+                if origin and origin is not row and self._differ_in_subject(row, origin):
+                    row.origin = origin
+        return [by_place[place] for place in places]
+
+    def _differ_in_subject(self, row: Row, other: Row) -> bool:
+        """Return whether two rows show the subject's effect, rather than a backend's or load's."""
+        if self.question.subject == FOLDER:
+            load = self.question.load
+            own, base = ({cell(point, load) for point in each.points} for each in (row, other))
+            return own == base or not self.question.has_common_loads
+        is_same_backend = row.highest["backend"] == other.highest["backend"]
+        return is_same_backend or self.question.subject == "backend"
+
+    def _sorted(self, places: Iterable[Values], keys: Sequence[str]) -> list[Values]:
+        """Return tuples of the values of some settings in order."""
+        places = list(places)
+        ranks = []
+        for index, key in enumerate(keys):
+            distinct = {place[index] for place in places}
+            values = sorted(distinct, key=suite_order.sort_key(self.points, key))
+            ranks.append({value: rank for rank, value in enumerate(values)})
+        return sorted(places, key=lambda place: list(map(dict.get, ranks, place)))

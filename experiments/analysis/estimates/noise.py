@@ -1,0 +1,202 @@
+"""How far noise may move the ratio of two medians. Every test of a difference rests on this.
+
+A few repeats say little about their own variance, and a single run says nothing. So the test is a
+moderated Welch test on logarithms: the variance of a point is the weighted mean of what its repeats
+show and of an assumed one, the *prior*, which counts as one more repeat.
+
+A point that was repeated until it had a precision keeps the interval of `precision` instead. Its
+repeats ended when they happened to agree, which that interval allows for.
+
+docs/internals/statistics.md gives the rates of errors.
+"""
+
+import math
+from functools import cache
+from statistics import NormalDist
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+
+from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
+from actors.protocols.traits import Trait
+from experiments.analysis.estimates.precision import outside
+from experiments.metrics.p99_interval import BLOCKS
+from experiments.metrics.student_t import student_t_975
+from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
+from experiments.schema.rows import RunOrPoint, cell
+from experiments.schema.variants import Variant
+from experiments.suite.randomness import is_random
+from experiments.suite.revisions import options_today
+from experiments.suite.run_config import RunConfig, settings_with
+
+PRIOR_SHARE = 0.1
+"""The standard deviation that is assumed of random runs, as a share of their value."""
+
+SIMULATED_PRIOR_SHARE_MIN = 0.03
+"""The least that is assumed of a random simulation. A seed may affect a whole run alike."""
+
+_ERROR_FACTOR = 2
+"""A run estimates its own error from only three parts, so the true one may be twice as large."""
+
+_FREEDOM_MIN = 2
+"""The degrees of freedom of a single run. With fewer, single runs would miss a gain of 2."""
+
+_SETTINGS = (
+    *("protocol", "protocol_options", "backend", "faults"),
+    *("crash_model", "disk_sync_ms", "disk_mb_s"),
+    *settings_with(Trait.RANDOM),
+)
+"""The settings that `is_random` reads."""
+
+_PRIOR_COLUMNS = {
+    THROUGHPUT: "throughput_noise_share",
+    MEAN_LATENCY: "latency_noise_share",
+    "latency_ms_p50": "latency_noise_share",
+    "latency_ms_p99": "p99_noise_share",
+}
+"""The measures that have a prior of their own. That of the others is `noise_share`."""
+
+_EVIDENCE = (
+    *("throughput_error_share", "burst_share", "completed"),
+    *("latency_ms_p50", "latency_ms_p99", "p99_interval_share"),
+)
+RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
+"""The columns that a table of runs needs for `priors`."""
+
+
+class Noise(NamedTuple):
+    """How uncertain a median is. The default is that of an exact number."""
+
+    variance: float = 0.0
+    """The variance of its logarithm."""
+    repeats: int = 1
+    reach_share: float = 0.0
+    """How far the interval of a precision reaches, as a share of the median."""
+
+    @classmethod
+    def of(cls, point: RunOrPoint, measure: str) -> "Noise":
+        """Return the noise of a measure. A row without the columns of `priors` counts as random."""
+        columns: Any = point
+        prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
+        prior_variance = columns.get(prior_column, columns.get("noise_share", PRIOR_SHARE)) ** 2
+        # Repeats of a deterministic run are copies, which cannot narrow its p99 interval.
+        are_copies = columns.get("noise_share") == 0 and prior_variance > 0
+        if are_copies or not columns.get("repeats", 1) > 1:
+            return cls(prior_variance)
+        repeats = int(columns["repeats"])
+        median = cell(point, measure)
+        low = columns.get(f"{measure}_low", median)
+        high = columns.get(f"{measure}_high", median)
+        if columns.get("precision", 0) > 0:
+            return cls(reach_share=high / median - 1 if median else 0.0)
+        deviation = _log_distance(low, high) / _expected_width(repeats)
+        variance = (prior_variance + (repeats - 1) * deviation**2) / repeats
+        return cls(variance * _variance_of_median(repeats), repeats)
+
+
+def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float, float]:
+    """Return the 95% confidence interval of a ratio of two medians, given the noise of each."""
+    margin = _welch_margin(dividend, divisor)
+    least = math.exp(-margin) * max(0.0, 1 - dividend.reach_share) / (1 + divisor.reach_share)
+    inverse = math.exp(-margin) * max(0.0, 1 - divisor.reach_share) / (1 + dividend.reach_share)
+    return times * least, times / inverse if inverse else math.inf
+
+
+def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
+    """Return the noise that is assumed of each run; nothing if the table lacks their settings.
+
+    No machine disturbs a simulation, so one without faults shows its own noise. A deterministic
+    run has none, except that a p99 is never more certain than the run's own interval.
+    """
+    if not set(RANDOMNESS) <= set(runs.columns):
+        return {}
+    is_noisy = were_random(runs)
+    shows_noise = is_noisy & (runs["backend"] == "simulation") & (runs["faults"] == "")
+    noise_share = PRIOR_SHARE * is_noisy
+    evidence = runs.reindex(columns=_EVIDENCE).astype(float)
+    p99_share = _p99_noise_share(evidence)
+
+    def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
+        return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
+
+    return {
+        "noise_share": noise_share,
+        "throughput_noise_share": where_shown(_throughput_noise_share(evidence)),
+        "latency_noise_share": where_shown(_latency_noise_share(evidence)),
+        "p99_noise_share": where_shown(p99_share).clip(lower=p99_share),
+    }
+
+
+def _throughput_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return the largest error of the throughput that each run shows; nan if it is too short."""
+    error_share = _ERROR_FACTOR * runs["throughput_error_share"]
+    counting_share = runs["completed"].clip(lower=1) ** -0.5  # That of Poisson arrivals.
+    return error_share.clip(lower=np.fmax(runs["burst_share"], counting_share))
+
+
+def _latency_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return less than the usual prior if nearly all requests of a run take about equally long."""
+    tail_share = runs["latency_ms_p99"] / runs["latency_ms_p50"] - 1
+    return PRIOR_SHARE * tail_share.clip(upper=1)
+
+
+def _p99_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return the standard error behind each run's p99 interval, without the bucket rounding."""
+    reach = (runs["p99_interval_share"].map(math.log1p) - BUCKET_WIDTH).round(6)
+    return reach.clip(lower=0) / float(student_t_975(BLOCKS - 1))
+
+
+def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run depended on its seed, by the rules of the release that stored it."""
+    settings = zip(*(runs[key].tolist() for key in _SETTINGS), strict=True)
+    has_new_leader = (runs["leader_changes"] > 0).tolist()
+    verdicts = map(_was_random, settings, runs["revision"].tolist(), has_new_leader)
+    return pd.Series(list(verdicts), runs.index, dtype=bool)
+
+
+@cache
+def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) -> bool:
+    settings = dict(zip(_SETTINGS, values, strict=True))
+    protocol = Variant.named(settings["protocol"]).protocol
+    options = options_today(protocol, settings["protocol_options"], revision)
+    config = RunConfig(**settings | {"protocol": protocol, "protocol_options": options})
+    return is_random(config, leader_changes=has_new_leader)
+
+
+def _log_distance(low: float, high: float) -> float:
+    if low == high:
+        return 0.0
+    return math.log(high / low) if low > 0 else math.inf
+
+
+@cache
+def _expected_width(repeats: int) -> float:
+    """Return the mean width of the interval of normal repeats, in standard deviations.
+
+    Its ends are order statistics, whose means follow from Blom's approximation.
+    """
+    rank_of_high = repeats - outside(repeats)
+    return 2 * NormalDist().inv_cdf((rank_of_high - 3 / 8) / (repeats + 1 / 4))
+
+
+def _variance_of_median(repeats: int) -> float:
+    """Return the variance of the median of normal repeats, relative to that of a single one."""
+    if repeats <= 2:  # The median is the mean.
+        return 1 / repeats
+    return math.pi / (2 * repeats + 1)
+
+
+def _welch_margin(*sides: Noise) -> float:
+    """Return the half-width of the 95% interval of a log ratio.
+
+    The degrees of freedom are Welch's, so a quiet side with many repeats lends none to a noisy one.
+    Each side has `repeats - 1` from its runs, and one from the prior.
+    """
+    variance = sum(side.variance for side in sides)
+    if not 0 < variance < math.inf:
+        return variance
+    freedom = 1 / sum(
+        (side.variance / variance) ** 2 / max(side.repeats, _FREEDOM_MIN) for side in sides
+    )
+    return float(student_t_975(freedom)) * math.sqrt(variance)

@@ -1,0 +1,182 @@
+"""Aggregates the repeats of each configuration into a point, with medians and intervals.
+
+`medians` does the work. `aggregate_repeats` applies it to a table, and `summarise` to lists of
+runs.
+"""
+
+import math
+from collections.abc import Iterable, Sequence
+
+import numpy as np
+import pandas as pd
+
+from experiments.analysis.estimates import duets, noise, precision
+from experiments.analysis.estimates.intervals import ENDS
+from experiments.schema import measures
+from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.points import FOLDER, POINT, varying
+from experiments.schema.rows import Point, Run, as_point
+from experiments.schema.validity import is_valid
+
+METRICS = tuple(measures.MEASURES)
+"""The metrics of a point, each over its repeats."""
+
+
+LIMIT = ("limited_by", "busiest_resource", "busiest_share")
+"""The columns that record what limited a run (see `experiments.schema.bottleneck`)."""
+
+
+def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return one row for each point: `POINT`, capacity, `LIMIT`, and the `medians` of `METRICS`.
+
+    `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
+    out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
+    """
+    valid = duets.with_duet_columns(runs[is_valid(runs)])
+    by_point = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
+    of_weakest_hosts = (*REAL_LIMITS, "own_node", "nodes", "system_version", duets.SERIES)
+    aggregations = {
+        "dilation": "max",
+        "run_length": "first",
+        # The capacity follows from the configuration, so all repeats have the same.
+        "capacity_rps": "first",
+        "bottleneck": "first",
+        **({FOLDER: "first"} if FOLDER in valid else {}),
+        **{key: "min" for key in of_weakest_hosts if key in valid},
+        **{key: "median" for key in ("batch_bytes_mean", "ray_cores") if key in valid},
+        "latency_ms_p50": "median",
+        "latency_ms_p99": "median",
+    }
+    further_columns = by_point.agg(aggregations).reset_index(drop=True)
+    further_columns = further_columns.rename(
+        columns=lambda column: column.replace("latency", "observed")
+    )
+    measured = (*METRICS, duets.RELATIVE) if duets.RELATIVE in valid else METRICS
+    points = pd.concat([medians(valid, POINT, measured), further_columns], axis=1)
+    points.attrs = runs.attrs  # See `suite_order`.
+    return points.copy()  # Copying joins the columns; pandas warns of fragmented tables.
+
+
+def summarise(groups: Sequence[Sequence[Run]]) -> list[Point]:
+    """Return the `medians` of `METRICS` for each group of valid runs. An empty one has nan."""
+    empty_point = dict.fromkeys(METRICS, math.nan) | dict.fromkeys(LIMIT, "")
+    runs = pd.DataFrame(
+        [{**run, "group": number} for number, group in enumerate(groups) for run in group]
+    )
+    measured_columns = [key for key in METRICS if key in runs]
+    by_group = {}
+    if measured_columns:
+        by_group = medians(runs, ["group"], measured_columns).set_index("group").to_dict("index")
+    return [as_point(empty_point | by_group.get(number, {})) for number in range(len(groups))]
+
+
+def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> pd.DataFrame:
+    """Return one row for each combination of `keys`, in order of their first row.
+
+    Each row has the number of `repeats`, the `precision` that their suite has asked for, and three
+    columns for each measure in `columns`: the median, `<measure>_low` and `<measure>_high`. All
+    three are nan if one of the repeats has no value. Overloaded points have no latencies.
+
+    The interval is the 95% confidence interval of the median or, with fewer than
+    `REPEATS_FOR_CONFIDENCE` repeats, their range. Its ends are measured values, so they are never
+    impossible ones. If a precision was asked for, it is that of
+    `experiments.analysis.estimates.precision`. A point also has the highest `noise.priors` of its
+    repeats.
+    """
+    keys = list(keys)
+    point_id = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
+    numbers = rows.reindex(columns=list(columns)).astype(float)  # Older runs lack some.
+    by_point = numbers.groupby(point_id)
+    repeats = by_point.size()
+    median = by_point.median()
+    low, high = _order_statistics(numbers, point_id)
+    asked_precision = rows.get("precision", pd.Series(0.0, rows.index)).groupby(point_id).max()
+    has_precision = (repeats > 1) & (asked_precision > 0)
+    if has_precision.any():
+        reach = _reach_with_precision(rows, numbers, point_id, has_precision)
+        low.loc[has_precision] = (median - reach).clip(lower=0.0)
+        high.loc[has_precision] = median + reach
+    is_measured = by_point.count().eq(repeats, axis=0)
+    measure_tables = [
+        table.where(is_measured).add_suffix(end)
+        for end, table in zip(ENDS, (median, low, high), strict=True)
+    ]
+    if "planned" in rows and "planned" not in keys:
+        keys.append("planned")
+    settings = rows.loc[~point_id.duplicated(), keys].reset_index(drop=True)
+    priors = {name: share.groupby(point_id).max() for name, share in noise.priors(rows).items()}
+    about_repeats = settings.assign(repeats=repeats, precision=asked_precision, **priors)
+    points = pd.concat([about_repeats, *measure_tables], axis=1)
+    points.attrs = rows.attrs
+    return _with_caveats(points, rows, point_id)
+
+
+def _order_statistics(
+    numbers: pd.DataFrame, point_id: "pd.Series[int]"
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the lower and the upper end of the confidence interval of each point's median.
+
+    `point_id` has the number of the point that each row of `numbers` belongs to.
+    """
+    by_point = numbers.groupby(point_id)
+    ranks = by_point.rank(method="first")
+    repeats = point_id.map(by_point.size())
+    excluded_at_each_end = precision.outside(repeats)
+    low = numbers.where(ranks.gt(excluded_at_each_end, axis=0)).groupby(point_id).min()
+    high = numbers.where(ranks.le(repeats - excluded_at_each_end, axis=0)).groupby(point_id).max()
+    return low, high
+
+
+def _reach_with_precision(
+    rows: pd.DataFrame,
+    numbers: pd.DataFrame,
+    point_id: "pd.Series[int]",
+    has_precision: "pd.Series[bool]",
+) -> pd.DataFrame:
+    """Return how far the intervals reach from the medians, for the points that have a precision."""
+    by_point = numbers.groupby(point_id)
+    median = by_point.median()
+    values = numbers.to_numpy()
+    reach = 0.0 * median  # Zeros in the shape of the medians, and nan where these are.
+    for number in has_precision.index[has_precision]:
+        reach.loc[number] = precision.interval_reach(values[by_point.indices[number]])
+    rounding = {name: precision.rounding(rows, name) for name in numbers.columns}
+    rounding_share = pd.DataFrame(rounding, rows.index).groupby(point_id).median()
+    return reach + median * rounding_share
+
+
+def _with_caveats(
+    points: pd.DataFrame, rows: pd.DataFrame, point_id: "pd.Series[int]"
+) -> pd.DataFrame:
+    """Return points with the `LIMIT` of their repeats, and with their caveats about latencies.
+
+    `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point has
+    the `outage` of any repeat. It is `overloaded` if half of them are. Then it has no latencies.
+    """
+    aggregations = {
+        "lower_bound_percentile": "min",
+        "unanswered": "max",
+        "unrecovered": "max",
+        "outage": "max",
+        "p99_interval_share": "max",
+        "p99_interval_low_ms": "min",
+        "p99_interval_high_ms": "max",
+        "compaction_cycle_s": "max",
+    }
+    for key, aggregation in aggregations.items():
+        if key in rows:
+            points[key] = rows[key].groupby(point_id).agg(aggregation)
+    # The limit is that of the repeat with the median throughput.
+    if set(LIMIT) <= set(rows.columns):
+        rates = rows["throughput_rps"].groupby(point_id)
+        ranks, repeats = rates.rank(method="first", na_option="bottom"), rates.transform("size")
+        is_median = ranks == (repeats + 1) // 2
+        points[list(LIMIT)] = rows.loc[is_median, list(LIMIT)].set_axis(point_id[is_median])
+        if "follower_lag_share" in rows:  # Either of two middle repeats can inflate the median.
+            lags = rows["follower_lag_share"].where(is_median | (ranks == repeats // 2 + 1))
+            points["follower_lag_share"] = lags.groupby(point_id).max()
+    if "overloaded" in rows:
+        points["overloaded"] = np.ceil(rows["overloaded"].groupby(point_id).median())
+        is_latency = points.columns.str.startswith(measures.LATENCY_PREFIXES)
+        points.loc[points["overloaded"] > 0, is_latency] = math.nan
+    return points

@@ -1,0 +1,106 @@
+"""Finds the runs of the last suite in a folder that also has runs with earlier settings.
+
+A result folder stores only the suite that ran last. A run belongs to that suite if each setting
+that varies in the folder has a value that the suite can produce.
+
+The planner and a search for the peak choose some settings themselves. `as_asked` replaces these by
+placeholders, so that they match any choice.
+"""
+
+import math
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+import numpy as np
+import pandas as pd
+
+from experiments.analysis.variation import has_derived_default
+from experiments.schema.bottleneck import DELAYS
+from experiments.schema.peak_roles import as_asked
+from experiments.schema.points import CHOSEN, POINT, varying_settings
+from experiments.schema.rows import runs_in
+from experiments.storage import store
+from experiments.suite import AUTO, Suite
+from experiments.suite.defaults import defaults
+from experiments.suite.derived import DERIVED, SOURCES
+from experiments.suite.revisions import BALANCED_SINCE, MEASURED_SINCE, PLANNED_SINCE, options_today
+from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
+
+
+def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
+    """Return, for each run of a folder, whether it has the settings of the suite that ran last.
+
+    If the suite cannot be read, this is true for all runs.
+    """
+    belongs = pd.Series(data=True, index=table.index)
+    with suppress(ValueError):
+        suite = msgspec.convert(store.read_suite(folder), Suite)
+        # `tuned` lists the settings that a search has chosen. Only whether there was one counts.
+        asked = as_asked(table).assign(tuned=table["tuned"] != "")
+        if suite.peak:  # Its runs without a peak may have had no search.
+            has_no_peak = [not has_peak(config_of(run)) for run in runs_in(table)]
+            asked["tuned"] |= np.array(has_no_peak)
+        varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
+        # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
+        for names, runs in asked.groupby(list(NAMES)):
+            possible = _possible_values(suite, *map(str, names))
+            matches = [_has_any(runs, key, possible.get(key, ())) for key in varying]
+            belongs[runs.index] = np.logical_and.reduce(matches)
+    return belongs
+
+
+def accepted_p99_ms(folder: Path | None) -> float:
+    """Return the highest latency that `paxoscope tune` accepted in a result folder, or inf."""
+    if folder is not None:
+        with suppress(ValueError, TypeError, KeyError):  # Other programs may have written it.
+            return float(store.read_suite(folder)["p99_ms_max"])
+    return math.inf
+
+
+def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
+    """Return which runs have one of the values. A derived default replaces the global one."""
+    default = defaults().get(key)
+    if key not in DERIVED or AUTO not in values or default not in values:
+        return runs[key].isin(values)
+    is_derived = pd.Series(has_derived_default(runs, key), runs.index)
+    # A protocol that does not support the derived default keeps the global one.
+    is_supported = is_derived.groupby([runs[each] for each in ("protocol", *SOURCES)]).transform(
+        "any"
+    )
+    return is_derived | (runs[key].isin(values) & ~(is_supported & (runs[key] == default)))
+
+
+def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
+    """Return the values that each setting can have in the runs of one case of a suite.
+
+    `names` are the host profile, the workload and the disk, on which the defaults depend. The
+    result is empty if the suite has no such case.
+    """
+    cases = suite.cases or {"": {}}
+    if case not in cases:
+        return {}
+    chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
+    values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
+    if suite.revision >= PLANNED_SINCE:
+        values |= {key: [CHOSEN] for key in WINDOWS}
+    if suite.revision >= MEASURED_SINCE:
+        values |= {key: [*values[key], AUTO] for key in DERIVED}
+    if suite.revision < BALANCED_SINCE:
+        values["group_leaders"].append("sticky")  # Older suites lack this setting, and ran so.
+    # A value in the suite replaces the default. A case precedes an axis, and an axis the base.
+    given = {**suite.base, "case": case, "tuned": suite.peak, **cases[case]}
+    values |= {key: [value] for key, value in given.items()}
+    values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
+    for delay in DELAYS:
+        if 0 in values[delay]:  # `as_asked` takes a delay of 0 for one that a search has chosen.
+            values[delay] += chosen_by_search
+    # An older suite may spell its options differently from the table of runs, so accept both.
+    # Only the options of Raft have changed, so all are translated as if they were Raft's.
+    options_as_written = values.get("protocol_options", [])
+    current_options = [
+        options_today("raft", str(options), suite.revision) for options in options_as_written
+    ]
+    values["protocol_options"] = options_as_written + current_options
+    return values

@@ -1,0 +1,383 @@
+"""Compare two result sets point by point: what became better or worse from A to B, and why.
+
+Two points match if all settings that vary within A or within B are equal. The other settings may
+differ between A and B, since their effect is what is being compared. Some settings, such as
+`profile`, are names for several others. Then only the names must be equal.
+
+`compare` gives each point a verdict on its measures. `changes` lists the settings, code and
+machine that differ between A and B, and `Comparison` holds both tables.
+
+The relative change of a measure is B's median divided by A's, less 1. That ratio, its interval and
+the test for a difference are those of the comparison table.
+"""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from numbers import Real
+from typing import Any, Literal, NamedTuple, Self, get_args
+
+import pandas as pd
+
+from actors.notation.formatting import counted
+from experiments.analysis.estimates.estimate import Estimate, judge
+from experiments.analysis.estimates.intervals import Interval, ratio
+from experiments.analysis.estimates.points import summarise
+from experiments.analysis.real_hardware import RealHardware
+from experiments.analysis.variation import swept_settings
+from experiments.errors import ArgumentError, InputError
+from experiments.metrics.health import failure_reason
+from experiments.metrics.offered_load import sustained_load
+from experiments.schema.peak_roles import as_asked, without_lower_loads
+from experiments.schema.rows import Point, Run, cell, runs_in
+from experiments.schema.validity import is_valid_run
+from experiments.storage.store import CONFIGURATION_COLUMNS
+from experiments.suite import DEFAULT_POINT_KEYS
+from experiments.suite.run_config import format_value
+
+THRESHOLD = 0.05
+"""The default share by which a point may become worse."""
+
+THRESHOLD_PERCENT = 100 * THRESHOLD
+
+COMPARED_METRICS = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
+"""The measures of a point that are shown for both sides."""
+
+DECIDING_METRICS: Mapping[str, int] = {"throughput_rps": -1, "latency_ms_p99": 1}
+"""The measures that decide, and the sign of a change for the worse."""
+
+Verdict = Literal[
+    "lost", "worse", "unclear", "not measured", "within", "better", "only in A", "only in B"
+]
+VERDICTS: Sequence[str] = get_args(Verdict)
+"""All verdicts, the worst first. Three need an explanation:
+
+- lost: A has valid runs of the point, but all runs of B failed.
+- unclear: the change is beyond the threshold, but its interval includes 0.
+- within: nothing got worse beyond the threshold, and at most one measure got better.
+"""
+
+UNMATCHED: Sequence[Verdict] = ("only in A", "only in B")
+"""The verdicts on points that only one side has."""
+
+REGRESSIONS: Sequence[Verdict] = ("lost", "worse")
+
+_VALUES_SHOWN = 4
+"""How many values of a setting are listed."""
+
+_SETTINGS = (*DEFAULT_POINT_KEYS, *CONFIGURATION_COLUMNS)
+
+_PointKey = tuple[Any, ...]
+"""The values of the settings that distinguish points."""
+
+_Row = dict[str, Any]
+"""A row of the table that `compare` returns."""
+
+
+@dataclass(frozen=True, eq=False, repr=False)
+class Comparison:
+    """The comparison of two result sets, A and B, point by point.
+
+    `paxoscope.compare` returns this. It is falsy if a point is worse in B, or is lost, which means
+    that A has valid runs of it and all runs of B failed. It is also falsy if a side is unfinished.
+    """
+
+    points: pd.DataFrame
+    """One row per point, the worst first, with its `verdict`.
+
+    Each measure has its median on both sides and its relative change, such as `throughput_rps_a`,
+    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a 10% increase.
+    """
+    changes: pd.DataFrame
+    """The settings, code, versions and machine that differ between A and B."""
+    threshold_percent: float
+    """The largest tolerated regression, in percent."""
+    unfinished: tuple[str, ...] = ()
+    """The sides, "A" or "B", whose sweep is still running or stopped early."""
+
+    @classmethod
+    def of(
+        cls,
+        runs_a: pd.DataFrame,
+        runs_b: pd.DataFrame,
+        threshold_percent: float,
+        unfinished: Sequence[str] = (),
+    ) -> Self:
+        """Compare two tables of runs. Raise InputError if they have no point in common."""
+        if not (isinstance(threshold_percent, Real) and 0 <= threshold_percent < math.inf):
+            raise ArgumentError("threshold", threshold_percent, "must be a number from 0")
+        points = compare(runs_a, runs_b, threshold_percent / 100)
+        if reason := why_not_comparable(points, runs_a, runs_b):
+            causes = "".join(f"; {side} is unfinished" for side in unfinished)
+            raise InputError(f"A and B have no point in common{reason}{causes}")
+        return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished))
+
+    @property
+    def regressions(self) -> pd.DataFrame:
+        """The points that are lost or worse in B."""
+        return self.points[self.points["verdict"].isin(REGRESSIONS)]
+
+    @property
+    def summary(self) -> str:
+        """A line that says how many points have each verdict, and one per unfinished side."""
+        counts = self.points["verdict"].value_counts()
+        total = counted(len(self.points), "point")
+        tallies = [f"{counts[verdict]} {verdict}" for verdict in VERDICTS if verdict in counts]
+        lines = [f"{total}: {', '.join(tallies)} (threshold {self.threshold_percent:g}%)."]
+        lines += [
+            f"{side} is unfinished, so the comparison fails. Resume its sweep, or let it finish."
+            for side in self.unfinished
+        ]
+        return "\n".join(lines)
+
+    def __bool__(self) -> bool:
+        return self.regressions.empty and not self.unfinished
+
+    def __repr__(self) -> str:
+        worse = self.regressions["verdict"] + ": " + self.regressions["point"]
+        return "\n".join([self.summary, *worse])
+
+
+def compare(
+    runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold: float = THRESHOLD
+) -> pd.DataFrame:
+    """Return a row for each point that either table of runs has, the worst first.
+
+    `threshold` is the share by which a measure may become worse. The columns are:
+
+    - `point`, which is its name, and the settings that distinguish points.
+    - `runs_a`, `runs_b`: the number of runs. `repeats_a`, `repeats_b`: how many of them are valid.
+    - `failures_b`: why the other runs of B are not valid.
+    - For each of `COMPARED_METRICS`:
+      - `<measure>_a`, `<measure>_b`: the medians.
+      - `<measure>_a_text`, `<measure>_b_text`: the medians as text, with the mark of a bound.
+      - `<measure>_change`: the relative change; inf from 0, and nan if it was not measured.
+      - `<measure>_change_low`, `<measure>_change_high`: its interval; nan from 0, too.
+    - For each of `DECIDING_METRICS`, `<measure>_verdict`.
+    - `verdict`: the worst of those verdicts, unless the point is lost or only one side has it.
+    """
+    runs_a, runs_b = _prepare_for_matching(runs_a), _prepare_for_matching(runs_b)
+    keys = varying_settings(runs_a, runs_b)
+    points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
+    points = sorted(points_a | points_b)
+    sides_a = _build_sides([points_a.get(point, []) for point in points])
+    sides_b = _build_sides([points_b.get(point, []) for point in points])
+    rows = [_compare_point(keys, a, b, threshold) for a, b in zip(sides_a, sides_b, strict=True)]
+    rows.sort(key=_sort_key)
+    return pd.DataFrame(rows)
+
+
+def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
+    """Return the settings, code, versions and machine that differ: a row each, all of it text.
+
+    Columns: `kind` ("configuration", "code", "versions" or "machine"), `what` (a column of the
+    run table, or "hardware"), `a` and `b` (the values that only one side has). Settings are
+    compared between matching points, if there are any. A commit that ends in "-dirty" is always
+    listed, because older results do not record its uncommitted changes.
+    """
+    runs_a, runs_b = _prepare_for_matching(runs_a), _prepare_for_matching(runs_b)
+    keys = varying_settings(runs_a, runs_b)
+    matching_a, matching_b = _runs_of_common_points(runs_a, runs_b, keys)
+    settings = [key for key in _SETTINGS if key not in (*keys, "own_files")]
+    if matching_a.empty:
+        matching_a, matching_b = runs_a, runs_b
+        settings = list(_SETTINGS)
+    matching_a, matching_b = _with_first_seed(matching_a), _with_first_seed(matching_b)
+    versions = [key for key in {**runs_a, **runs_b} if key.endswith("_version")]
+    rows = [
+        *_differences("configuration", ["suite", *settings, "seed"], matching_a, matching_b),
+        *_differences("code", ["own_digests"], matching_a, matching_b),  # The user's own files.
+        *_differences("code", ["commit"], runs_a, runs_b),
+        *_differences("versions", versions, runs_a, runs_b),
+        *_differences("machine", ["cpu_model", "cores", "memory_bytes", "os"], runs_a, runs_b),
+    ]
+    real_a, real_b = RealHardware.of(runs_a), RealHardware.of(runs_b)
+    if real_a and real_b and real_a.in_words != real_b.in_words:
+        rows.append(("machine", "hardware", real_a.in_words, real_b.in_words))
+    return pd.DataFrame(rows, columns=["kind", "what", "a", "b"])
+
+
+def _with_first_seed(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs with the seed of their first repeat. Each further repeat has the next seed."""
+    return runs.assign(seed=runs["seed"] - runs["repeat"])
+
+
+def _differences(
+    kind: str, columns: Sequence[str], runs_a: pd.DataFrame, runs_b: pd.DataFrame
+) -> Iterator[tuple[str, str, str, str]]:
+    """Yield a row of `changes` for each of these columns whose values differ between A and B."""
+    for key in columns:
+        values_a = set(runs_a[key]) if key in runs_a else set()
+        values_b = set(runs_b[key]) if key in runs_b else set()
+        if values_a != values_b or any(str(value).endswith("-dirty") for value in values_a):
+            # Each side shows the values that only it has, or else all its values.
+            text_a = _list_values((values_a - values_b) or values_a)
+            text_b = _list_values((values_b - values_a) or values_b)
+            yield kind, key, text_a, text_b
+
+
+def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> str:
+    """Return why no point can be compared, to follow "no point in common"; empty if one can be.
+
+    `points` is the result of `compare` for these runs.
+    """
+    matched = points[~points["verdict"].isin(UNMATCHED)]
+    if not matched.empty:
+        return " with valid runs in both" if (matched["verdict"] == "not measured").all() else ""
+    keys = varying_settings(runs_a, runs_b)
+    for key in keys:
+        values_a, values_b = set(runs_a[key]), set(runs_b[key])
+        if not values_a & values_b:
+            return f": {key} is {_list_values(values_a)} in A, {_list_values(values_b)} in B"
+    return f": no combination of {', '.join(keys)} is in both"
+
+
+# --- Matching points ----------------------------------------------------------------------------
+
+
+def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
+    """Return the settings that distinguish points; none if each side has a single point."""
+    swept_a, swept_b = (swept_settings(_prepare_for_matching(runs)) for runs in (runs_a, runs_b))
+    keys = [key for key in _SETTINGS if key in (*swept_a, *swept_b)]
+    # `own_files` numbers the versions of a user's files within one result set. Only their digests
+    # can be compared between two sets.
+    return ["own_digests" if key == "own_files" else key for key in keys]
+
+
+def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return runs with their settings as the user has asked for them.
+
+    A search for the peak throughput chooses settings such as the clients, and may choose others in
+    A than in B. These values become placeholders, and the runs below the peak are dropped. Runs of
+    earlier releases also get a value in the column `overloaded`.
+    """
+    is_overloaded = ~sustained_load(runs)
+    overloaded = is_overloaded.astype(float).where(runs["faults"] == "")
+    runs = runs.assign(overloaded=runs["overloaded"].fillna(overloaded))
+    return as_asked(without_lower_loads(runs))
+
+
+def _runs_of_common_points(
+    runs_a: pd.DataFrame, runs_b: pd.DataFrame, keys: Sequence[str]
+) -> tuple[pd.DataFrame, ...]:
+    """Return the runs of either side whose point the other side has, too."""
+    if not keys:
+        return runs_a, runs_b
+    points_a, points_b = (pd.MultiIndex.from_frame(runs[list(keys)]) for runs in (runs_a, runs_b))
+    return runs_a[points_a.isin(points_b)], runs_b[points_b.isin(points_a)]
+
+
+def _list_values(values: set[Any]) -> str:
+    texts = [format_value(value) for value in sorted(values)[:_VALUES_SHOWN]]
+    if len(values) > _VALUES_SHOWN:
+        texts.append("...")
+    return ", ".join(texts) or "none"
+
+
+def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_PointKey, list[Run]]:
+    """Return the runs of each point, by the values of its `keys`."""
+    points: dict[_PointKey, list[Run]] = {}
+    for row in runs_in(runs):
+        points.setdefault(tuple(cell(row, key) for key in keys), []).append(row)
+    return points
+
+
+# --- Changes within a point ---------------------------------------------------------------------
+
+
+class _Side(NamedTuple):
+    """What A or B has of a point: its runs, those that are valid, and their medians."""
+
+    runs: Sequence[Run]
+    valid: Sequence[Run]
+    point: Point
+
+
+def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
+    """Return a `_Side` for each point, given the runs that A or B has of it."""
+    valid_by_point = [list(filter(is_valid_run, runs)) for runs in runs_by_point]
+    return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point)))
+
+
+def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> _Row:
+    """Return the row of a point; one side may have no runs."""
+    first_run = (a.runs or b.runs)[0]
+    settings = (f"{key}={format_value(cell(first_run, key))}" for key in keys or DEFAULT_POINT_KEYS)
+    failures = [failure_reason(run) for run in b.runs if not is_valid_run(run)]
+    row: _Row = {
+        "point": " ".join(settings),
+        **{key: cell(first_run, key) for key in keys},
+        "runs_a": len(a.runs),
+        "runs_b": len(b.runs),
+        "repeats_a": len(a.valid),
+        "repeats_b": len(b.valid),
+        "failures_b": "; ".join(map(format_value, dict.fromkeys(failures))),
+    }
+    for measure in COMPARED_METRICS:
+        row |= _change_columns(measure, a, b)
+    verdicts = {
+        f"{measure}_verdict": _judge_measure(measure, a, b, threshold)
+        for measure in DECIDING_METRICS
+    }
+    return row | verdicts | {"verdict": _judge_point(row, list(verdicts.values()))}
+
+
+def _change_columns(measure: str, a: _Side, b: _Side) -> _Row:
+    before, after = (Estimate.of(side.point, measure) for side in (a, b))
+    times = _times(measure, a, b)
+    return {
+        f"{measure}_a": before.value,
+        f"{measure}_b": after.value,
+        f"{measure}_a_text": before.number,
+        f"{measure}_b_text": after.number,
+        f"{measure}_change": times.value - 1,
+        f"{measure}_change_low": times.low - 1,
+        f"{measure}_change_high": times.high - 1,
+    }
+
+
+def _times(measure: str, a: _Side, b: _Side) -> Interval:
+    """Return a measure of B relative to that of A. From 0, that is inf unless it has stayed 0."""
+    before, after = (cell(side.point, measure) for side in (a, b))
+    if before == 0:
+        return Interval(1.0 if after == 0 else after * math.inf, math.nan, math.nan)
+    return ratio(b.point, a.point, measure)
+
+
+def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdict:
+    """Return the verdict on one measure of a point."""
+    before, after = (Estimate.of(side.point, measure) for side in (a, b))
+    if a.valid and b.valid and (before.is_overloaded or after.is_overloaded):
+        if before.is_overloaded == after.is_overloaded:  # Only the throughput can decide.
+            return "within"
+        return "worse" if after.is_overloaded else "better"
+    times = _times(measure, a, b)
+    if math.isnan(times.value):
+        return "not measured"
+    threshold += 1e-9  # Allow for rounding.
+    is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
+    # If a value is only a lower bound, the true one may be higher, which may change the verdict.
+    if abs(times.value - 1) < threshold:  # Unlike a tie, this is only about the medians.
+        return "unclear" if after.is_lower_bound else "within"
+    better_side = before if is_worse else after
+    gains_by_lagging = not is_worse and after.is_upper_bound and not before.is_upper_bound
+    if judge(times, threshold) == "unclear" or better_side.is_lower_bound or gains_by_lagging:
+        return "unclear"
+    return "worse" if is_worse else "better"
+
+
+def _judge_point(row: _Row, verdicts: Sequence[Verdict]) -> Verdict:
+    if not row["runs_b"]:
+        return "only in A"
+    if not row["runs_a"]:
+        return "only in B"
+    if row["repeats_a"] and not row["repeats_b"]:
+        return "lost"
+    return min(verdicts, key=VERDICTS.index)
+
+
+def _sort_key(row: _Row) -> tuple[int, float]:
+    """Return the sort key of a row: the verdict, then the largest change for the worse."""
+    harms = [row[f"{measure}_change"] * sign for measure, sign in DECIDING_METRICS.items()]
+    worst = max((harm for harm in harms if not math.isnan(harm)), default=0.0)
+    return VERDICTS.index(row["verdict"]), -worst

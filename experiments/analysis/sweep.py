@@ -1,0 +1,232 @@
+"""Chooses the runs of a result folder that count, and gives their points what the table needs."""
+
+import math
+from collections import defaultdict
+from contextlib import suppress
+from functools import cached_property
+from pathlib import Path
+
+import pandas as pd
+
+from experiments.analysis.comparison_table.cells import WARNINGS
+from experiments.analysis.comparison_table.question import P99, Question
+from experiments.analysis.comparison_table.table import REGION, ComparisonTable
+from experiments.analysis.estimates.estimate import is_at_most
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite
+from experiments.analysis.regions import latency_by_region
+from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
+from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
+from experiments.errors import InputError
+from experiments.metrics.window_latency import PERCENTILES
+from experiments.schema import suite_order
+from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.peak_roles import BEST, as_asked, clients_first
+from experiments.schema.points import POINT, varying, varying_settings
+from experiments.schema.rows import points_in
+from experiments.schema.validity import is_valid
+from experiments.schema.variants import with_variants
+from experiments.storage import store
+from experiments.storage.joined_runs import measurements_of
+from experiments.storage.notes import read_notes
+from experiments.storage.store import ResultsError
+from experiments.suite import definition
+from experiments.suite.definition import split_description
+
+
+class Study:
+    """The runs of a suite. `points` and `warnings` are theirs, if the caller has them already.
+
+    A `folder` may also hold runs of earlier versions of its suite. These do not count, unless the
+    others are a single point that was measured the same way. A single protocol is compared with
+    earlier ones that had its settings. Without a folder, all runs count.
+    """
+
+    def __init__(
+        self,
+        runs: pd.DataFrame,
+        folder: Path | None = None,
+        points: pd.DataFrame | None = None,
+        warnings: pd.DataFrame | None = None,
+    ) -> None:
+        self.folder = folder
+        self.all_runs = runs
+        self._all_points = points
+        self._all_warnings = warnings
+        self._tables: dict[tuple[str, str], ComparisonTable] = {}
+
+    @cached_property
+    def p99_ms_max(self) -> float:
+        """The bound on the latency with which `paxoscope tune` has made the runs, or inf."""
+        return accepted_p99_ms(self.folder)
+
+    @property
+    def percentile(self) -> str:
+        """The name of the percentile that the suite shows beside the median, such as "p99"."""
+        return suite_order.named(self.all_runs).percentile
+
+    def shown(self, warnings: pd.DataFrame) -> pd.DataFrame:
+        """Return some warnings without those about percentiles that are not shown."""
+        return at_percentile(warnings, definition.PERCENTILES[self.percentile])
+
+    @cached_property
+    def runs(self) -> pd.DataFrame:
+        """The runs that count, also those that are not valid."""
+        runs = self.all_runs
+        if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
+            return runs
+        if suite_order.baseline(runs):  # Each of the two sweeps has chosen its runs already.
+            return runs
+        last = runs[is_of_last_suite(runs, self.folder)]
+        valid = last[is_valid(last)]
+        if valid.empty:
+            return runs
+        if len(valid.drop_duplicates(varying(valid, POINT))) == 1:
+            last = _measured_like(last, runs)
+        elif last[PROTOCOL].nunique() == 1:
+            asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
+            last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
+        return last if len(last) < len(runs) else runs
+
+    @cached_property
+    def warnings(self) -> pd.DataFrame:
+        """The warnings about the `runs`, for all percentiles."""
+        return self.all_warnings[self.all_warnings["run_id"].isin(self.runs["run_id"])]
+
+    @cached_property
+    def all_warnings(self) -> pd.DataFrame:
+        """The warnings about `all_runs`."""
+        return check_results(self.all_runs) if self._all_warnings is None else self._all_warnings
+
+    @cached_property
+    def points(self) -> pd.DataFrame:
+        """The points of the `runs`, with the column `WARNINGS`. There may be none.
+
+        Of the trials of `paxoscope tune`, only the best within its bound count.
+        """
+        points = aggregate_repeats(self.runs) if self._all_points is None else self._all_points
+        if self.runs is not self.all_runs:
+            points = matching(points, self.runs)
+        points = _with_warnings(points, self.runs, self.warnings)
+        return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+
+    @property
+    def description(self) -> tuple[str, str]:
+        """The `suite_description`, with the title that the user has given the sweep, if any."""
+        title, introduction = self.suite_description
+        return (self.folder and read_notes(self.folder).title) or title, introduction
+
+    @cached_property
+    def suite_description(self) -> tuple[str, str]:
+        """The first line of the suite's description or else its name, and its introduction."""
+        title, introduction = suite_description(self.folder) if self.folder else ("", "")
+        return title or next(iter(self.runs["suite"].tail(1)), ""), introduction
+
+    @cached_property
+    def regions(self) -> pd.DataFrame | None:
+        """The `latency_by_region`, if all runs have regions and no faults, and it can be read."""
+        if self.folder is None or self.points.empty:
+            return None
+        if not self.points["regions"].all() or self.points["faults"].any():
+            return None
+        with suppress(ResultsError):
+            return read_regions(self.folder, self.runs)
+        return None
+
+    @cached_property
+    def points_by_region(self) -> pd.DataFrame:
+        """The `points`, each once for every `REGION` if there are clients in several."""
+        regions = self.regions
+        if regions is None or regions[REGION].nunique() < 2:
+            return self.points
+        points = with_variants(self.points)
+        keys = [key for key in KEYS if key in regions]
+        own = [column for column in regions if str(column).startswith(tuple(PERCENTILES))]
+        own += [REGION, "lower_bound_percentile"]
+        whole = points.drop(columns=own, errors="ignore")
+        split = whole.join(regions.set_index(keys)[own], on=keys, how="inner")
+        # The ends of a run's p99 interval describe all regions together.
+        split[["p99_interval_low_ms", "p99_interval_high_ms"]] = math.nan
+        split.attrs = points.attrs
+        return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
+
+    def table(self, subject: str = "", measure: str = "") -> ComparisonTable:
+        """Return the comparison table. The arguments are those of `Question.of`.
+
+        Raise InputError if they do not fit, or if there are no `points`.
+        """
+        if self.points.empty:
+            reason = "no run is valid"
+            if is_valid(self.runs).any():
+                reason = f"no trial has a p99 of at most {self.p99_ms_max:g} ms"
+            raise InputError(f"{self.folder or 'runs'}: {reason}, so there is nothing to compare")
+        if (subject, measure) not in self._tables:
+            question = Question.of(self.points, subject, measure)
+            points = self.points_by_region if question.measure in PERCENTILES else self.points
+            self._tables[subject, measure] = ComparisonTable(points, question)
+        return self._tables[subject, measure]
+
+
+def suite_description(folder: Path) -> tuple[str, str]:
+    """Return the first line and the rest of a stored suite's description. Both may be empty."""
+    with suppress(ResultsError):  # The runs can be read without their suite.
+        return split_description(str(store.read_suite(folder).get("description", "")))
+    return "", ""
+
+
+def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
+    """Return `latency_by_region` of the valid runs. Raise ResultsError."""
+    valid = with_variants(runs[is_valid(runs)])
+    timeline = measurements_of("timeline", folder, valid)
+    latency = measurements_of("latency", folder, valid)
+    return latency_by_region(valid, timeline, latency)
+
+
+def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+    """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
+    if p99_ms_max == math.inf or points.empty:
+        return points
+    return points[[is_at_most(point, P99, p99_ms_max) for point in points_in(points)]]
+
+
+def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs that match the `last` ones in length, and in being part of a search."""
+    asked = as_asked(runs).assign(tuned=runs["tuned"] != "")
+    method = "tuned", "warmup_s", "duration_s"
+    return runs.loc[matching(asked, asked.loc[last.index], method).index]
+
+
+def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+    """Return the best point of each case and protocol, as one that a search has chosen."""
+    asked = ["suite", "case", PROTOCOL]
+    by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
+    tuned = sorted(dict.fromkeys(key for keys in by_search for key in keys), key=clients_first)
+    allowed = within_bound(points, p99_ms_max).sort_values(THROUGHPUT)
+    return allowed.drop_duplicates(asked, keep="last").assign(tuned=" ".join(tuned), peak_role=BEST)
+
+
+def _with_warnings(points: pd.DataFrame, runs: pd.DataFrame, found: pd.DataFrame) -> pd.DataFrame:
+    """Return points with the column `WARNINGS`. A warning about one repeat concerns its point."""
+    keys = varying(runs, POINT)
+    point_of_run = dict(zip(runs["run_id"], rows_of(runs, keys), strict=True))
+    serious = found[found["severity"] == "warning"]
+    causes: defaultdict[object, dict[tuple[str, str], None]] = defaultdict(dict)
+    for run_id, name, percentile in rows_of(serious, ["run_id", "rule", "percentile"]):
+        if not RULES[name].is_about_peak:
+            causes[point_of_run[run_id]][name, percentile] = None
+    of_points = [tuple(causes.get(point, ())) for point in rows_of(points, keys)]
+    by_measure = {each: _rules_by_measure(each) for each in set(of_points)}
+    column = pd.Series([by_measure[each] for each in of_points], points.index, object)
+    return points.assign(**{WARNINGS: column})
+
+
+def _rules_by_measure(causes: tuple[tuple[str, str], ...]) -> dict[str, tuple[str, ...]]:
+    """Return which rules concern each measure. A cause is a rule, and its percentile or ""."""
+    return {
+        measure: tuple(
+            name
+            for name, percentile in causes
+            if percentile in ("", measure) and RULES[name].is_about(measure)
+        )
+        for measure in MEASURES
+    }

@@ -1,0 +1,149 @@
+"""Compares a sweep with a baseline, as one sweep that also varies the folder.
+
+Points match by the rule of `paxoscope compare`. Unmatched points stay in the figures and the table,
+without a ratio.
+"""
+
+import os
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple, Self
+
+import pandas as pd
+
+from actors.notation.formatting import counted
+from experiments.analysis import regressions
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.analysis.variation import PROTOCOL
+from experiments.analysis.warnings.result_checks import MIXED_FRAMES, check_comparable
+from experiments.errors import InputError
+from experiments.schema import suite_order
+from experiments.schema.points import FOLDER, POINT, varying
+from experiments.schema.validity import is_valid
+from experiments.storage.joined_runs import BASELINE_PATH, with_baseline_ids
+from experiments.text.differences import Difference, differences
+
+
+class Side(NamedTuple):
+    """One of two compared sweeps, and the name that figures and tables give it."""
+
+    name: str
+    study: Study
+
+
+@dataclass(frozen=True)
+class SweepPair:
+    """Two sweeps with different names."""
+
+    baseline: Side
+    current: Side
+
+    @classmethod
+    def of(cls, baseline: Study, current: Study) -> Self:
+        """Pair two studies, named by the parts in which their folders' paths differ."""
+        paths = [Path(os.path.abspath(study.folder or "")) for study in (baseline, current)]
+        if paths[0] == paths[1]:
+            return cls(Side("A", baseline), Side("B", current))
+        names = [path.name for path in paths]
+        if names[0] == names[1]:
+            names = [path.relative_to(os.path.commonpath(paths)).as_posix() for path in paths]
+        return cls(Side(names[0], baseline), Side(names[1], current))
+
+    @cached_property
+    def differences(self) -> Sequence[Difference]:
+        """The changes from the baseline: settings first, then code, versions and hardware."""
+        return differences(self.baseline.study.runs, self.current.study.runs)
+
+    @property
+    def is_comparable(self) -> bool:
+        """Whether some point has valid runs in both sweeps, under the same latency bound."""
+        matched, _ = self._point_counts
+        return matched > 0 and self._has_one_bound
+
+    @property
+    def runs_to_judge(self) -> tuple[pd.DataFrame, pd.DataFrame]:
+        """The runs for `paxoscope compare`: all, unless earlier runs hide the change under test.
+
+        They hide it if a setting has changed between the last suites, but varies only because a
+        folder was reused. Stale runs would then match the baseline, and the new ones nothing.
+        """
+        before, after = self.baseline.study, self.current.study
+        shown, stored = (before.runs, after.runs), (before.all_runs, after.all_runs)
+        by_reuse = {*regressions.varying_settings(*stored)} - {
+            *regressions.varying_settings(*shown)
+        }
+        is_hidden = any(
+            all(set(a[key]) != set(b[key]) for a, b in (shown, stored)) for key in by_reuse
+        )
+        return shown if is_hidden and self.is_comparable else stored
+
+    @property
+    def remark(self) -> str:
+        """What a reader must know beside the `differences`, or ""."""
+        matched, total = self._point_counts
+        if not matched:
+            return "No points match, so the baseline is not shown."
+        if not self._has_one_bound:
+            return "The sweeps have different p99 bounds, so the baseline is not shown."
+        if matched < total:
+            return f"The sweeps share {matched:,} of {counted(total, 'point')}."
+        if not self.differences:
+            return "Settings, code, versions and machine are the same."
+        return "" if self.differences[0].is_setting else "The settings are the same."
+
+    @cached_property
+    def study(self) -> Study:
+        """Both sweeps as one. Raises InputError unless the pair `is_comparable`."""
+        baseline, current = self.baseline, self.current
+        if not self.is_comparable:
+            raise InputError(
+                f"{baseline.name} and {current.name} cannot be compared. {self.remark}"
+            )
+        # The suite's name is part of a point's identity, so equal settings are never pooled.
+        before, after = (
+            side.study.runs.assign(folder=side.name, suite=side.name)
+            for side in (baseline, current)
+        )
+        runs = suite_order.concatenated([with_baseline_ids(before), after]).reset_index(drop=True)
+        runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.study.folder)})
+        # If only the protocol tells the sweeps apart, the ratio between protocols compares them.
+        shares_protocol = not set(before[PROTOCOL]).isdisjoint(after[PROTOCOL])
+        named = suite_order.named(after)
+        if shares_protocol:
+            axes = dict.fromkeys([*named.axes, *suite_order.named(before).axes, FOLDER])
+            named = named._replace(axes=tuple(axes), subject=FOLDER)
+        suite_order.remember_baseline(runs, baseline.name, named)
+        return Study(runs, current.study.folder, _points(runs), self._warnings(runs))
+
+    @property
+    def _has_one_bound(self) -> bool:
+        """Whether one bound of `paxoscope tune`, or none, selects the points of both sweeps."""
+        return self.baseline.study.p99_ms_max == self.current.study.p99_ms_max
+
+    @cached_property
+    def _point_counts(self) -> tuple[int, int]:
+        """The number of points with valid runs in both sweeps, and the number of all points."""
+        points = regressions.compare(self.baseline.study.runs, self.current.study.runs)
+        return int(((points["repeats_a"] > 0) & (points["repeats_b"] > 0)).sum()), len(points)
+
+    def _warnings(self, runs: pd.DataFrame) -> pd.DataFrame:
+        """Return each sweep's own warnings, and the warning that their frame limits differ."""
+        before, after = (
+            side.study.warnings.assign(folder=side.name) for side in (self.baseline, self.current)
+        )
+        own = pd.concat([with_baseline_ids(before), after])
+        across = check_comparable(runs).assign(percentile="").join(runs.filter(["point"]))
+        return pd.concat([own[own["rule"] != MIXED_FRAMES], across], ignore_index=True)
+
+
+def _points(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the points of some runs, with the dashboard's point ids if the runs have them."""
+    points = aggregate_repeats(runs)
+    if "point" not in runs:
+        return points
+    valid = runs[is_valid(runs)]
+    ids = valid.drop_duplicates(varying(valid, POINT))["point"].tolist()
+    return points.assign(point=ids).set_axis(pd.Index(ids, dtype=object))

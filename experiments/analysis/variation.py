@@ -1,0 +1,186 @@
+"""Says what a sweep has varied. Tables, figures and `compare` all ask `swept_settings`.
+
+Many columns of a table can vary although the user has varied few things. An *umbrella* is a column
+that sets several others: the case, the folder, or a preset such as the profile. Each protocol may
+have its own values under it.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Any
+
+import numpy as np
+import pandas as pd
+from numpy.typing import NDArray
+
+from experiments.schema import variants
+from experiments.schema.peak_roles import as_asked
+from experiments.schema.points import CHOSEN, FOLDER, POINT, varying_settings, without_plans
+from experiments.storage.store import CONFIGURATION_COLUMNS
+from experiments.suite import SHOWN_CHOICES
+from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
+from experiments.suite.revisions import former_leaders
+from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS, RunConfig
+
+PROTOCOL = "protocol"
+
+SETTINGS = ("replicas", *(key for key in CONFIGURATION_COLUMNS if key in POINT))
+"""Settings that can distinguish the curves of one protocol. `clients` can, too."""
+
+KEYS = (PROTOCOL, "clients", *SETTINGS, FOLDER)
+"""Columns that can distinguish two points: the whole configuration, and the folder."""
+
+LOADS = ("clients", "arrival_rate_rps")
+"""The settings that define the load."""
+
+UMBRELLAS = (*NAMES, FOLDER)
+
+_SET_BY_PRESET = {
+    preset: {key for settings in choices.values() for key in settings}
+    for preset, choices in IMPLIED.items()
+}
+
+_OFF_AT_ZERO = ("arrival_rate_rps", "egress_mbit_s", "ingress_mbit_s", "disk_mb_s")
+"""Settings whose 0 is not their least amount, but turns them off."""
+
+
+def swept_settings(
+    table: pd.DataFrame, keys: Iterable[str] = KEYS, spelled_out: Collection[str] = ()
+) -> list[str]:
+    """Return those of the `keys` that the user has varied in some runs or points.
+
+    A setting is left out if a varied umbrella stands for it, unless that is `spelled_out`. Of the
+    settings that a search for the peak has chosen, the clients and `SHOWN_CHOICES` count. To leave
+    out these, too, pass the table `as_asked`.
+    """
+    variation = Variation(table, keys)
+    swept = [key for key in variation.keys if key not in spelled_out]
+    if "tuned" in table and table["tuned"].any():
+        needed = {"clients", *SHOWN_CHOICES, *varying_settings(as_asked(table), swept)}
+        swept = [key for key in swept if key in needed]
+    for umbrella in UMBRELLAS:
+        if umbrella in swept:
+            swept = [key for key in swept if not variation.stands_for(umbrella, key)]
+    return swept
+
+
+def changed_between_folders(table: pd.DataFrame) -> list[str]:
+    """Return the settings that are fixed within each folder, but differ between folders."""
+    if FOLDER not in table or table[FOLDER].nunique() < 2:
+        return []
+    variation = Variation(table, KEYS)
+    settings = [key for key in variation.keys if key not in (FOLDER, PROTOCOL, "case")]
+    return without_implied(table, [key for key in settings if variation.follows(key, FOLDER)])
+
+
+def without_implied(table: pd.DataFrame, keys: Sequence[str]) -> list[str]:
+    """Return the `keys` without the settings whose values a preset among them explains."""
+    defaults = RunConfig()
+
+    def is_implied(key: str, preset: str) -> bool:
+        return key in _SET_BY_PRESET[preset] and all(
+            value == IMPLIED[preset].get(name, {}).get(key, getattr(defaults, key))
+            for name, value in set(rows_of(table, [preset, key]))
+        )
+
+    presets = [key for key in keys if key in IMPLIED]
+    return [key for key in keys if not any(is_implied(key, preset) for preset in presets)]
+
+
+class Variation:
+    """Tells which columns of a table differ between its rows, and which follow from others."""
+
+    def __init__(self, table: pd.DataFrame, keys: Iterable[str] = (*KEYS, "suite")) -> None:
+        wanted = [key for key in dict.fromkeys(keys) if key in table]
+        differing = varying_settings(table, dict.fromkeys([*wanted, PROTOCOL]))
+        if any(key in WINDOWS for key in differing):
+            table = without_plans(table)
+        self._length = len(table)
+        self._codes = {key: pd.factorize(table[key])[0] for key in differing}
+        if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
+            del self._codes["suite"]
+        self.keys = [
+            key for key in wanted if key in self._codes and not _goes_without_saying(table, key)
+        ]
+        """The columns that differ, except those that only follow their derived default."""
+
+    def count(self, *keys: str) -> int:
+        """Return how many combinations of values these settings have."""
+        combined: Any = np.zeros(self._length, np.int64)
+        for key in keys:
+            if key in self._codes:
+                combined = pd.factorize(combined * (self._length + 1) + self._codes[key])[0]
+        return int(combined.max(initial=0)) + 1
+
+    def follows(self, key: str, *others: str) -> bool:
+        """Return whether rows that are equal in the other settings are also equal in `key`."""
+        return self.count(*others, key) == self.count(*others)
+
+    def stands_for(self, umbrella: str, key: str) -> bool:
+        """Return whether an umbrella determines another setting, per protocol and folder."""
+        if key in (umbrella, PROTOCOL):
+            return False
+        within = () if key == FOLDER else (FOLDER,)
+        if umbrella in _SET_BY_PRESET:
+            return key in _SET_BY_PRESET[umbrella] and self.follows(key, umbrella, *within)
+        return self.follows(key, umbrella, PROTOCOL, *within)
+
+
+def _goes_without_saying(table: pd.DataFrame, key: str) -> bool:
+    # Too few clients leave regions empty. That changes the latency, so it has to be shown.
+    return key in DERIVED and bool(has_derived_default(table.assign(clients=CHOSEN), key).all())
+
+
+def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
+    """Return for each row whether a setting has the default that its other settings imply."""
+    if key not in DERIVED or not all(source in table for source in SOURCES):
+        return np.zeros(len(table), bool)
+    fallback = getattr(RunConfig(), key)
+    rows = table[[key, *SOURCES]].to_dict("records")
+    return np.array([row[key] == derived_defaults(row).get(key, fallback) for row in rows], bool)
+
+
+def usual_load(points: pd.DataFrame) -> str:
+    """Return the setting of the load that varies: the offered load, or else the clients."""
+    rates = points["arrival_rate_rps"]
+    is_fixed_rate = rates.all() and points["clients"].nunique() == 1
+    return "arrival_rate_rps" if rates[rates > 0].nunique() > 1 or is_fixed_rate else "clients"
+
+
+def is_quantity(key: str, value: object) -> bool:
+    """Return whether a value has a place on a scale, unlike a name, or a 0 for "unlimited"."""
+    if isinstance(value, str | bool) or value == CHOSEN:
+        return False
+    return bool(value) or key not in _OFF_AT_ZERO
+
+
+def named_by_variants(table: pd.DataFrame) -> Sequence[str]:
+    """Return the settings that need no label, because the column `protocol` names the variant."""
+    if not variants.has_groups(table):
+        return ()
+    implied = list(variants.SETTINGS)
+
+    pair_count = len(set(rows_of(table, ["case", PROTOCOL])))
+    is_one_case_per_variant = pair_count == table["case"].nunique() == table[PROTOCOL].nunique()
+    if is_one_case_per_variant:
+        implied.append("case")
+
+    # `group_leaders` says how the leaders of groups are placed. Older results predate that setting,
+    # and get a value that `former_leaders` derives from their groups and faults.
+    rows = rows_of(table, ["groups", "faults", "group_leaders"])
+    if all(leaders == former_leaders(groups, faults) for groups, faults, leaders in rows):
+        implied.append("group_leaders")
+    return implied
+
+
+def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
+    """Return a tuple for each row, with its values in the columns `keys`."""
+    return [tuple(row) for row in table[list(keys)].to_numpy(object).tolist()]
+
+
+def matching(
+    table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
+) -> pd.DataFrame:
+    """Return the runs or points of a table that have the settings `keys` of one of `others`."""
+    wanted = set(rows_of(without_plans(others), keys))
+    is_wanted = np.array([values in wanted for values in rows_of(without_plans(table), keys)], bool)
+    return table[is_wanted]

@@ -1,0 +1,1 @@
+"""Finds the runs whose numbers may mislead. Each rule carries its own message and fix."""

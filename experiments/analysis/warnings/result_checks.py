@@ -1,0 +1,180 @@
+"""Finds the runs whose numbers may mislead, and summarises the warnings about them.
+
+This module applies the `rules` to a table of runs. Runs that failed or were unsafe get an error,
+and no other warning. `check_results` returns a warning for each run, and `group_by_rule` merges
+those of one rule.
+"""
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple, get_args
+
+import pandas as pd
+
+from experiments.analysis.variation import matching
+from experiments.analysis.warnings import templates
+from experiments.analysis.warnings.affected_points import PointNames
+from experiments.analysis.warnings.fixes import Fix, Proposal
+from experiments.analysis.warnings.rule import Rule, Severity
+from experiments.analysis.warnings.rules import MIXED_FRAMES, RULES, TOO_SHORT
+from experiments.analysis.warnings.run_facts import ROUNDING, facts_by_scope, frame_limits
+from experiments.metrics.offered_load import KEPT_UP_SHARE, NOISE_SIGMAS, sustained_load
+from experiments.schema.peak_roles import as_asked
+from experiments.schema.points import POINT
+from experiments.schema.validity import is_valid
+
+# Programs for earlier releases also import from here what other modules define.
+__all__ = [
+    "COLUMNS", "KEPT_UP_SHARE", "MIXED_FRAMES", "NOISE_SIGMAS", "PERCENTILE", "RULES", "TOO_SHORT",
+    "Rule", "RuleSummary", "Severity", "at_percentile", "check_comparable", "check_results",
+    "group_by_rule", "sustained_load",
+]  # fmt: skip
+
+COLUMNS = ("run_id", "rule", "severity", "words", "percentile")
+"""The columns of a table of warnings. `percentile` is empty unless a warning is about one."""
+
+PERCENTILE = "latency_ms_p99"
+"""The percentile whose warnings are shown by default."""
+
+
+class RuleSummary(NamedTuple):
+    """The warnings of one rule about several runs, as a single warning."""
+
+    name: str
+    rule: Rule
+    runs: int
+    """The number of runs."""
+    words: str
+    """The warning about these runs together, without its last full stop."""
+    points: str = ""
+    """The names of the points of these runs; empty if they are unknown or need no name."""
+    fix: Fix | None = None
+
+    @property
+    def advice(self) -> str:
+        """What to do. Any options come last."""
+        return templates.sentences(self.rule.remedy, self.fix.text if self.fix else "")
+
+    @property
+    def affected(self) -> str:
+        """The sentence that names the points, if they have names."""
+        return f"Affected points: {self.points}." if self.points else ""
+
+    @property
+    def text(self) -> str:
+        """The whole warning: the observation, the affected points and the advice."""
+        return templates.sentences(f"{self.words}.", self.affected, self.advice)
+
+
+def check_results(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`.
+
+    If the runs have a `folder`, so do the warnings.
+    """
+    tables = facts_by_scope(runs)
+    folder = ["folder"] if "folder" in runs else []
+    rows = []
+    for name, rule in RULES.items():
+        table = tables[rule.scope]
+        is_found = rule.finds(table).astype(bool)
+        if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.
+            continue
+        found = table[is_found].reset_index(drop=True)
+        needed = {"run_id", "percentile", *folder, *templates.columns(rule.words)}
+        inputs = rule.proposal.inputs(found) if rule.proposal else {}
+        for facts in found[sorted(needed)].assign(**inputs).to_dict("records"):
+            words = templates.of_run(rule.words, facts)
+            row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
+            rows.append((*row, *(facts[column] for column in folder)))
+    # The dtype `str` would turn `Words` into plain text.
+    warnings = pd.DataFrame(rows, columns=[*COLUMNS, *folder], dtype=object)
+    return warnings.astype({column: str for column in [*COLUMNS, *folder] if column != "words"})
+
+
+def at_percentile(warnings: pd.DataFrame, percentile: str = PERCENTILE) -> pd.DataFrame:
+    """Return the warnings without those about other percentiles than the one in this column."""
+    return warnings[warnings["percentile"].isin(["", percentile])]
+
+
+def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the warnings that concern several result folders together, with their `folder`.
+
+    `runs` have that column, too, because a run_id is unique only within a folder.
+    """
+    valid = runs[is_valid(runs)]
+    limits = frame_limits(valid)
+    affected_runs = valid[["folder", "run_id"]]
+    if not limits:
+        affected_runs = affected_runs.head(0)
+    rule = RULES[MIXED_FRAMES]
+    warning = templates.of_run(rule.words, {"frame_limits": limits})
+    words = pd.Series([warning] * len(affected_runs), affected_runs.index, object)
+    return affected_runs.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
+
+
+def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> list[RuleSummary]:
+    """Return a summary of the warnings of each rule: errors, then warnings, then notes.
+
+    If `runs` are given, each summary names its points among them, and omits a fix that other runs
+    have already applied.
+    """
+    point_names = None if runs is None or warnings.empty else PointNames(runs)
+    summaries = []
+    for name, of_rule in warnings.groupby("rule", sort=False):
+        summary = _summarise(str(name), list(of_rule["words"]))
+        if point_names is not None:
+            summary = summary._replace(points=point_names.describe(of_rule))
+        if runs is not None and _is_already_applied(summary, of_rule, runs):
+            summary = summary._replace(fix=None)
+        summaries.append(summary)
+    severities = get_args(Severity)
+    summaries.sort(key=lambda summary: severities.index(summary.rule.severity))
+    fixes = [_strictest_fix(each, summaries) for each in summaries]
+    if runs is not None:
+        fixes = [fix.keeping_axes(runs) if fix else None for fix in fixes]
+    return [each._replace(fix=fix) for each, fix in zip(summaries, fixes, strict=True)]
+
+
+def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.DataFrame) -> bool:
+    """Return whether every affected run has an unaffected counterpart with the fix applied."""
+    proposal, fix = summary.rule.proposal, summary.fix
+    if not (fix and isinstance(proposal, Proposal) and fix.change.keys() <= set(POINT)):
+        return False
+    is_affected = runs["run_id"].isin(warnings["run_id"])
+    is_fixed = is_valid(runs) & ~is_affected
+    for key, value in fix.change.items():
+        is_fixed &= proposal.is_met(key, runs[key], value)
+    if not is_fixed.any():
+        return False
+    affected, fixed = as_asked(runs[is_affected]), as_asked(runs[is_fixed])
+    # A rerun may have a new name, and may also apply the fixes for its length.
+    others = [key for key in POINT if key not in (*fix.change, "suite", "warmup_s", "duration_s")]
+    return len(matching(affected, fixed, others)) == len(affected)
+
+
+def _strictest_fix(summary: RuleSummary, summaries: Sequence[RuleSummary]) -> Fix | None:
+    """Return a fix that also satisfies other warnings with its action, so one rerun clears all."""
+    proposal, fix = summary.rule.proposal, summary.fix
+    if not (fix and isinstance(proposal, Proposal)):
+        return fix
+    change = dict(fix.change)
+    for other in (each.fix for each in summaries if each.fix and each.fix.action == fix.action):
+        for key in change.keys() & other.change.keys():
+            if not proposal.is_met(key, change[key], other.change[key]):
+                change[key] = other.change[key]
+    return Fix(fix.action, change)
+
+
+def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
+    """Return the warnings of one rule as a single one."""
+    rule = RULES[name]
+    runs = [warning.facts for warning in warnings if isinstance(warning, templates.Words)]
+    if len(runs) < len(warnings):  # Warnings that were read from a file have only their text.
+        return RuleSummary(name, rule, len(warnings), warnings[0])
+    count = len(runs)
+    if rule.counts_points:
+        # Each run counts as its share of a point.
+        count = math.ceil(sum(1 / run["repeats"] for run in runs) - ROUNDING)
+    words = templates.of_group(rule.words, runs, count)
+    fix = rule.proposal.fix(runs) if rule.proposal else None
+    return RuleSummary(name, rule, len(runs), words, fix=fix)

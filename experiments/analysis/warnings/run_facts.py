@@ -1,0 +1,226 @@
+"""Derives from the table of runs the further columns that the rules for warnings need.
+
+`facts_by_scope` returns a table for each `scope` that a rule may have. The *facts* are its
+columns: the stored ones, and those that each `_facts_of_...` function adds.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from actors.host_limits.timeouts import timeout_conflict
+from actors.protocols.registry import PROTOCOLS
+from actors.protocols.verdict.history_verdict import NO_KEYS
+from experiments.analysis.estimates.noise import were_random
+from experiments.analysis.warnings.rule import Scope
+from experiments.metrics import offered_load
+from experiments.metrics.bottlenecks.detection import batch_share, doubt_about
+from experiments.metrics.measurement_window import measured_window
+from experiments.metrics.window_latency import PERCENTILES
+from experiments.model.capacity import batch_settings
+from experiments.schema import bottleneck
+from experiments.schema.bottleneck_names import doubt_in_words, limit_in_words
+from experiments.schema.peak_roles import as_asked
+from experiments.schema.points import POINT, varying
+from experiments.schema.rows import Run, is_real, runs_in
+from experiments.schema.validity import is_undecided, is_valid
+from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
+
+ROUNDING = 1e-6
+"""More than the rounding error of a count."""
+
+SAMPLES_MIN = 10
+"""How many independent samples must lie above a percentile. Noise alone makes these 7 to 13."""
+
+PLATEAU_GAIN_MAX = 1.33
+"""If twice the clients raise the throughput by less, something else than their number limits it."""
+
+Columns = dict[str, Any]
+"""New columns by name. Each has a value for every run, or one value for all."""
+
+
+def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
+    """Return for each scope of rules its rows, with the derived columns.
+
+    The column `percentile` names the percentile that a row is about, and is empty in most scopes.
+    """
+    runs = runs.assign(percentile="")
+    is_counted = is_valid(runs)
+    valid = _with_facts_of_valid(runs[is_counted])
+    with_latencies = valid[~_is_overloaded(valid)]
+    # With faults, the high percentiles are meant to show these few events.
+    without_faults = with_latencies[with_latencies["faults"] == ""]
+    return {
+        "invalid runs": _with_facts_of_invalid(runs[~is_counted]),
+        "valid runs": valid,
+        "latencies": with_latencies,
+        "percentiles": _by_percentile(without_faults),
+    }
+
+
+def frame_limits(runs: pd.DataFrame) -> str:
+    """Return the values of `requests_per_frame_max` if the runs have several, or else ""."""
+    values = sorted(runs["requests_per_frame_max"].unique())
+    if len(values) < 2:
+        return ""
+    return ", ".join(f"{value:,}" if value else "none" for value in values)
+
+
+def _is_overloaded(runs: pd.DataFrame) -> "pd.Series[bool]":
+    return runs["overloaded"] > 0
+
+
+def _with_facts_of_invalid(runs: pd.DataFrame) -> pd.DataFrame:
+    # A run that really failed never got as far as the check of its safety. So a failed run that
+    # has a result of that check was only discarded, because the machine was too slow.
+    was_too_slow = (runs["outcome"] != "ok") & (runs["safety"] != "")
+    return runs.assign(was_too_slow=was_too_slow, safety=runs["safety"].str.removesuffix("."))
+
+
+def _with_facts_of_valid(runs: pd.DataFrame) -> pd.DataFrame:
+    return runs.assign(
+        **_facts_of_each_run(runs),
+        **_facts_of_load(runs),
+        **_facts_of_curves(runs),
+        **_facts_of_folder(runs),
+    )
+
+
+def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
+    """Return the facts that are computed run by run.
+
+    `warmup_s` and `duration_s` become those of the window that was really measured.
+    """
+    rows = runs_in(runs)
+    configs = [config_of(row) for row in rows]
+    windows = np.array([measured_window(row) for row in rows]).reshape(-1, 2)
+    warmup_s, duration_s = windows.T
+    return {
+        "warmup_s": warmup_s,
+        "duration_s": duration_s,
+        "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
+        "batch_share": np.array([*map(batch_share, rows, configs)], float),
+        "batch_fill_share": runs["batch_bytes_mean"] / [*map(_batch_bytes_max, configs)],
+        "timeout_conflict": [timeout_conflict(config) for config in configs],
+        "limiting_setting": [limit_in_words(row) for row in rows],
+        "doubt": [_doubt(row) for row in rows],
+        "weakness_of_verdict": [_weakness_of_verdict(row) for row in rows],
+        "is_random": were_random(runs),
+        # An empty list would not make a column of bools.
+        "is_limited": np.array([config.is_limited for config in configs], bool),
+        "models_cpu": np.array([config.models_cpu for config in configs], bool),
+        "has_peak": np.array([has_peak(config) for config in configs], bool),
+        "measures_latency": np.array([bottleneck.measures_latency(row) for row in rows], bool),
+    }
+
+
+def _batch_bytes_max(config: RunConfig) -> float:
+    """Return the size of a full batch, or nan unless a shipped protocol batches the requests."""
+    protocol = PROTOCOLS.shipped().get(config.protocol)
+    if protocol is None or not protocol.batches_requests:
+        return math.nan
+    return float(getattr(config, batch_settings(config).size))
+
+
+def _doubt(run: Run) -> str:
+    """Return why the limit of a run is undetermined, or "" if it is not."""
+    doubt = doubt_about(run) if bottleneck.cause_of(run) is bottleneck.Cause.UNDETERMINED else None
+    return doubt_in_words(doubt) if doubt else ""
+
+
+def _weakness_of_verdict(run: Run) -> str:
+    """Return why the check of linearizability may have missed a violation, or "" if it has not."""
+    if is_undecided(run):
+        if run["undecided"]:
+            return str(run["undecided"])
+        # Older results do not store the reason.
+        return NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
+    # Results without the waits of writes are from releases whose check was incomplete.
+    had_incomplete_check = is_real(run) and math.isnan(run["write_unavailability_s"])
+    if had_incomplete_check and run["kv_writes"] == "mixed" and run["unknown"] > 0:
+        return "values repeat, so a write with an unknown outcome could explain a stale read"
+    return ""
+
+
+def _facts_of_load(runs: pd.DataFrame) -> Columns:
+    """Return the facts about the requests, and about whether the system kept up with them."""
+    # A fault raises the mean latency only after the warm-up, and no warm-up ends an overload.
+    is_steady = (runs["faults"] == "") & offered_load.sustained_load(runs)
+    return {
+        "steady_latency_s": 1e-3 * runs["latency_ms_mean"].where(is_steady),
+        "answered_share": runs["throughput_rps"] / runs["arrival_rate_rps"],
+        "overload_sign": offered_load.overload_sign(runs),
+        "is_cut_short": runs["lower_bound_percentile"].notna() & ~_is_overloaded(runs),
+        "lost_operations": runs["failed"] + runs["unknown"],
+        "keys_to_load": _keys_to_load(runs),
+        "filling_rounded": [float(f"{requests:.2g}") for requests in runs["filling_requests"]],
+        "filling_s": runs["filling_requests"] / runs["throughput_rps"],
+    }
+
+
+def _keys_to_load(runs: pd.DataFrame) -> "pd.Series[int]":
+    """Return how many keys each run had to insert in its warm-up; 0 if that needs no check."""
+    loads_store = (runs["service"] == "kv") & (runs["kv_writes"] != "mixed")
+    loads_store &= runs["kv_trace"] == ""
+    # Scans take much longer than inserts, so their throughput says nothing about the loading.
+    can_be_estimated = runs["kv_reads"] != "scan"
+    is_measured = runs["loading_share"].notna()
+    return runs["kv_keys"].where(loads_store & can_be_estimated & ~is_measured, 0)
+
+
+def _facts_of_curves(runs: pd.DataFrame) -> Columns:
+    """Return the facts about curves: the runs that differ only in their number of clients."""
+    asked = as_asked(runs)
+    other_settings = [key for key in POINT if key != "clients"]
+    curve = asked.groupby(varying(asked, other_settings)).ngroup()
+    clients_max = runs["clients"].groupby(curve).transform("max")
+    has_half_the_clients = 2 * runs["clients"] <= clients_max
+    rps_with_half = runs["throughput_rps"].where(has_half_the_clients)
+    best_rps_with_half = rps_with_half.groupby(curve).transform("max")
+    return {
+        # A run whose settings a search has chosen is left to the rule about searches.
+        "is_highest_set_load": (runs["clients"] == clients_max) & (runs["tuned"] == ""),
+        "is_on_plateau": runs["throughput_rps"] < PLATEAU_GAIN_MAX * best_rps_with_half,
+    }
+
+
+def _facts_of_folder(runs: pd.DataFrame) -> Columns:
+    """Return the facts that relate a run to the other runs of the table."""
+    commit = runs["commit"].replace("", "unknown")
+    is_latest = runs["started_at"] == runs["started_at"].max()
+    placement = ["suite", "replicas", "placement", "host_labels"]
+    return {
+        "repeats": runs.groupby(varying(runs, POINT))["run_id"].transform("size"),
+        "code": commit,
+        "latest_code": commit[is_latest].max(),
+        "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
+        "frame_limits": frame_limits(runs),
+    }
+
+
+def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return a row for each run and percentile.
+
+    `samples` is the number of independent measurements above the percentile. `needed_s` is the
+    duration that would give `SAMPLES_MIN` of them.
+    """
+    # One stall of the machine delays all requests of a bin. Virtual time has no stalls.
+    bins = (runs["duration_s"] / BIN_S).where(runs["backend"] != "simulation", math.inf)
+    tables = []
+    for column, percent in PERCENTILES.items():
+        slower_requests = runs["completed"] * (1 - percent / 100)
+        # Requests that wait at the same time are not independent: they may share a batch.
+        waits_in_a_row = runs["duration_s"] * 1e3 / runs[column]
+        samples = np.fmin.reduce([slower_requests, bins, waits_in_a_row]) + ROUNDING
+        needed_s = np.ceil(runs["duration_s"] * SAMPLES_MIN / samples)
+        table = runs.filter(["folder", "run_id", "duration_s"]).assign(
+            percentile=column,
+            percentile_name="median" if percent == 50 else f"p{percent:g}",
+            samples=np.floor(samples),
+            needed_s=needed_s.where(samples > ROUNDING),
+        )
+        tables.append(table)
+    return pd.concat(tables)

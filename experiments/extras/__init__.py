@@ -1,0 +1,1 @@
+"""Features that build on sweeps. No sweep or report needs them."""

@@ -1,0 +1,104 @@
+"""The conclusions to which `paxoscope advise` may come, each with its reasons."""
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.extras.advice.assessment import Assessment
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.what_if import Outcome
+
+
+class Aim(Enum):
+    """What a recommended design achieves."""
+
+    NEED = auto()
+    """It is the least change that meets the needed load and latency."""
+    PEAK = auto()
+    """It raises the peak."""
+    LATENCY = auto()
+    """Nothing raises the peak clearly, but this lowers the latency."""
+    NO_CHANGE = auto()
+    """Nothing improves either clearly."""
+
+
+class Recommended(NamedTuple):
+    """A design is recommended."""
+
+    chosen: Assessment
+    aim: Aim
+    peak_rival: Design
+    """The lesser change with the highest peak."""
+    latency_rival: Design
+    """The lesser change with the lowest latency."""
+    longest_wait_s: Bounded | None
+    """How long clients wait for a silent host, if that matters for the need."""
+    baseline_safe_rps: float
+    """The load that the baseline serves with a reserve."""
+    setting_to_try: Design | None
+    """A setting that has met the need, but by too small a gain to spare the user from building."""
+
+
+class Nearness(Enum):
+    """In what a design comes nearest to a need that none clearly meets."""
+
+    PASSED = auto()
+    """It has met the need in the simulation, but by too small a gain."""
+    LATENCY = auto()
+    PEAK = auto()
+
+
+class Obstacle(Enum):
+    """Why no better hardware would be enough."""
+
+    SMALL_GAIN = auto()
+    """The nearest design lacks no hardware, but a clear gain."""
+    ROUND_TRIPS = auto()
+    TOO_FAR = auto()
+    """The need is beyond all hardware that was tried."""
+
+
+class Remedies(NamedTuple):
+    """The better hardware with which a design would be enough, or why there is none."""
+
+    outcomes: list[Outcome]
+    is_latency_known: bool
+    """Whether the outcomes also meet the needed latency, and not only the load."""
+    one_thread_rps: float | None
+    """What one thread executes, if further cores are a remedy only for a parallel service."""
+    obstacle: Obstacle | None
+
+
+class NoneIsEnough(NamedTuple):
+    """No design with the needed guarantees clearly meets the load and the latency."""
+
+    nearest: Assessment
+    """The least change that is about as near to the need as any."""
+    nearness: Nearness
+    highest: Assessment
+    """The design with the needed guarantees whose lower peak in the tables is the highest."""
+    is_overloaded_below_peak: bool
+    """Whether `nearest` did not keep up in the simulation, although its peak is high enough."""
+    least_ms: float
+    """The round trips and the syncs of `nearest`."""
+    remedies: Remedies | None
+    """None until the last simulation has ended, and in the answers of earlier releases."""
+
+
+class TooFewHosts(NamedTuple):
+    """No design tolerates the needed crashes."""
+
+    needed_hosts: int
+
+
+class PeaksUnknown(NamedTuple):
+    """Some peak is neither computed nor simulated."""
+
+
+class SimulationFailed(NamedTuple):
+    """The least change is unknown, because a simulation has ended with an error."""
+
+    design: Design
+
+
+Conclusion = Recommended | NoneIsEnough | TooFewHosts | PeaksUnknown | SimulationFailed

@@ -1,0 +1,285 @@
+"""Makes the one record of what `paxoscope advise` has decided, and why.
+
+`recommendation` has the rules. `sentences`, `caveats` and `design_table` put the record into words,
+and an import rule keeps them from applying a rule themselves.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.extras.advice import need, recommendation
+from experiments.extras.advice.accuracy import Accuracy, accuracy
+from experiments.extras.advice.assessment import Assessment, assess
+from experiments.extras.advice.conclusions import (
+    Aim,
+    Conclusion,
+    Nearness,
+    NoneIsEnough,
+    Obstacle,
+    PeaksUnknown,
+    Recommended,
+    Remedies,
+    SimulationFailed,
+    TooFewHosts,
+)
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.question import Question
+from experiments.extras.advice.what_if import Outcome, Quantity
+
+
+class Alternatives(NamedTuple):
+    """The designs that are not recommended, but would suit other priorities."""
+
+    better_placed: Design | None = None
+    """It only moves the leader, and has a clearly lower latency."""
+    faster: Assessment | None = None
+    """It has a clearly higher peak, but gives up a guarantee."""
+    quicker: Design | None = None
+    """It may have the latency that all others miss, but gives up a guarantee."""
+
+
+class Doubt(NamedTuple):
+    """An assumption that decides the answer."""
+
+    outcome: Outcome
+    endangered: Design | None
+    """The recommended design, if it might then miss the need. Else a lesser change may do."""
+
+
+class Decision(NamedTuple):
+    """What `paxoscope advise` has decided, with the reasons."""
+
+    question: Question
+    assessments: list[Assessment]
+    """One for each design. The first is that of the baseline."""
+    best_setting: Design
+    """The baseline, or the change of its settings that a design to build has to beat."""
+    conclusion: Conclusion
+    alternatives: Alternatives = Alternatives()
+    assumptions: Mapping[Quantity, float] = {}
+    doubts: Sequence[Doubt] = ()
+    one_thread_rps: float | None = None
+    """What one thread executes, if the hosts' cores are enough only for a parallel service."""
+    accuracy: Accuracy | None = None
+    """That of `subject`, if there is one."""
+
+    @property
+    def baseline(self) -> Assessment:
+        """The assessment of the user's service as it is."""
+        return self.assessments[0]
+
+    @property
+    def designs(self) -> list[Design]:
+        """The designs that were compared."""
+        return [assessment.design for assessment in self.assessments]
+
+    @property
+    def recommended(self) -> Design | None:
+        """The design to use, if there is one."""
+        return self.conclusion.chosen.design if isinstance(self.conclusion, Recommended) else None
+
+    @property
+    def subject(self) -> Assessment | None:
+        """The recommended design, or else the nearest to the need; None without an answer."""
+        match self.conclusion:
+            case Recommended(chosen=subject) | NoneIsEnough(nearest=subject):
+                return subject
+        return None
+
+
+def decide(
+    question: Question,
+    designs: Sequence[Design],
+    assumptions: Mapping[Quantity, float],
+    doubts: Sequence[Outcome],
+    remedies: Sequence[Outcome] | None,
+) -> Decision:
+    """Return the decision on some designs. The last three arguments are those of `what_if`."""
+    assessed = {design.name: assess(question, design, designs) for design in designs}
+    best_setting = recommendation.best_cheap_design(question, designs)
+    conclusion = _conclude(question, assessed, best_setting, remedies)
+    decision = Decision(question, list(assessed.values()), best_setting, conclusion)
+    subject, chosen = decision.subject, decision.recommended
+    if subject is None:
+        return decision
+    has_cores = question.config().modelled_cores > 1
+    load_rps = question.load_rps or subject.design.peak_rps
+    return decision._replace(
+        alternatives=_alternatives(question, assessed, subject.design, chosen),
+        assumptions=assumptions,
+        doubts=[_doubt(question, designs, chosen, outcome) for outcome in doubts],
+        one_thread_rps=_one_thread_rps(question, load_rps) if has_cores else None,
+        accuracy=accuracy(question, subject),
+    )
+
+
+def _conclude(
+    question: Question,
+    assessed: Mapping[str, Assessment],
+    best_setting: Design,
+    remedies: Sequence[Outcome] | None,
+) -> Conclusion:
+    designs = [assessment.design for assessment in assessed.values()]
+    if not recommendation.eligible(question, designs):
+        return TooFewHosts(needed_hosts=2 * (question.crashes or 0) + 1)
+    if not recommendation.are_peaks_known(designs):
+        return PeaksUnknown()
+    if failed := recommendation.failed_design(question, designs):
+        return SimulationFailed(failed)
+    if chosen := recommendation.recommend(question, designs):
+        baseline = assessed[designs[0].name]
+        return _recommended(question, designs, assessed[chosen.name], baseline, best_setting)
+    return _none_is_enough(question, assessed, remedies)
+
+
+# --- If a design is recommended -------------------------------------------------------------------
+
+
+def _recommended(
+    question: Question,
+    designs: Sequence[Design],
+    chosen: Assessment,
+    baseline: Assessment,
+    best_setting: Design,
+) -> Recommended:
+    # A design that needs building competes with the best that settings can do.
+    peak_rival, rivals = baseline.design, [baseline.design]
+    if chosen.design.needs_building:
+        peak_rival, rivals = best_setting, recommendation.cheap_designs(question, designs)
+    return Recommended(
+        chosen=chosen,
+        aim=_aim(question, chosen.design, baseline.design),
+        peak_rival=peak_rival,
+        latency_rival=_quickest(rivals),
+        longest_wait_s=_longest_wait_s(question, chosen),
+        baseline_safe_rps=baseline.design.decisive_rps / (1 + baseline.reserve_share),
+        setting_to_try=recommendation.passed_in_simulation(question, rivals[1:]),
+    )
+
+
+def _aim(question: Question, chosen: Design, baseline: Design) -> Aim:
+    if question.has_load_or_latency:
+        return Aim.NEED
+    if chosen is baseline:
+        return Aim.NO_CHANGE
+    return Aim.LATENCY if chosen.moves_only_leader else Aim.PEAK
+
+
+def _quickest(designs: Sequence[Design]) -> Design:
+    """Return the design with the lowest latency, unless the first is about as quick."""
+    quickest = min(designs, key=lambda design: design.latency_ms)
+    is_about_equal = quickest.latency_ms > (1 - SAME_SHARE) * designs[0].latency_ms
+    return designs[0] if is_about_equal else quickest
+
+
+def _longest_wait_s(question: Question, chosen: Assessment) -> Bounded | None:
+    """Return the longer of the two waits, if one matters.
+
+    Every design waits for a silent leader. So that wait matters only for a needed latency.
+    """
+    both = ("leader_wait_s", "follower_wait_s")
+    if not any(map(chosen.is_wait_noticeable, both if question.p99_ms else ["follower_wait_s"])):
+        return None
+    waits_s = [chosen.design.wait_s(name) for name in both]
+    is_cut_short = any(wait_s.may_be_higher for wait_s in waits_s)
+    return Bounded(max(wait_s.value for wait_s in waits_s), "at least" if is_cut_short else "exact")
+
+
+# --- If none is enough ----------------------------------------------------------------------------
+
+
+def _none_is_enough(
+    question: Question, assessed: Mapping[str, Assessment], remedies: Sequence[Outcome] | None
+) -> NoneIsEnough:
+    designs = [assessment.design for assessment in assessed.values()]
+    nearest = assessed[recommendation.closest(question, designs).name]
+    acceptable = recommendation.with_needed_guarantees(question, designs)
+    highest = max([nearest.design, *acceptable], key=_shown_peak_rps)
+    has_peak = (question.load_rps or 0) <= nearest.lowest_peak_rps
+    least_ms = max((state.least_ms for state in nearest.design.under_load), default=0.0)
+    found = None
+    if remedies is not None:
+        found = _remedies(question, designs, remedies, _obstacle(question, nearest, least_ms))
+    return NoneIsEnough(
+        nearest=nearest,
+        nearness=_nearness(question, nearest),
+        highest=assessed[highest.name],
+        is_overloaded_below_peak=nearest.is_overloaded and has_peak,
+        least_ms=least_ms,
+        remedies=found,
+    )
+
+
+def _shown_peak_rps(design: Design) -> float:
+    """Return the lower of the two peaks in the design's row, with as many digits as there."""
+    peak_rps = design.peak_rps
+    if design.degraded:
+        peak_rps = min(peak_rps, design.sustained_rps_in(design.degraded))
+    return float(f"{peak_rps:.3g}")
+
+
+def _nearness(question: Question, nearest: Assessment) -> Nearness:
+    if recommendation.passed_in_simulation(question, [nearest.design]):
+        return Nearness.PASSED
+    return Nearness.LATENCY if question.p99_ms and not nearest.is_overloaded else Nearness.PEAK
+
+
+def _obstacle(question: Question, nearest: Assessment, least_ms: float) -> Obstacle:
+    if nearest.verdict.meets_need:
+        return Obstacle.SMALL_GAIN
+    if question.p99_ms and question.p99_ms < least_ms:
+        return Obstacle.ROUND_TRIPS
+    return Obstacle.TOO_FAR
+
+
+def _remedies(
+    question: Question, designs: Sequence[Design], outcomes: Sequence[Outcome], obstacle: Obstacle
+) -> Remedies:
+    with_latency = {design.name for design in designs if need.has_simulated_p99(design)}
+    adds_cores = any(each.quantity in (Quantity.CORES, Quantity.ALL_HARDWARE) for each in outcomes)
+    one_thread_rps = None
+    if adds_cores and question.config().modelled_cores == 1:  # Otherwise the `Decision` has it.
+        one_thread_rps = _one_thread_rps(question, question.load_rps or 0)
+    return Remedies(
+        outcomes=list(outcomes),
+        is_latency_known=not question.p99_ms or {each.design for each in outcomes} <= with_latency,
+        one_thread_rps=one_thread_rps,
+        obstacle=None if outcomes else obstacle,
+    )
+
+
+# --- In both cases --------------------------------------------------------------------------------
+
+
+def _alternatives(
+    question: Question, assessed: Mapping[str, Assessment], subject: Design, chosen: Design | None
+) -> Alternatives:
+    designs = [assessment.design for assessment in assessed.values()]
+    placed = None if question.p99_ms else recommendation.better_placed(question, designs)
+    if placed and (placed is chosen or assessed[placed.name].is_overloaded):
+        placed = None
+    faster = None
+    if not question.has_load_or_latency or assessed[subject.name].is_overloaded:
+        faster = recommendation.faster_with_waiver(question, subject, designs)
+    quicker = None
+    if chosen is None and need.lacks_latency(question, subject):
+        quicker = recommendation.enough_with_waiver(question, designs)
+    return Alternatives(placed, assessed[faster.name] if faster else None, quicker)
+
+
+def _doubt(
+    question: Question, designs: Sequence[Design], chosen: Design | None, outcome: Outcome
+) -> Doubt:
+    if chosen is None or not question.has_load_or_latency:
+        return Doubt(outcome, None)
+    names = [design.name for design in recommendation.by_preference(question, designs)]
+    is_lesser_change = outcome.design in names[: names.index(chosen.name)]
+    return Doubt(outcome, None if is_lesser_change else chosen)
+
+
+def _one_thread_rps(question: Question, load_rps: float) -> float | None:
+    """Return how many requests one thread executes in a second, if that is less than a load."""
+    execution_us = question.config().cpu_us_per_executed_request
+    return 1e6 / execution_us if execution_us * load_rps > 1e6 else None

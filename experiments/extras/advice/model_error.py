@@ -1,0 +1,109 @@
+"""How far the model may err for a design, according to the scorecard of measured systems.
+
+An error is the share by which the model's number was higher than the measured one. The scorecard
+has the lowest and the highest error in each *situation*, such as a saturated link. A gain of one
+design over another is *clear* if it remains even with the least favourable of these errors.
+"""
+
+from functools import cache
+
+from experiments.extras.advice.candidates import RELAYS, ROTATING_OWNERS
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.question import DEFAULT_REQUEST_BYTES, Question
+from experiments.model.model_errors import (
+    FITTED,
+    Errors,
+    Origin,
+    Situation,
+    Statistic,
+    shipped_validation,
+)
+from experiments.schema.bottleneck import LINKS, Cause
+
+OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
+"""The designs whose peak the model overestimates if a CPU limits it, each with that situation."""
+
+SMALL_REQUEST_BYTES = 100
+"""The size of the requests with which `Situation.SMALL_REQUESTS` was measured."""
+
+
+def peak_situation(design: Design) -> Situation:
+    """Return the situation that resembles the peak of a design most.
+
+    A design without measurements of its own borrows those of one leader. A disk counts as a link,
+    since both limit the bytes per second.
+    """
+    if design.resource is Cause.CPU:
+        return OVERESTIMATED.get(design.name, Situation.CPU)
+    return Situation.LINK
+
+
+@cache
+def errors_of_peaks() -> dict[Situation, Errors]:
+    """Return the peak errors that an answer may state: independent tests on external systems."""
+    return shipped_validation().peak_errors(Origin.EXTERNAL)
+
+
+@cache
+def _peak_margins() -> dict[Situation, Errors]:
+    """Return the peak errors that a recommendation must allow for, including post hoc studies.
+
+    A post hoc hit is no evidence for the model, but a post hoc miss is still a reason for caution.
+    """
+    return shipped_validation().peak_errors(Origin.EXTERNAL, excluded_roles=[FITTED])
+
+
+@cache
+def errors_of_latencies(statistic: Statistic) -> dict[Situation, Errors]:
+    """Return the errors of a statistic of the latency in the shipped scorecard."""
+    return shipped_validation().latency_errors(statistic)
+
+
+def peak_errors(design: Design) -> Errors:
+    """Return how far the peak of a design may be off."""
+    return _peak_margins()[peak_situation(design)]
+
+
+def is_peak_overestimated(design: Design) -> bool:
+    """Return whether all real systems with this design and limit stayed below the model's peak."""
+    return peak_situation(design) in OVERESTIMATED.values() and peak_errors(design).lowest > 0
+
+
+def peak_error_max(question: Question, design: Design) -> float:
+    """Return the largest share by which the peak of a design may be too high.
+
+    Even if a link is the limit in the model, a real CPU may be saturated before it.
+    """
+    of_cpu = _peak_margins()[OVERESTIMATED.get(design.name, Situation.CPU)]
+    through_cpu = design.cpu_share * (1 + of_cpu.highest) - 1
+    return max(peak_errors(design).highest, through_cpu, small_request_error(question, design))
+
+
+def small_request_error(question: Question, design: Design) -> float:
+    """Return the error of a link's peak from the headers of a real system; 0 for other limits.
+
+    The error was measured for one size, and shrinks as requests grow. A profile has these headers.
+    They weigh on all designs alike, so they do not count against a gain.
+    """
+    if design.resource not in LINKS or question.profile:
+        return 0.0
+    measured = _peak_margins()[Situation.SMALL_REQUESTS].highest
+    given_bytes = question.request_bytes
+    request_bytes = DEFAULT_REQUEST_BYTES if given_bytes is None else given_bytes
+    return measured * (SMALL_REQUEST_BYTES / max(request_bytes, SMALL_REQUEST_BYTES))
+
+
+def peak_gain_min(design: Design, other: Design) -> float:
+    """Return the least ratio of the peaks of two designs that is a clear gain."""
+    return (1 + peak_errors(design).highest) / (1 + peak_errors(other).lowest)
+
+
+def latency_gain_min(question: Question) -> float:
+    """Return the least ratio of the latencies of two designs that is a clear gain.
+
+    It rests on the errors of the mean. Those of the 99th percentile include the hiccups of real
+    machines, which would add to both designs.
+    """
+    situation = Situation.DISTANCE if question.is_wide_area else Situation.QUEUE
+    errors = errors_of_latencies(Statistic.MEAN)[situation]
+    return (1 + errors.highest) / (1 + errors.lowest)

@@ -1,0 +1,113 @@
+"""Judges whether a design meets the load and the latency that a user needs.
+
+It must do so with all hosts, and while as many are down as the user needs to tolerate. Before the
+simulation the verdict is optimistic, since it rests on the highest possible throughput and on the
+least possible latency.
+"""
+
+import math
+from enum import Enum, auto
+
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.model_error import peak_error_max
+from experiments.extras.advice.question import Question
+
+PEAK_NOISE_SHARE = 0.05
+"""A short simulation may be off by this share of a peak."""
+
+P99_NOISE_SHARE = 0.15
+"""A short simulation may be off by this share of the time that the slowest requests queue."""
+
+
+class Guarantee(Enum):
+    """What a user may need beside a load and a latency."""
+
+    TOTAL_ORDER = auto()
+    CRASHES = auto()
+
+
+class Verdict(Enum):
+    """Whether a design meets the need. The values are those of the column `verdict`."""
+
+    ENOUGH = "enough"
+    NO_RESERVE = "no reserve"
+    """Enough in the model, but not if that overestimates the peak as much as it has done."""
+    TOO_CLOSE = "too close"
+    """Enough in the simulation, but by less than its noise."""
+    TOO_SLOW = "too slow"
+    OVERLOADED = "overloaded"
+    FAILED = "failed"
+    """A simulation ended with an error."""
+
+    @property
+    def meets_need(self) -> bool:
+        """Whether a longer simulation would meet the need, too."""
+        return self in (Verdict.ENOUGH, Verdict.NO_RESERVE)
+
+
+def verdict(question: Question, design: Design) -> Verdict:
+    """Return whether a design serves the needed load with the needed latency."""
+    load_rps = question.load_rps or 0.0
+    allowed_ms = question.p99_ms or math.inf
+    peak_rps = lowest_peak_rps(design)
+    if any(state.has_failed for state in design.under_load):
+        return Verdict.FAILED
+    if load_rps > peak_rps or any(state.is_overloaded for state in design.under_load):
+        return Verdict.OVERLOADED
+    if highest_p99_ms(design) > allowed_ms:
+        return Verdict.TOO_SLOW
+    if not has_peak_for_load(question, design) or _noisy_p99_ms(design) > allowed_ms:
+        return Verdict.TOO_CLOSE
+    return Verdict.ENOUGH if has_reserve(question, design) else Verdict.NO_RESERVE
+
+
+def has_peak_for_load(question: Question, design: Design) -> bool:
+    """Return whether the peak of a design exceeds the load by more than a simulation's noise."""
+    return (question.load_rps or 0) <= (1 - PEAK_NOISE_SHARE) * lowest_peak_rps(design)
+
+
+def has_reserve(question: Question, design: Design) -> bool:
+    """Return whether a design would serve the load even if the model overestimates its peak."""
+    if any(state.is_overloaded for state in design.under_load):
+        return False
+    needed_rps = (question.load_rps or 0) * (1 + peak_error_max(question, design))
+    return needed_rps <= lowest_peak_rps(design)
+
+
+def lacks_latency(question: Question, design: Design) -> bool:
+    """Return whether a design serves the needed load, but not clearly with the needed latency."""
+    allowed_ms = question.p99_ms or math.inf
+    is_slow = max(highest_p99_ms(design), _noisy_p99_ms(design)) > allowed_ms
+    return is_slow and verdict(question, design) in (Verdict.TOO_SLOW, Verdict.TOO_CLOSE)
+
+
+def lowest_peak_rps(design: Design) -> float:
+    """Return the peak of a design with all hosts or with hosts down, whichever is lower."""
+    return min(map(design.sustained_rps_in, design.under_load), default=design.sustained_rps)
+
+
+def highest_p99_ms(design: Design) -> float:
+    """Return the 99th percentile with all hosts or with hosts down, whichever is higher.
+
+    For a state that is not simulated, a lower bound stands in.
+    """
+    return max((state.p99_ms or state.p99_ms_min for state in design.under_load), default=0.0)
+
+
+def is_simulated(design: Design) -> bool:
+    """Return whether a design has run under the needed load, if there is one."""
+    return all(state.is_simulated for state in design.under_load)
+
+
+def has_simulated_p99(design: Design) -> bool:
+    """Return whether a design has kept up with the needed load, so that its latency is known."""
+    return all(state.p99_ms for state in design.under_load)
+
+
+def _noisy_p99_ms(design: Design) -> float:
+    """Return the highest 99th percentile that another simulation might show."""
+    noisy_ms = [
+        state.p99_ms + P99_NOISE_SHARE * max(0.0, state.p99_ms - state.least_ms)
+        for state in design.under_load
+    ]
+    return max(noisy_ms, default=0.0)

@@ -1,0 +1,224 @@
+"""The rules by which `paxoscope advise` chooses a design.
+
+The designs are ordered from the least change to the greatest. The first is the baseline, which has
+a single leader. Then come *cheap* designs, which only change its settings, and then those that need
+building. A design counts only if it keeps every guarantee that the user has not waived, and if it
+gains more than the model may err: a cheap one over the baseline, and any other over all cheap ones.
+
+If the user needs a load or a latency, the first design that meets this need is recommended, if
+there is one. Otherwise it is the first whose peak throughput is about as high as the highest.
+"""
+
+from collections.abc import Sequence
+
+from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.extras.advice import need
+from experiments.extras.advice.candidates import ROTATING_OWNERS
+from experiments.extras.advice.design import Design
+from experiments.extras.advice.model_error import latency_gain_min, peak_error_max, peak_gain_min
+from experiments.extras.advice.need import Guarantee, Verdict
+from experiments.extras.advice.question import Question
+
+
+def missed_needs(question: Question, design: Design) -> list[Guarantee]:
+    """Return the guarantees that the user has asked for, and that a design lacks."""
+    missed = []
+    if question.one_order and not design.total_order:
+        missed.append(Guarantee.TOTAL_ORDER)
+    if design.crashes_tolerated < (question.crashes or 0):
+        missed.append(Guarantee.CRASHES)
+    return missed
+
+
+def eligible(question: Question, designs: Sequence[Design]) -> list[Design]:
+    """Return the designs that meet all stated needs."""
+    return [design for design in designs if not missed_needs(question, design)]
+
+
+def is_acceptable(question: Question, design: Design, leader: Design) -> bool:
+    """Return whether a design gives up only those guarantees of one leader that the user waived."""
+    waives_order = question.one_order is False
+    waives_crashes = question.crashes is not None
+    if not design.total_order and not waives_order:
+        return False
+    return waives_crashes or not design.loss_against(leader).tolerates_fewer_crashes
+
+
+def with_needed_guarantees(question: Question, designs: Sequence[Design]) -> list[Design]:
+    """Return the designs that meet the stated needs, and give up only what the user has waived."""
+    leader = designs[0]
+    return [
+        design for design in eligible(question, designs) if is_acceptable(question, design, leader)
+    ]
+
+
+def cheap_designs(question: Question, designs: Sequence[Design]) -> list[Design]:
+    """Return the baseline, and those changes of its settings that keep the needed guarantees."""
+    changes = [design for design in designs[1:] if not design.needs_building]
+    return [designs[0], *eligible(question, changes)]
+
+
+def best_cheap_design(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the first of the `cheap_designs` whose peak is about the highest of them."""
+    return _first_with_highest_peak(question, cheap_designs(question, designs))
+
+
+def _first_with_highest_peak(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the first design whose peak is about the highest, less the error of the model."""
+    safe_rps = [design.decisive_rps / (1 + peak_error_max(question, design)) for design in designs]
+    enough_rps = (1 - SAME_SHARE) * max(safe_rps)
+    return next(design for design, rps in zip(designs, safe_rps, strict=True) if rps >= enough_rps)
+
+
+def rivals(question: Question, design: Design, designs: Sequence[Design]) -> list[Design]:
+    """Return the lesser changes that a design has to beat clearly."""
+    if design is designs[0]:
+        return []
+    if not design.needs_building:
+        return [designs[0]]
+    cheap = cheap_designs(question, designs)
+    if question.has_load_or_latency:
+        return cheap
+    # A setting that would not be recommended itself must not keep a faster design from it.
+    return [rival for rival in cheap if is_clear_gain(question, rival, designs)]
+
+
+def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
+    """Return whether a design beats all its `rivals` by more than the model may err."""
+    return all(
+        _beats(question, design, rival, designs) for rival in rivals(question, design, designs)
+    )
+
+
+def _beats(question: Question, design: Design, rival: Design, designs: Sequence[Design]) -> bool:
+    """Return whether a design is clearly better than a rival, in what is lacking.
+
+    That is what the rival lacks. If the rival lacks nothing, but gains too little to be
+    recommended, it is what the baseline lacks.
+    """
+    if not question.has_load_or_latency:
+        return design.decisive_rps >= peak_gain_min(design, rival) * rival.decisive_rps
+    lacking = rival
+    if need.verdict(question, rival) is Verdict.ENOUGH:
+        if is_clear_gain(question, rival, designs):
+            return True  # The rival is recommended first, so the design only has to be enough.
+        lacking = designs[0]
+    needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
+    if not need.has_reserve(question, lacking) and need.lowest_peak_rps(design) >= needed_rps:
+        return True
+    if need.lacks_latency(question, lacking):
+        # Until the rival is simulated, only a lower bound of its latency is known.
+        needed_ms = need.highest_p99_ms(rival) / latency_gain_min(question)
+        return not need.is_simulated(rival) or need.highest_p99_ms(design) <= needed_ms
+    return False
+
+
+def are_peaks_known(designs: Sequence[Design]) -> bool:
+    """Return whether the peak of each design has been computed or simulated."""
+    return all(design.peak_rps for design in designs)
+
+
+def failed_design(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return a design whose failed simulation leaves the least change unknown, if there is one."""
+    for design in by_preference(question, with_needed_guarantees(question, designs)):
+        verdict = need.verdict(question, design)
+        if verdict is Verdict.FAILED:
+            return design
+        if verdict is Verdict.ENOUGH:
+            break
+    return None
+
+
+def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the design to use; None if none meets the needs, or if that is not known."""
+    if not are_peaks_known(designs) or failed_design(question, designs):
+        return None
+    worthwhile = [
+        design
+        for design in by_preference(question, with_needed_guarantees(question, designs))
+        if is_clear_gain(question, design, designs)
+    ]
+    if question.has_load_or_latency:
+        verdicts = [need.verdict(question, design) for design in worthwhile]
+        for wanted in (Verdict.ENOUGH, Verdict.NO_RESERVE):
+            if wanted in verdicts:
+                return worthwhile[verdicts.index(wanted)]
+        return None
+    if not worthwhile:
+        return None
+    chosen = _first_with_highest_peak(question, worthwhile)
+    if chosen is designs[0]:  # Nothing raises the peak, but the latency may fall.
+        return better_placed(question, designs) or chosen
+    return chosen
+
+
+def better_placed(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the design that only moves the leader, if that clearly lowers the mean latency."""
+    enough_ms = designs[0].latency_ms / latency_gain_min(question)
+    for design in cheap_designs(question, designs):
+        if design.moves_only_leader and 0 < design.latency_ms <= enough_ms:
+            return design
+    return None
+
+
+def faster_with_waiver(
+    question: Question, design: Design, designs: Sequence[Design]
+) -> Design | None:
+    """Return the fastest design, if it clearly beats this one but gives up a guarantee."""
+    fastest = max(eligible(question, designs), key=lambda other: other.decisive_rps)
+    is_faster = fastest.decisive_rps >= peak_gain_min(fastest, design) * design.decisive_rps
+    return fastest if is_faster and not is_acceptable(question, fastest, designs[0]) else None
+
+
+def enough_with_waiver(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the first design that may meet the need, but gives up a guarantee."""
+    for design in eligible(question, designs):
+        may_be_enough = need.verdict(question, design).meets_need
+        if may_be_enough and not is_acceptable(question, design, designs[0]):
+            return design
+    return None
+
+
+def passed_in_simulation(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the first design that has run under the needed load, and has met the need."""
+    for design in designs:
+        has_run = bool(design.under_load) and need.is_simulated(design)
+        if has_run and need.verdict(question, design).meets_need:
+            return design
+    return None
+
+
+def closest(question: Question, designs: Sequence[Design]) -> Design:
+    """Return the first design with the needed guarantees that is about as near the need as any."""
+    acceptable = with_needed_guarantees(question, designs)
+    if passed := passed_in_simulation(question, acceptable):  # Its gain is too small.
+        return passed
+    missing_load = (Verdict.OVERLOADED, Verdict.FAILED)
+    serving = [
+        design for design in acceptable if need.verdict(question, design) not in missing_load
+    ]
+    if serving and question.p99_ms:
+        return min(serving, key=need.highest_p99_ms)
+    nearest = serving or acceptable
+    enough_rps = (1 - need.PEAK_NOISE_SHARE) * max(map(need.lowest_peak_rps, nearest))
+    return next(design for design in nearest if need.lowest_peak_rps(design) >= enough_rps)
+
+
+def subject_of_answer(question: Question, designs: Sequence[Design]) -> Design | None:
+    """Return the recommended design, or else the closest; None if none has the guarantees."""
+    if not with_needed_guarantees(question, designs):
+        return None
+    return recommend(question, designs) or closest(question, designs)
+
+
+def by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
+    """Return the designs from the least change to the greatest.
+
+    In regions, rotating owners are the first to build, unless a needed latency decides: their
+    clients use the nearest host, and their requests need no second round trip.
+    """
+    if not question.has_regions or question.p99_ms:
+        return list(designs)
+    return sorted(
+        designs, key=lambda design: design.needs_building and design.name != ROTATING_OWNERS
+    )

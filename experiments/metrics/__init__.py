@@ -1,0 +1,1 @@
+"""Turns one run's measurements into its tables and its row."""

@@ -1,0 +1,1 @@
+"""Detects a run's bottleneck."""

@@ -1,0 +1,110 @@
+"""How much CPU and bandwidth each host of a run has, whether modelled or real.
+
+The limits of a modelled host are settings of the run. Those of a real host are recorded in the
+columns `host_cores` and `link_mbit_s`.
+"""
+
+import math
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import pandas as pd
+
+from actors.protocols.config import CPU_COSTS
+from experiments.schema.bottleneck import Cause
+from experiments.schema.rows import RunOrPoint, cell, is_real
+
+RAY_CORES = 0.05
+"""What Ray is assumed to take of a real host whose run has not measured that as `ray_cores`."""
+
+OF_THE_MODEL = (
+    *CPU_COSTS, "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "disk_sync_ms", "disk_mb_s",
+)  # fmt: skip
+"""A host is modelled if any of these settings is not 0."""
+
+
+class Resource(NamedTuple):
+    """A resource that a host can have a limited amount of."""
+
+    name: Cause
+    setting: str
+    """The setting with the limit. 0 means unlimited."""
+
+
+RESOURCE_OF_USAGE: Mapping[str, Resource] = {
+    "cpu_cores": Resource(Cause.CPU, "modelled_cores"),
+    "network_mbit_s_out": Resource(Cause.UPLINK, "egress_mbit_s"),
+    "network_mbit_s_in": Resource(Cause.DOWNLINK, "ingress_mbit_s"),
+}
+"""Resources by their column in the table that `usage_by_host` returns."""
+
+
+def capacities(row: RunOrPoint) -> dict[str, float]:
+    """Return how much a host has of each of `RESOURCE_OF_USAGE`; inf if there is no limit.
+
+    A modelled limit counts before a real one.
+    """
+    # `modelled_cores` limits only modelled CPU.
+    models_cpu = any(cell(row, key) for key in CPU_COSTS)
+    modelled_cores = row["modelled_cores"] if models_cpu else 0
+    real_cores = _usable_cores(row) if has_real_hosts(row) else math.nan
+    link_mbit_s = float(row.get("link_mbit_s", math.nan))
+    return {
+        "cpu_cores": _first_limit(modelled_cores, real_cores),
+        "network_mbit_s_out": _first_limit(row["egress_mbit_s"], link_mbit_s),
+        "network_mbit_s_in": _first_limit(row["ingress_mbit_s"], link_mbit_s),
+    }
+
+
+def _usable_cores(row: RunOrPoint) -> float:
+    """Return what Ray leaves of the cores of a real host."""
+    host_cores = row.get("host_cores", math.nan)
+    if row.get("ray_cores", math.nan) < host_cores:
+        return host_cores - row["ray_cores"]
+    # However small a host is, at least half of it is assumed to be available.
+    return max(host_cores - RAY_CORES, host_cores / 2)
+
+
+def _first_limit(*limits: float) -> float:
+    """Return the first limit that is set, or inf. Neither 0 nor nan is a limit."""
+    return next((limit for limit in limits if limit > 0), math.inf)
+
+
+def own_capacities(row: RunOrPoint) -> dict[str, float]:
+    """Return the `capacities` of a host, without the cores of a machine that real hosts share."""
+    available = capacities(row)
+    if is_real(row) and not _has_own_resources(row):
+        available["cpu_cores"] = math.inf
+    return available
+
+
+def limits_of(row: RunOrPoint) -> dict[str, float]:
+    """Return the capacity of each resource that is limited on a host. There may be none."""
+    return {
+        resource: capacity
+        for resource, capacity in own_capacities(row).items()
+        if math.isfinite(capacity)
+    }
+
+
+def has_real_hosts(row: RunOrPoint) -> bool:
+    """Return whether the cores and the links of its Ray nodes limit the hosts of a run or a point.
+
+    That holds for a real system, and for a protocol whose hosts are not modelled and have nodes or
+    cores of their own.
+    """
+    if is_real(row):
+        return True
+    is_measured = row.get("host_cores", math.nan) > 0
+    return is_measured and _has_own_resources(row) and not any(map(row.get, OF_THE_MODEL))
+
+
+def _has_own_resources(row: RunOrPoint) -> bool:
+    """Return whether each host had a node or cores of its own. Older results show it by a link."""
+    has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
+    return bool(has_node or row["cores_per_host"])
+
+
+def are_real(table: pd.DataFrame) -> "pd.Series[bool]":
+    """Return which runs or points of a table are of a real system, such as etcd."""
+    return table.get("system_version", pd.Series("", table.index)) != ""

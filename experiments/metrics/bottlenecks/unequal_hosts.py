@@ -1,0 +1,67 @@
+"""What each single host of a run has, and which hosts have less than the others.
+
+The settings say that of modelled hosts. Real ones have measured their own cores and links, so a
+host that something else than the setting `slow_hosts` has slowed down counts, too.
+"""
+
+import pandas as pd
+from msgspec.structs import asdict
+
+from actors.protocols.speeds import HostSpeeds, Speeds
+from experiments.metrics.bottlenecks.host_resources import capacities
+from experiments.metrics.host_usage import USAGE, usage_by_host
+from experiments.metrics.measurement_window import in_window, measured_window
+from experiments.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
+from experiments.schema.bottleneck import Limit, Place
+from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.rows import Run, as_run
+from experiments.suite.run_config import config_of
+
+
+def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the `capacities` of each host of a run, in a row that has its number.
+
+    A slow modelled CPU keeps its cores, and needs more time on them.
+    """
+    config = config_of(run)
+    measured = _measured_limits(run, counters).to_dict("index")
+    return pd.DataFrame(
+        capacities(as_run({**run, **asdict(config.limits_of(host)), **measured.get(host, {})}))
+        for host in range(config.replicas)
+    )
+
+
+def slow_resources(run: Run, counters: pd.DataFrame) -> list[Limit]:
+    """Return each resource of a host that had less of it than other hosts throughout."""
+    config = config_of(run)
+    speeds = config.host_speeds() if config.is_limited else _measured_speeds(run, counters)
+    return [
+        Limit(resource, Place.SLOW_HOST, host=host)
+        for host in sorted(speeds)
+        for resource, name in SPEED_OF_RESOURCE.items()
+        if getattr(speeds[host], name) < 1
+    ]
+
+
+def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return `leads`, and the `USAGE` as a share of each host's own capacity, indexed by host."""
+    hosts = usage_by_host(counters, *measured_window(run)).set_index("host")
+    shares = hosts[list(USAGE)] / capacities_by_host(run, counters).reindex(hosts.index)
+    return shares.assign(leads=hosts["leads"])
+
+
+def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
+    """Return the speeds of real hosts beside the fastest. One that is nearly as fast has 1."""
+    limits = _measured_limits(run, counters)
+    shares = limits / limits.max()
+    shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
+    return dict(
+        zip(shares.index, map(Speeds, shares["host_cores"], shares["link_mbit_s"]), strict=True)
+    )
+
+
+def _measured_limits(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the `REAL_LIMITS` of the hosts that have measured them, at their highest."""
+    samples = counters.reindex(columns=["host", "time_s", *REAL_LIMITS])
+    samples = in_window(samples[samples["host"] >= 0], *measured_window(run))
+    return samples.dropna(subset="host_cores").groupby("host")[list(REAL_LIMITS)].max()

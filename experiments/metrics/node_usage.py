@@ -1,0 +1,103 @@
+"""Measures how busy the Ray nodes of a run were: their CPU quotas, their machines and their links.
+
+The input is the table `counters`. An actor with a `HostMeter` has sampled its whole node there:
+each replica, and a client actor on each node without hosts. Simulated runs, and those of earlier
+releases, have no such samples.
+"""
+
+import math
+
+import numpy as np
+import pandas as pd
+
+from actors.faults import schedule
+from experiments.metrics.measurement_window import in_window, sums_in_window
+from experiments.schema.measures import REAL_LIMITS
+from experiments.suite.run_config import RunConfig
+
+QUEUE_BYTES_MIN = 1500
+"""Less than a full packet is no queue."""
+
+_GAUGES = (*REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group")
+_COUNTS = (
+    "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
+    "core_wait_s", "interface_bytes_out", "interface_bytes_in",
+)  # fmt: skip
+_MEASURED = (
+    "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
+    "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
+    "network_mbit_s_in",
+)  # fmt: skip
+_NO_NODES = pd.DataFrame(index=pd.Index([], int), columns=[*_GAUGES, *_MEASURED], dtype=float)
+
+
+def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return a row for each actor that has measured its node. Its index is the host, or -1.
+
+    The columns are the gauges of the meter, and these numbers, which are nan if not measured:
+
+    - `own_quota`: 1 if no other host and no client is under the CPU quota, and otherwise 0.
+    - `quota_share`: the utilization of the CPU quota, by all processes of the node.
+    - `throttled_share`, `throttled_s`: the share of the periods in which the quota was used up, and
+      the time for which processes then waited.
+    - `ray_cores`: what other processes than the actors of the host used of the quota.
+    - `machine_share`: the utilization of all cores of the machine.
+    - `core_wait_share`: the share of the time in which the actor was ready, but had no core.
+    - `link_share`: the utilization of the stated rate of the link, in the busier direction.
+    - `congested_share`: the share of the time in which data was queued or acknowledged late.
+    - `queued_share`: the share of the time in which data was queued, which no slow reader causes.
+    - `network_mbit_s_out`, `network_mbit_s_in`: the traffic of the interface.
+    """
+    if "host_cores" not in counters:
+        return _NO_NODES
+    span = config.warmup_s, config.duration_s
+    real_s = config.duration_s * config.dilation
+    columns = ["actor", "host", "time_s", "send_queue_bytes", "delayed_bytes", *_GAUGES]
+    samples = in_window(counters.reindex(columns=columns), *span).dropna(subset="host_cores")
+    nodes = samples.groupby("actor")[["host", *_GAUGES]].min().astype(float)
+    sums = sums_in_window(counters, *span, by="actor", columns=_COUNTS).loc[nodes.index]
+    actors_s = sums_in_window(counters, *span, by="host", columns=["cpu_s"])["cpu_s"]
+    has_quota = nodes["quota_cores"].notna()
+    throttled_share = (sums["quota_exhausted_s"] / real_s).clip(upper=1.0).where(has_quota)
+    used_cores = (sums["quota_cpu_s"] / real_s).where(sums["quota_cpu_s"] > 0)
+    ray_cores = used_cores - nodes["host"].map(actors_s) / real_s
+    link_bytes = sums[["interface_bytes_out", "interface_bytes_in"]].max(axis=1)
+    # Linux also counts the time in which the actor waits for its quota.
+    wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"]).clip(lower=0.0)
+    queues = samples.dropna(subset="send_queue_bytes")
+    waits = queues[["send_queue_bytes", "delayed_bytes"]] >= QUEUE_BYTES_MIN
+    shares_group = nodes["quota_group"].notna() & nodes["quota_group"].duplicated(keep=False)
+    own_quota = (nodes["own_node"] > 0) & ~(nodes["has_clients"] > 0) & ~shares_group
+    return nodes.assign(
+        own_quota=own_quota.astype(float),
+        # A group that does not count its CPU time has used at least the periods that it used up.
+        quota_share=np.fmax(used_cores / nodes["quota_cores"], throttled_share),
+        throttled_share=throttled_share,
+        throttled_s=sums["throttled_s"].where(has_quota),
+        ray_cores=ray_cores.clip(lower=0.0).where(own_quota),
+        machine_share=sums["machine_busy_s"] / (sums["machine_busy_s"] + sums["machine_idle_s"]),
+        core_wait_share=(wait_s / real_s).where(sums["core_wait_s"] > 0),
+        link_share=link_bytes * 8e-6 / real_s / nodes["link_mbit_s"],
+        congested_share=waits.any(axis=1).groupby(queues["actor"]).mean(),
+        queued_share=waits["send_queue_bytes"].groupby(queues["actor"]).mean(),
+        network_mbit_s_out=sums["interface_bytes_out"].where(link_bytes > 0) * 8e-6 / real_s,
+        network_mbit_s_in=sums["interface_bytes_in"].where(link_bytes > 0) * 8e-6 / real_s,
+    ).set_index(nodes["host"].astype(int))
+
+
+def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
+    """Return the columns of a run about the nodes of its hosts: the weakest, or the busiest."""
+    nodes = usage_by_node(config, counters)
+    hosts = nodes[nodes.index >= 0]
+    # What Ray takes matters where the quota is tightest.
+    busiest_first = hosts.sort_values("quota_share", ascending=False)
+    # The settings say what a host lacks that they slow down.
+    is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
+    limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
+    return {
+        **{key: float(limits[key]) for key in REAL_LIMITS},
+        "own_node": float(hosts["own_node"].min()),
+        **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
+        "congested_share": float(hosts["congested_share"].max()),
+        "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
+    }

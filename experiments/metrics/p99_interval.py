@@ -1,0 +1,139 @@
+"""Estimates how far the results of one run may be from its long-run values.
+
+Queued requests delay each other, so their latencies are correlated. The window is therefore cut
+into a few long *blocks*, and only whole blocks count as independent samples (batch means).
+"""
+
+import math
+from collections.abc import Sequence
+
+import numpy as np
+from numpy.typing import NDArray
+
+from actors.protocols.clients.latency_histogram import BUCKET_WIDTH, BUCKETS, Counts, percentile_s
+from experiments.metrics.student_t import student_t_975
+from experiments.suite.run_config import BIN_S
+
+P99_INTERVAL_SHARE_MAX = 0.1
+"""A p99 with a wider interval is shown with it, and a random simulation runs on."""
+
+BLOCKS = 5
+"""More blocks would be shorter than the busy periods of a queue near saturation."""
+
+THIRDS = 3
+
+_TAIL_SHARES = (0.01, 0.1)
+"""A lucky run has no long busy period in its slowest 1%. Its slowest 10% show the correlation."""
+
+_STRETCH_MAX = 3
+"""With two blocks, the stretch of the tail could reach exp(12.7). A cap of 2 loses coverage."""
+
+Latencies = NDArray[np.int64]
+"""Sparse histograms: the bins, the buckets and the counts; shape (3, rows)."""
+
+
+def blocks_of(latencies: Latencies, window: range, count: int) -> Counts:
+    """Return the histograms of up to `count` consecutive blocks; shape (blocks, `BUCKETS`)."""
+    is_inside = (window.start <= latencies[0]) & (latencies[0] < window.stop)
+    bins, buckets, counts = latencies[:, is_inside]
+    blocks = np.zeros((min(count, len(window)), BUCKETS), np.int64)
+    np.add.at(blocks, ((bins - window.start) * len(blocks) // len(window), buckets), counts)
+    return blocks
+
+
+def p99_interval_s(
+    latencies: Latencies, window: range, cycle_s: float = math.nan
+) -> tuple[float, float]:
+    """Return the ends of the p99's 95% interval; nan unless two blocks have replies.
+
+    A run has seen the latencies below its p99, so the lower end is one of its own percentiles. But
+    it may have missed the long busy periods above, and then its blocks agree on too low a p99. So
+    the upper end also gives the tail's length, p99 - median, the relative error of the share of the
+    slowest 10%. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
+    """
+    blocks = _independent_blocks(latencies, window, cycle_s)
+    if len(blocks) < 2:
+        return math.nan, math.nan
+    median_s, p99_s = (percentile_s(blocks.sum(axis=0), percent) for percent in (50, 99))
+    low_s, high_s = _woodruff_s(blocks)
+    share = max(_TAIL_SHARES)
+    stretch = min(math.exp(_tail_margin(blocks, share) / share), _STRETCH_MAX)
+    stretched_s = median_s + (p99_s - median_s) * stretch
+    high_s = max(high_s, p99_s * math.exp(_sectioning(blocks)), stretched_s)
+    rounding = math.exp(BUCKET_WIDTH)
+    return max(median_s, low_s / rounding), high_s * rounding
+
+
+def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = math.nan) -> float:
+    """Return the p99's precision as one relative half-width; nan unless two blocks have replies.
+
+    It is the farthest that `_sectioning` or `_woodruff_s` reaches on either side.
+    """
+    blocks = _independent_blocks(latencies, window, cycle_s)
+    if len(blocks) < 2:
+        return math.nan
+    p99_s = percentile_s(blocks.sum(axis=0), 99)
+    woodruff = max(abs(math.log(end_s / p99_s)) for end_s in _woodruff_s(blocks))
+    return math.expm1(max(_sectioning(blocks), woodruff) + BUCKET_WIDTH)
+
+
+def changes_without_a_third(
+    latencies: Latencies, window: range, percent: float
+) -> tuple[float, float]:
+    """Return the largest relative changes of the throughput and a percentile without any third.
+
+    Two bins count as two halves. Both changes are nan if one part has all replies.
+    """
+    spare_bins = len(window) % THIRDS if len(window) > THIRDS else 0
+    parts = blocks_of(latencies, window[spare_bins:], THIRDS)
+    if parts.any(axis=1).sum() < 2:
+        return math.nan, math.nan
+    whole = parts.sum(axis=0)
+    replies = (whole - parts).sum(axis=1)
+    latency = max(_deviation(rest, percent, percentile_s(whole, percent)) for rest in whole - parts)
+    throughput = float(np.abs(replies / replies.mean() - 1).max())
+    return throughput, latency
+
+
+def _independent_blocks(latencies: Latencies, window: range, cycle_s: float) -> Counts:
+    """Return the blocks with replies. Each spans a compaction cycle, if there are at least two."""
+    cycles = len(window) * BIN_S / cycle_s
+    blocks = blocks_of(latencies, window, round(cycles) if 2 <= cycles < BLOCKS else BLOCKS)
+    return blocks.compress(blocks.any(axis=1), axis=0)
+
+
+def _sectioning(blocks: Counts) -> float:
+    """Return the margin of log(p99) from the blocks' own p99s. It misses a cliff just above."""
+    p99_s = percentile_s(blocks.sum(axis=0), 99)
+    return _margin([_deviation(block, 99, p99_s) for block in blocks])
+
+
+def _woodruff_s(blocks: Counts) -> tuple[float, float]:
+    """Return the latencies at the p99's lowest and highest plausible rank (Woodruff's method)."""
+    # Each margin is rescaled to a tail of 1%, by the ratio of the binomial deviations.
+    ranks = 100 * max(
+        _tail_margin(blocks, share) * math.sqrt(0.01 * 0.99 / (share * (1 - share)))
+        for share in _TAIL_SHARES
+    )
+    whole = blocks.sum(axis=0)
+    return percentile_s(whole, 99 - ranks), percentile_s(whole, min(100, 99 + ranks))
+
+
+def _tail_margin(blocks: Counts, share: float) -> float:
+    """Return the margin of the slowest `share` of requests, from how unevenly blocks hold them."""
+    whole = blocks.sum(axis=0)
+    is_tail = whole.cumsum() - whole >= (1 - share) * whole.sum()
+    shares = blocks[:, is_tail].sum(axis=1) / blocks.sum(axis=1)
+    return _margin(list(shares - shares.mean()))
+
+
+def _margin(deviations: Sequence[float]) -> float:
+    """Return the 95% half-width of a mean, given each block's deviation from it."""
+    count = len(deviations)
+    standard_error = math.hypot(*deviations) / math.sqrt(count * (count - 1))
+    return float(student_t_975(count - 1)) * standard_error
+
+
+def _deviation(histogram: Counts, percent: float, latency_s: float) -> float:
+    """Return the absolute log ratio of a percentile to a latency, less half a bucket's rounding."""
+    return max(0.0, abs(math.log(percentile_s(histogram, percent) / latency_s)) - BUCKET_WIDTH / 2)

@@ -1,0 +1,1 @@
+"""Computes the capacity of modelled hosts, without running anything."""

@@ -1,1 +1,0 @@
-"""The results of runs: how they are measured, stored, aggregated and explained."""

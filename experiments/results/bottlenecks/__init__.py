@@ -1,1 +1,0 @@
-"""Finds what limited the throughput of a run, and puts it into words."""

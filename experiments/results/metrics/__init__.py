@@ -1,1 +1,0 @@
-"""Computes the measured columns of one run from its tables."""

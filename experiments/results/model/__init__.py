@@ -1,1 +1,0 @@
-"""Computes what modelled hosts can serve, and states the errors of that model."""

@@ -1,0 +1,77 @@
+"""Guesses the windows that the user has not set, from the bandwidth-delay product.
+
+The guess is instant, so dry runs and time estimates use it. Before a run starts, pilots improve it
+(`experiments.runner.simulated.pilots`).
+"""
+
+import math
+
+from msgspec.structs import replace
+
+from actors.protocols.config import WINDOW_MAX
+from actors.systems.registry import find_protocol
+from experiments.model.capacity import batch_settings, open_batches
+from experiments.runner.planning import margins
+from experiments.runner.planning.load import capacity_of, expected_load
+from experiments.runner.planning.path import leader_round_trips_s, request_path, sync_s
+from experiments.suite.run_config import RunConfig, in_range, window_max
+
+
+def with_planned_windows(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
+    """Return `config` with a guess for each of its `free_windows`.
+
+    `round_trip_s` is the measured round trip between the real hosts of a run on Ray.
+    """
+    if not (keys := free_windows(config)):
+        return config
+    model = modelled(config, round_trip_s)
+    path, batching = request_path(model), batch_settings(model)
+    _, to_quorum_s = leader_round_trips_s(model)
+    batches_per_s = _batches_per_s(model)
+    windows = {}
+    for key in keys:
+        # With dissemination, `window` belongs to the leader, which orders the ids of all hosts.
+        is_for_ids = key != batching.window
+        waits, hosts = (path.in_log, 1) if is_for_ids else (path.in_window, batching.hosts)
+        open_s = waits.plus(margins.AT_PEAK).seconds(to_quorum_s, sync_s(model))
+        batches = max(batches_per_s / hosts * open_s, margins.BATCHES_PER_BUSY_HOST)
+        windows[key] = min(2 ** math.ceil(math.log2(batches)), widest(config, key))
+    return replace(config, **windows)
+
+
+def free_windows(config: RunConfig) -> list[str]:
+    """Return the windows that the protocol uses and the user has not set, in request order."""
+    if not config.planned or not find_protocol(config.protocol).is_replicated:
+        return []
+    used = dict.fromkeys([batch_settings(config).window, "window"])
+    return [key for key in used if key in config.planned.split()]
+
+
+def widest(config: RunConfig, key: str) -> int:
+    """Return the largest useful value of a window: one batch per client, if that is allowed."""
+    allowed = window_max(config) if key == "window" else int(in_range(key, WINDOW_MAX))
+    return max(1, min(max(config.clients, margins.BATCHES_PER_BUSY_HOST), allowed))
+
+
+def modelled(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
+    """Return the simulation of a run. On Ray, it assumes the costs that are not modelled."""
+    if config.backend == "simulation" and config.network_delay_ms:
+        return config
+    delay_ms = 1e3 * max(round_trip_s, margins.REAL_ROUND_TRIP_S) / 2
+    model = replace(config, backend="simulation", transport=RunConfig().transport)
+    if config.has_costs:
+        return replace(model, network_delay_ms=config.network_delay_ms or delay_ms)
+    delay_ms += config.network_delay_ms
+    return replace(model, network_delay_ms=delay_ms, **margins.REAL_CPU_COSTS)
+
+
+def _batches_per_s(config: RunConfig) -> float:
+    """Return the batch rate: one batch per arrival, as far as the spare capacity pays for it."""
+    size_key = batch_settings(config).size
+    wide = replace(config, window=WINDOW_MAX, dissemination_window=margins.OPEN_BATCHES_MAX)
+    load = expected_load(wide)
+    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **{size_key: 1})
+    arriving_together = 1 if config.arrival_rate_rps else config.requests_per_piece
+    affordable_per_s = (1 - load.utilization) * unbatched.throughput_rps
+    full_per_s = load.rate_rps / max(1, open_batches(config)[0])
+    return max(full_per_s, min(load.rate_rps / arriving_together, affordable_per_s))

@@ -1,0 +1,236 @@
+"""Finds the settings with the highest throughput under a limit on the latency, for each protocol.
+
+Instead of running all points of a suite, a search lets Optuna, a library for black-box
+optimization, choose some of them: the trials. Each protocol and each case of the suite has a
+search of its own.
+
+`TuningPlan` takes the searches in turn. Each of its stages is a round: a `_Sampler` chooses a few
+points, and learns from their results before it chooses the next ones.
+
+The runs of each trial are stored like those of any suite. So finished runs are never repeated, and
+an interrupted search resumes.
+"""
+
+import math
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from itertools import product
+from typing import Final, NamedTuple
+
+import optuna
+from msgspec.structs import replace
+
+from actors.runtime.cores import available_cores
+from actors.systems.registry import find_protocol
+from experiments.analysis.estimates.estimate import is_at_most
+from experiments.analysis.estimates.points import summarise
+from experiments.errors import InputError
+from experiments.runner.plan import Forecast, Plan, StagedPlan
+from experiments.runner.search.peak_search import with_points
+from experiments.runner.suite_plan import plan_of, rows_of
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.rows import Point
+from experiments.schema.validity import is_valid_run
+from experiments.storage.store import ResultsWriter
+from experiments.suite import RunSpec, Suite, repeats
+from experiments.suite.run_config import KINDS, RunConfig, Value
+
+SEED = 1
+"""The seed of Optuna. Given the same results and size of rounds, a search repeats its choices."""
+
+ROUNDS_MIN = 10
+"""The fewest rounds that a search aims at. A round is a set of trials that run in parallel."""
+
+_LATENCY: Final = "latency_ms_p99"
+
+
+class Trial(NamedTuple):
+    """A point that was tried, with the medians of its valid runs. They are nan if it has none."""
+
+    settings: dict[str, Value]
+    throughput_rps: float
+    latency_ms_p99: float
+    point: Point
+    """The medians of all its measures, and the columns that show if one is only a lower bound."""
+
+    def is_within(self, p99_ms: float) -> bool:
+        """Return whether the 99th percentile of the latency is known to be at most `p99_ms`."""
+        return is_at_most(self.point, _LATENCY, p99_ms)
+
+
+class Search(NamedTuple):
+    """The trials of one protocol in one case. The axes of its suite are the choices."""
+
+    suite: Suite
+    trials: list[Trial]
+    trials_max: int
+
+    @property
+    def round_size(self) -> int:
+        """The trials per round. They cannot learn from each other, so cores may be left idle."""
+        cores = available_cores() if next(self.suite.points()).backend == "simulation" else 1
+        return max(1, min(cores, self.trials_max // ROUNDS_MIN))
+
+    @property
+    def best(self) -> Trial | None:
+        """The trial with the highest throughput among those within the latency limit."""
+        allowed = [trial for trial in self.trials if trial.is_within(self.suite.p99_ms_max)]
+        return max(
+            allowed, key=lambda trial: (trial.throughput_rps, -trial.latency_ms_p99), default=None
+        )
+
+
+def searches_of(suite: Suite, trials: int) -> list[Search]:
+    """Return a search of at most `trials` trials per protocol and case. Raise InputError."""
+    if "backend" in suite.axes:
+        raise InputError(f"{suite.name}: backend: must be one value, not a list")
+    searches = [
+        Search(part, [], min(trials, math.prod(map(len, part.axes.values()))))
+        for part in _suites_to_search(suite)
+    ]
+    if not all(search.suite.axes for search in searches):
+        example = "--set 'window=[1, 10, 50]'"
+        raise InputError(f"{suite.name}: has no settings to tune; add some: {example}")
+    return searches
+
+
+class TuningPlan(StagedPlan):
+    """Fills in the trials of some searches, and calls `on_trial` after each trial."""
+
+    def __init__(
+        self, searches: Sequence[Search], results: ResultsWriter, on_trial: Callable[[Search], None]
+    ) -> None:
+        super().__init__(searches[0].suite, self._rounds())
+        self._searches = searches
+        self._results = results
+        self._is_resumed = bool(results.outcomes())
+        self._on_trial = on_trial
+        self._unchosen = [search.trials_max for search in searches]
+
+    def forecast(self) -> list[Forecast]:
+        """Return the current round. The middle of each axis stands for the unchosen trials."""
+        forecast = super().forecast()
+        for index, trials in enumerate(self._unchosen):
+            suite = self._searches[index].suite
+            middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
+            sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
+            forecast += [Forecast(sample, may_be_stored=self._is_resumed)] * (
+                trials * suite.repeats
+            )
+        return forecast
+
+    def _rounds(self) -> Iterator[Plan]:
+        for index, search in enumerate(self._searches):
+            suite = search.suite
+            sampler = _Sampler(suite)
+            search.trials.clear()  # An earlier plan may have left misplaced ones.
+            while size := min(search.round_size, self._unchosen[index]):
+                self._unchosen[index] -= size
+                choices = [sampler.choose() for _ in range(size)]
+                points = [_point_with(suite, settings) for settings in choices]
+                # Runs are named by the axes of their suite, which should include the protocol.
+                named = replace(suite, axes={"protocol": [points[0].protocol], **suite.axes})
+                yield plan_of(with_points(named, points), self._results)
+                for settings, point in zip(choices, self._medians(suite, points), strict=True):
+                    trial = Trial(settings, point[THROUGHPUT], point[_LATENCY], point)
+                    sampler.learn(trial)
+                    search.trials.append(trial)
+                    self._on_trial(search)
+
+    def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
+        rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
+        return summarise([list(filter(is_valid_run, rows.values())) for rows in rows_by_point])
+
+
+def _suites_to_search(suite: Suite) -> Iterator[Suite]:
+    """Yield a suite for each case and protocol, with the axes to choose from."""
+    # The name "" stands in for the case, or the protocol, of a suite that does not list several.
+    for case, case_settings in (suite.cases or {"": {}}).items():
+        cases = {case: case_settings} if suite.cases else {}
+        fixed_keys = {"protocol", *case_settings}
+        axes = {key: values for key, values in suite.axes.items() if key not in fixed_keys}
+        for protocol in suite.axes.get("protocol", [""]):
+            base = (suite.base | {"protocol": protocol}) if protocol else suite.base
+            yield _with_dissemination_axes(replace(suite, base=base, axes=axes, cases=cases))
+
+
+def _with_dissemination_axes(suite: Suite) -> Suite:
+    """Return a suite whose axes name the settings that control batching in its protocol.
+
+    S-Paxos and Mandator batch requests when they disseminate them, and order only the ids of these
+    batches. For them, an axis such as `window` is renamed to `dissemination_window`.
+    """
+    if not find_protocol(next(suite.points()).protocol).orders_ids:
+        return suite
+    axes = {}
+    for key, values in suite.axes.items():
+        counterpart = f"dissemination_{key}"
+        is_setting = counterpart in KINDS
+        if is_setting and counterpart not in suite.axes:
+            axes[counterpart] = values
+        else:
+            axes[key] = values
+    return replace(suite, axes=axes)
+
+
+def _point_with(suite: Suite, settings: dict[str, Value]) -> RunConfig:
+    return next(replace(suite, base=suite.base | settings, axes={}).points())
+
+
+class _Sampler:
+    """Chooses the next point of a suite, and prefers those likely to have a high throughput.
+
+    It uses Optuna's ask-and-tell interface. `choose` asks the sampler for an `optuna.Trial`, which
+    picks an index on each axis. `learn` tells it the results, in the order of the choices.
+    """
+
+    def __init__(self, suite: Suite) -> None:
+        optuna.logging.set_verbosity(optuna.logging.ERROR)
+        sampler = optuna.samplers.TPESampler(seed=SEED)
+        self._study = optuna.create_study(direction="maximize", sampler=sampler)
+        self._suite = suite
+        self._tried: set[tuple[int, ...]] = set()
+        """Each choice so far, as the index of its value on each axis."""
+        self._under_way: deque[optuna.Trial] = deque()
+        """Optuna's trials that have no result yet, the oldest first."""
+
+    def choose(self) -> dict[str, Value]:
+        """Return settings that were not tried yet: the sampler's choice, or the nearest to it."""
+        axes = self._suite.axes
+        optuna_trial, indexes = self._ask()
+        if indexes in self._tried:
+            # Discard the duplicate, and make Optuna pick the nearest untried point instead.
+            self._study.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
+            nearest = self._nearest_untried(indexes)
+            self._study.enqueue_trial(dict(zip(axes, nearest, strict=True)))
+            optuna_trial, indexes = self._ask()
+        self._tried.add(indexes)
+        self._under_way.append(optuna_trial)
+        return {key: axes[key][index] for key, index in zip(axes, indexes, strict=True)}
+
+    def _ask(self) -> tuple[optuna.Trial, tuple[int, ...]]:
+        """Return a new trial of the sampler, and the index that it chooses on each axis."""
+        trial = self._study.ask()
+        axes = self._suite.axes.items()
+        return trial, tuple(trial.suggest_int(key, 0, len(values) - 1) for key, values in axes)
+
+    def _nearest_untried(self, indexes: tuple[int, ...]) -> tuple[int, ...]:
+        grid = product(*(range(len(values)) for values in self._suite.axes.values()))
+        untried = (choice for choice in grid if choice not in self._tried)
+        return min(untried, key=partial(math.dist, indexes))
+
+    def learn(self, measured: Trial) -> None:
+        """Tell the sampler the result of the oldest choice that has no result yet."""
+        optuna_trial = self._under_way.popleft()
+        if math.isnan(measured.throughput_rps):
+            self._study.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
+            return
+        limit_ms = self._suite.p99_ms_max
+        excess_ms = measured.latency_ms_p99 - limit_ms
+        # Optuna takes a constraint above 0 as violated.
+        if measured.is_within(limit_ms) or excess_ms > 0:
+            optuna_trial.set_constraint("p99_ms", excess_ms)
+        else:  # The latency is nan, or only a lower bound. It counts as twice the limit.
+            optuna_trial.set_constraint("p99_ms", limit_ms)
+        self._study.tell(optuna_trial, measured.throughput_rps)

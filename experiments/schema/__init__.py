@@ -1,0 +1,1 @@
+"""What results consist of: rows, columns, measures, and values such as `Bottleneck`."""

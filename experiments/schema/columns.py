@@ -1,0 +1,38 @@
+"""Describes the columns of the tables in a result folder, for the documentation.
+
+The measured columns are described in `measures.MEASURES`, and all others in columns.toml.
+"""
+
+import tomllib
+from pathlib import Path
+
+import msgspec
+
+from experiments.schema.measures import MEASURES
+
+
+class Column(msgspec.Struct, array_like=True):
+    """What a column means, and which actors have it; by default all."""
+
+    unit: str
+    meaning: str
+    actors: str = ""
+
+
+class Table(msgspec.Struct):
+    """What a table holds. Columns that share a description share a key, separated by spaces."""
+
+    about: str
+    columns: dict[str, Column] = {}
+
+
+def described_tables() -> dict[str, Table]:
+    """Return all tables by name. The settings, which are columns of `runs`, are left out."""
+    text = Path(__file__).with_suffix(".toml").read_text(encoding="utf-8")
+    tables = msgspec.convert(tomllib.loads(text), dict[str, Table])
+    measures = {
+        key: Column(measure.unit, f"{measure.name}: {measure.meaning}")
+        for key, measure in MEASURES.items()
+    }
+    tables["runs"].columns = measures | tables["runs"].columns
+    return tables

@@ -1,0 +1,104 @@
+"""Classifies the runs of a search for peaks.
+
+A search (`--peak`) varies the clients and other settings until it finds the highest throughput of a
+protocol. The column `tuned` lists the settings that it has chosen, separated by spaces, and
+`peak_role` says which part a run had in the search. Both are empty for runs without a search.
+
+The chosen values differ between protocols. So runs are compared by the settings that the user
+asked for, see `as_asked`. The repeats of a point differ only in seed and length.
+"""
+
+from itertools import chain
+
+import pandas as pd
+from pandas.api.types import is_numeric_dtype
+
+from experiments.schema.bottleneck import DELAYS
+from experiments.schema.points import CHOSEN, POINT, varying, without_plans
+from experiments.schema.validity import is_valid
+from experiments.suite import AUTO
+
+TRIAL = "trial"
+BELOW = "below"
+AT = "at"
+"""The values of `peak_role`: a step of a search, a lower load, and the peak that was found."""
+
+BEST = "best"
+"""The `peak_role` that a comparison gives to the best trial of `paxoscope tune`. No run has it."""
+
+
+def as_asked(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs or points in which each value that Paxoscope has chosen is a placeholder.
+
+    The placeholder is `CHOSEN` or `AUTO`. So rows are equal in their settings if the user has asked
+    for the same. For this, `peak_role` is also emptied, and `tuned` gets a normal form.
+    """
+    table = without_plans(table)
+    if "tuned" not in table or not table["tuned"].any():
+        return table
+    tuned = table["tuned"]
+    settings_by_text = {text: text.split() for text in tuned.unique()}
+    tunable_keys = set(chain(DELAYS, *settings_by_text.values()))
+    masked_columns = {}
+    for key in tunable_keys.intersection(table.columns):
+        texts_with_key = [text for text, keys in settings_by_text.items() if key in keys]
+        is_chosen = tuned.isin(texts_with_key)
+        if key in DELAYS:  # The searches of release 0.2.0 left the delays of batches at 0.
+            is_chosen |= (tuned != "") & (table[key] == 0)
+        placeholder = CHOSEN if is_numeric_dtype(table[key]) else AUTO
+        masked_columns[str(key)] = table[key].mask(is_chosen, placeholder)
+    normal_forms = {text: _normalize_tuned(keys) for text, keys in settings_by_text.items()}
+    return table.assign(**masked_columns, peak_role="", tuned=tuned.map(normal_forms))
+
+
+def _normalize_tuned(tuned: list[str]) -> str:
+    """Return a text for some tuned settings that is the same whichever release has listed them."""
+    alphabetical = sorted(key for key in tuned if key not in DELAYS)
+    return " ".join(sorted(alphabetical, key=clients_first))
+
+
+def clients_first(key: str) -> bool:
+    """Return a sort key for the settings in the column `tuned`, which begins with the clients."""
+    return key != "clients"
+
+
+def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs that count, without the steps of searches and without superseded results.
+
+    A valid trial is dropped, unless all runs are valid trials. If a peak or a lower load was
+    measured again with other chosen settings, only the runs with the latest settings stay. That
+    happens if a later sweep asks for a precision, which needs longer runs.
+    """
+    is_trial = (runs["peak_role"] == TRIAL) & is_valid(runs)
+    if is_trial.all():
+        return runs
+    runs = runs[~is_trial]
+    # A target is what a run is to measure: the peak of one search, or one of its lower loads.
+    targets = as_asked(runs).assign(peak_role=runs["peak_role"])
+    targets["clients"] = runs["clients"].mask(runs["peak_role"] == AT, targets["clients"])
+    target_id = targets.groupby(varying(targets, POINT)).ngroup()
+    point_id = runs.groupby(varying(runs, POINT)).ngroup()
+    is_latest = point_id == point_id.groupby(target_id).transform("last")
+    return runs[is_latest | (runs["peak_role"] == TRIAL)].reset_index(drop=True)
+
+
+def has_peaks(table: pd.DataFrame) -> bool:
+    """Return whether a search has chosen the number of clients of any run or point."""
+    return bool(_has_chosen_load(table).any())
+
+
+def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs or points without those that only lead up to a peak."""
+    return table[table["peak_role"] != BELOW] if "peak_role" in table else table
+
+
+def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points at peaks or, without any, those with the most clients."""
+    if has_peaks(table):
+        return without_lower_loads(table[_has_chosen_load(table)])
+    most: pd.DataFrame = table[table["clients"] == table["clients"].max()]
+    return most
+
+
+def _has_chosen_load(table: pd.DataFrame) -> "pd.Series[bool]":
+    return table["tuned"].str.startswith("clients")  # It is the first of the tuned settings.

@@ -1,0 +1,126 @@
+"""Keeps with a table what its suite lists, and in which order: its axes, cases and other texts.
+
+Runs are shuffled, so their rows do not have that order. A table carries it in `DataFrame.attrs`,
+which pandas passes on to selections of the table. Texts that are not listed there come last.
+"""
+
+import math
+import re
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+import msgspec
+import pandas as pd
+
+from experiments.schema.points import CHOSEN, FOLDER
+from experiments.suite.definition import PERCENTILES
+from experiments.suite.run_config import RunConfig
+
+_ORDER = "suite_order"
+_NAMED = "suite_names"
+
+SortKey = Callable[[Any], tuple[Any, ...]]
+
+
+class _Listed(msgspec.Struct):
+    """The parts of a suite that list values."""
+
+    cases: dict[str, dict[str, Any]] = {}
+    axes: dict[str, list[Any]] = {}
+    base: dict[str, Any] = {}
+    subject: str = ""
+    measure: str = ""
+    percentile: str = ""
+
+
+class Named(NamedTuple):
+    """What a suite says about its question. A table without a suite has the defaults."""
+
+    axes: tuple[str, ...] = ()
+    subject: str = ""
+    measure: str = ""
+    percentile: str = "p99"
+
+    @property
+    def order(self) -> tuple[str, ...]:
+        """The settings that the suite varies, the slowest first."""
+        return "case", *self.axes
+
+
+def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
+    """Give a table the order of a stored suite. Raise ValueError if that is malformed."""
+    listed = msgspec.convert(suite, _Listed)
+    values = {**listed.axes, "case": list(listed.cases), "protocol": _protocols(listed)}
+    order = [f"{key}={text}" for key in values for text in values[key] if isinstance(text, str)]
+    if order:
+        table.attrs[_ORDER] = tuple(order)
+    # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
+    table.attrs[_NAMED] = listed.subject, listed.measure, listed.percentile, *listed.axes
+
+
+def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
+    """Mark one folder of a two-sweep table as the baseline, which sorts first."""
+    table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={folder}")
+    table.attrs[_NAMED] = asked.subject, asked.measure, asked.percentile, *asked.axes
+
+
+def baseline(table: pd.DataFrame) -> str:
+    """Return the baseline's value of `FOLDER`, or "" unless the table compares two sweeps."""
+    return next(iter(positions(table, FOLDER)), "")
+
+
+def _protocols(listed: _Listed) -> list[Any]:
+    """Return the protocols of a suite in the order of its points."""
+    usual = listed.axes.get("protocol") or [listed.base.get("protocol", RunConfig().protocol)]
+    cases = [*listed.cases.values()] or [{}]
+    of_cases = ([case["protocol"]] if "protocol" in case else usual for case in cases)
+    return [protocol for protocols in of_cases for protocol in protocols]
+
+
+def named(table: pd.DataFrame) -> Named:
+    """Return what the suite of a table says about its question."""
+    subject, measure, percentile, *axes = table.attrs.get(_NAMED, ("", "", ""))
+    asked = Named(tuple(axes), subject, measure)
+    return asked._replace(percentile=percentile) if percentile in PERCENTILES else asked
+
+
+def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:
+    """Return the rows of several tables, with the orders of their suites one after the other."""
+    whole = pd.concat(tables)
+    if order := tuple(entry for table in tables for entry in table.attrs.get(_ORDER, ())):
+        whole.attrs[_ORDER] = tuple(dict.fromkeys(order))
+    return whole
+
+
+def positions(table: pd.DataFrame, key: str) -> dict[str, int]:
+    """Return the position of each text that the suite of a table lists for a setting."""
+    entries = (entry.partition("=") for entry in table.attrs.get(_ORDER, ()))
+    texts = dict.fromkeys(text for setting, _, text in entries if setting == key)
+    return {text: position for position, text in enumerate(texts)}
+
+
+def sort_key(table: pd.DataFrame, key: str) -> SortKey:
+    """Return a sort key for the values of a setting. Texts have the order of the table's suite."""
+    listed = positions(table, key)
+    return lambda value: (listed.get(value, len(listed)), _naturally(value))
+
+
+def _naturally(value: Any) -> tuple[Any, ...]:
+    """Return a sort key by which "5 ms" comes before "10 ms", and a peak after all other loads."""
+    if isinstance(value, str):
+        parts = re.split(r"(\d+(?:\.\d+)?)", re.sub(r"(?<=\d),(?=\d{3})", "", value))
+        return [float(part) if index % 2 else part for index, part in enumerate(parts)], value
+    return (math.inf if value == CHOSEN else value,)
+
+
+def in_order(table: pd.DataFrame, keys: Sequence[str]) -> pd.DataFrame:
+    """Return a table sorted by some columns, with texts in the order of its suite."""
+
+    def ranks(column: "pd.Series[Any]") -> "pd.Series[Any]":
+        listed = positions(table, str(column.name))
+        if not listed or not pd.api.types.is_string_dtype(column):
+            return column
+        texts = sorted(set(column), key=lambda text: (listed.get(text, len(listed)), text))
+        return column.map({text: rank for rank, text in enumerate(texts)})
+
+    return table.sort_values(list(keys), key=ranks)

@@ -1,0 +1,28 @@
+"""Whether a run counts: it has finished, and was safe."""
+
+import pandas as pd
+
+from actors.protocols.verdict.history_verdict import NO_KEYS
+from experiments.schema.rows import Run, is_real
+
+OK = "ok"
+
+
+def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run finished and was safe, so that its numbers count."""
+    return (runs["outcome"] == "ok") & (runs["safety"] == "ok")
+
+
+def is_valid_run(run: Run | None) -> bool:
+    """Return whether a run finished and was safe, by its row."""
+    return run is not None and run["outcome"] == OK and run["safety"] == OK
+
+
+def is_undecided(run: Run) -> bool:
+    """Return whether the check of linearizability has left the safety of a valid run open.
+
+    For a protocol and a service without keys, it is enough that the replicas agree.
+    """
+    if is_real(run):
+        return bool(run.get("undecided")) or not run["linearizability_checked"] > 0
+    return run.get("undecided", "") not in ("", NO_KEYS)

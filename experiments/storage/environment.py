@@ -1,0 +1,125 @@
+"""The environment of a run: this package, other versions, the machine and the commit."""
+
+import platform
+import shutil
+import subprocess
+import sys
+from contextlib import suppress
+from hashlib import blake2b
+from importlib import metadata
+from pathlib import Path
+
+import msgspec
+import pandas as pd
+import psutil
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+from actors import operating_system
+from actors.runtime.cores import available_cores
+from experiments import __version__
+
+COMMIT_FILE = "COMMIT"
+"""Holds the commit of code that was copied from a checkout."""
+
+_PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
+"""Packages that affect the speed of a run."""
+_SOURCE_FOLDERS = ("actors", "experiments", "dashboards", "paxoscope")
+ROOT = Path(__file__).parents[2]
+"""The folder of the packages of this code."""
+
+
+def describe() -> dict[str, str | int]:
+    """Return versions, machine and commit, one entry a column of the result table."""
+    return {
+        "paxoscope_version": __version__,
+        **{f"{name}_version": metadata.version(name) for name in _PACKAGES},
+        "python_version": platform.python_version(),
+        "cpu_model": operating_system.cpu_model(),
+        "cores": available_cores(),
+        "memory_bytes": psutil.virtual_memory().total,
+        "os": platform.platform(),
+        "commit": commit(),
+    }
+
+
+def is_other_version(runs: pd.DataFrame) -> bool:
+    """Return whether every run in a table was made by another version or commit than this one."""
+    current = {"paxoscope_version": __version__, "commit": commit()}
+    differs = (runs[list(current)] != list(current.values())).any(axis=1)
+    return bool(differs.all())
+
+
+def copy_code(folder: Path) -> None:
+    """Copy this code and its commit into a folder, where `python -m paxoscope` can run it."""
+    for name in _SOURCE_FOLDERS:
+        ignored = shutil.ignore_patterns("__pycache__")
+        shutil.copytree(ROOT / name, folder / name, ignore=ignored)
+    (folder / COMMIT_FILE).write_text(commit(), encoding="utf-8")
+
+
+def requirements() -> list[Requirement]:
+    """Return the packages that this code needs, without extras."""
+    lines = metadata.requires("paxoscope") or ()
+    return [Requirement(line) for line in lines if "extra ==" not in line]
+
+
+def installed_versions() -> dict[str, str]:
+    """Return the version of each installed package, by its canonical name.
+
+    Importing Ray puts its bundled packages, such as psutil, first on the path. They do not count.
+    """
+    path = [folder for folder in sys.path if Path(folder).name != "thirdparty_files"]
+    versions: dict[str, str] = {}
+    for package in metadata.distributions(path=path):
+        if name := package.name:  # An interrupted installation can leave empty metadata.
+            versions.setdefault(canonicalize_name(name), package.version)
+    return versions
+
+
+def commit(root: Path = ROOT) -> str:
+    """Return the git commit of the code at `root`.
+
+    If the code was changed, "-dirty-" and a digest of the changes follow. Empty if it is unknown,
+    such as for a package that was not installed from git.
+    """
+    if (root / COMMIT_FILE).is_file():
+        return (root / COMMIT_FILE).read_text(encoding="utf-8").strip()
+    if installed := _installed_commit(root):
+        return installed
+    # Only changes to the code that makes the runs count, not those to the dashboards.
+    folders = [name for name in ("actors", "experiments") if (root / name).is_dir()]
+    # If git does not track these folders, the code may be installed in a virtual environment inside
+    # the checkout of another project. That project's commit says nothing about this code.
+    if not folders or not _git(root, "ls-files", *folders):
+        return ""
+    head = _git(root, "rev-parse", "HEAD")
+    changes = _git(root, "diff", "--binary", "HEAD", "--", *folders)
+    listing = _git(root, "ls-files", "--others", "--exclude-standard", "--", *folders)
+    untracked = listing.splitlines()
+    if not changes and not untracked:
+        return head
+    digest = blake2b(changes.encode(errors="surrogateescape"), digest_size=4)
+    for name in untracked:
+        digest.update((root / name).read_bytes())
+    return f"{head}-dirty-{digest.hexdigest()}"
+
+
+def _installed_commit(root: Path) -> str:
+    """Return the commit that pip has installed to `root` from git, or an empty text."""
+    packages = metadata.distributions(name="paxoscope", path=[str(root)])
+    package = next(iter(packages), None)
+    if package is None:
+        return ""
+    # pip records in this file from where it has installed a package (PEP 610).
+    origin = msgspec.json.decode(package.read_text("direct_url.json") or "{}")
+    return str(origin.get("vcs_info", {}).get("commit_id", ""))
+
+
+def _git(root: Path, *arguments: str) -> str:
+    """Return the output of a git command in `root`; empty if it fails."""
+    command = ["git", "-C", str(root), *arguments]
+    with suppress(OSError, subprocess.CalledProcessError):
+        output = subprocess.check_output(command, stderr=subprocess.DEVNULL)  # noqa: S603 # Fixed arguments, no shell.
+        return output.decode(errors="surrogateescape").strip()
+    return ""

@@ -1,0 +1,160 @@
+"""The progress of a command: a file in its folder that exists while its sweeps run.
+
+A command has one such file, also if it runs several suites into folders below its own.
+`experiments.runner.progress.monitor` writes it about twice a second. The dashboard reads it, also
+on another machine that sees the same files.
+
+A second, empty file marks the folder from the first run until the command has tried all its runs.
+It stays if the command is interrupted, killed or fails.
+"""
+
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from msgspec import Struct
+
+from actors.runtime.metrics import EventRow
+from experiments.storage.atomic_files import replace_file
+from experiments.suite.run_config import RunConfig
+
+PROGRESS_FILE = "progress.json"
+
+UNFINISHED_FILE = ".unfinished"
+
+_TUNING_MARK = b"tune"
+"""The content of `UNFINISHED_FILE` for `paxoscope tune`. Other commands leave the file empty."""
+
+STALE_AFTER_S = 5.0
+"""A sweep whose file is older than this was killed."""
+
+
+class HostUsage(Struct, frozen=True):
+    """The recent usage of one host."""
+
+    cpu_cores: float
+    network_mbit_s_out: float
+    network_mbit_s_in: float
+
+
+class ProgressSample(Struct, frozen=True, kw_only=True):
+    """Recent metrics of the clients and hosts of a run. Latencies are None without replies."""
+
+    time_s: float
+    """The time since the clients began."""
+    throughput_rps: float
+    latency_ms_p50: float | None
+    latency_ms_p99: float | None
+    hosts: dict[int, HostUsage]
+    """The usage of each host that has sent metrics, by its number."""
+
+
+class CurrentRun(Struct, frozen=True, kw_only=True):
+    """A run in progress."""
+
+    run_id: str
+    name: str
+    """The text that distinguishes this run from the others of its suite."""
+    config: RunConfig
+    moments: tuple[ProgressSample, ...] = ()
+    """The latest samples, in order."""
+    events: tuple[EventRow, ...] = ()
+    """The latest faults and their consequences, in order, as in the table of events."""
+    repeat_reason: str = ""
+    """Why the run was started again, or was added to the repeats that the suite asks for."""
+
+    @property
+    def is_live(self) -> bool:
+        """Whether the run has `moments`. Runs in virtual time have none."""
+        return self.config.backend == "ray"
+
+    @property
+    def has_lines(self) -> bool:
+        """Whether the run has enough `moments` to be plotted."""
+        return len(self.moments) > 1
+
+
+class Progress(Struct, frozen=True, kw_only=True):
+    """The progress of a command. Counts and the remaining time cover all its sweeps."""
+
+    suite: str
+    """The name of the suite that is running."""
+    name: str = ""
+    """The name of the command, if it is not that of its suite."""
+    sweep_folder: str = "."
+    """The result folder of the suite that is running, relative to the folder of this file."""
+    runs: int
+    ended: int
+    failed: int
+    """The number of ended runs that are not valid."""
+    updated_at_s: float
+    """The time of this record since the epoch, by the clock of the machine that runs the sweep."""
+    remaining_s: float
+    run: CurrentRun | None = None
+    """The run in progress that started first."""
+    other_running: int = 0
+    """The number of other runs in progress."""
+    previous_run: CurrentRun | None = None
+    """The last run with lines, unless that is `run`."""
+
+    @property
+    def title(self) -> str:
+        """The name of the command, or else of its suite."""
+        return self.name or self.suite
+
+
+class ProgressFile:
+    """Writes the progress file of a folder. Errors are ignored, since nothing depends on it."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._last: Progress | None = None
+
+    def write(self, progress: Progress) -> None:
+        """Replace the file."""
+        with suppress(OSError):
+            write(self._folder, progress)
+            self._last = progress
+
+    def remove(self) -> None:
+        """Remove the file, unless another process has written it since."""
+        if self._last is None or load(self._folder) == self._last:
+            with suppress(OSError):
+                (self._folder / PROGRESS_FILE).unlink(missing_ok=True)
+
+
+def mark_unfinished(folder: Path, *, is_tuning: bool = False) -> None:
+    """Record that the command of a folder has runs to do. Errors are ignored."""
+    with suppress(OSError):
+        replace_file(folder / UNFINISHED_FILE, _TUNING_MARK if is_tuning else b"")
+
+
+def has_unfinished_tuning(folder: Path) -> bool:
+    """Return whether `paxoscope tune` has marked a folder as unfinished."""
+    mark = folder / UNFINISHED_FILE
+    try:
+        return mark.is_file() and mark.read_bytes() == _TUNING_MARK
+    except OSError:
+        return False
+
+
+def mark_finished(folder: Path) -> None:
+    """Record that the command of a folder has tried all its runs. Errors are ignored."""
+    with suppress(OSError):
+        (folder / UNFINISHED_FILE).unlink()
+
+
+def write(folder: Path, progress: Progress) -> None:
+    """Replace the file of a folder. Raises OSError."""
+    replace_file(folder / PROGRESS_FILE, msgspec.json.encode(progress), is_synced=False)
+
+
+def load(folder: Path) -> Progress | None:
+    """Return the progress in a folder, or None if it has no valid progress file."""
+    path = folder / PROGRESS_FILE
+    try:
+        if path.is_symlink() or not path.is_file():  # A pipe would block.
+            return None
+        return msgspec.json.decode(path.read_bytes(), type=Progress)
+    except (OSError, msgspec.DecodeError, UnicodeDecodeError):
+        return None

@@ -1,0 +1,118 @@
+"""What a reproduction stores beside the folders of its suites, and which of their runs count.
+
+A *reproduction* is the folder that `paxoscope reproduce` makes. It has a result folder for each
+suite of experiments, and a *scorecard* with the verdict on each claim that these experiments test.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, Literal, NotRequired, TypedDict
+
+import msgspec
+import pandas as pd
+
+from experiments.storage import store
+from experiments.storage.atomic_files import replace_file
+from experiments.storage.claim_evidence import Evidence
+from experiments.storage.table_files import ResultsError
+
+SCORECARD = "scorecard.json"
+COMMANDS = "commands.txt"
+OPTIONS_FILE = "kind.json"
+MESSAGES = "messages"
+
+Verdict = Literal[
+    "reproduced", "trend", "not reproduced",
+    "undecided", "fitted", "assumed", "not testable", "not measured",
+]  # fmt: skip
+"""The verdict on a claim.
+
+Undecided: the runs give only a bound or an interval, which allows either answer. Fitted and
+assumed: the model was made to have this result, so it is no evidence. Not testable: the real hosts
+of a measurement lack something that the claim needs.
+"""
+
+VERDICT_COLOURS: Mapping[Verdict, str] = {
+    "reproduced": "green",
+    "trend": "yellow",
+    "not reproduced": "red",
+    "undecided": "gray",
+    "fitted": "gray",
+    "assumed": "gray",
+    "not testable": "gray",
+    "not measured": "gray",
+}
+"""The colour of each verdict in the terminal, in reports and in the dashboard."""
+
+
+class Score(TypedDict):
+    """A row of the scorecard. Those of release 0.3.0 and earlier have no caveat and no evidence."""
+
+    id: str
+    claim: str
+    paper: str
+    """What was claimed or expected."""
+    ours: str
+    verdict: Verdict
+    reason: str
+    caveat: NotRequired[str]
+    """What the verdict rests on. It is shown wherever the verdict is."""
+    evidence: NotRequired[Evidence | None]
+
+
+def known_options(folder: Path) -> Mapping[str, object]:
+    """Return the options with which a reproduction was made, or {} if they are not known."""
+    try:
+        options = json.loads((folder / OPTIONS_FILE).read_bytes())
+    except (OSError, ValueError):
+        return {}
+    return options if isinstance(options, dict) else {}
+
+
+def read_scores(folder: Path) -> list[Score]:
+    """Return the rows of the scorecard of a reproduction. Raises ResultsError."""
+    path = folder / SCORECARD
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=list[Score])
+    except OSError as error:
+        raise ResultsError(f"{path}: cannot be read: {error.strerror}") from error
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise ResultsError(f"{path}: not a scorecard: {error}") from error
+
+
+def write_scores(folder: Path, scores: Sequence[Score]) -> None:
+    """Replace the scorecard of a reproduction. Raises OSError."""
+    text = msgspec.json.format(msgspec.json.encode(scores), indent=1)
+    replace_file(folder / SCORECARD, text + b"\n")
+
+
+def runs_of_suite(folder: Path) -> pd.DataFrame:
+    """Return the runs of one suite of a reproduction, as it was run last. Raises ResultsError.
+
+    A folder that an earlier release began may also hold runs of another length, without cases, or
+    with fixed clients in place of a search. These count only until today's suite has a run.
+    """
+    runs = store.runs(folder)
+    try:
+        suite = store.read_suite(folder)
+    except ResultsError:
+        return runs
+    current = runs
+    if suite.get("peak"):  # Keep the runs of searches for the peak, and those with faults.
+        current = current[(current["tuned"] != "") | (current["faults"] != "")]
+    if suite.get("cases"):
+        current = current[current["case"] != ""]
+    for key in ("warmup_s", "duration_s"):
+        if _is_common_setting(suite, key):
+            current = current[current[key] == suite["base"][key]]
+    if current.empty:
+        return runs
+    return current.reset_index(drop=True)
+
+
+def _is_common_setting(suite: Mapping[str, Any], key: str) -> bool:
+    """Return whether a stored suite gives a setting one value for all its runs."""
+    is_varied = key in suite.get("axes", {})
+    is_varied |= any(key in case for case in suite.get("cases", {}).values())
+    return key in suite.get("base", {}) and not is_varied

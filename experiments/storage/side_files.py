@@ -1,0 +1,30 @@
+"""Reads the optional JSON files beside a sweep's results. No run depends on them."""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+
+from experiments.storage.table_files import reading
+
+T = TypeVar("T")
+
+
+Stored = TypeVar("Stored", bound=msgspec.Struct)
+
+
+def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
+    """Return a decoded file, or None if it is missing, damaged or a symbolic link."""
+    path = os.path.join(folder, name)
+    if os.path.isfile(path) and not os.path.islink(path):  # Reading a pipe would block.
+        with suppress(OSError, ValueError, msgspec.DecodeError), open(path, "rb") as file:
+            return msgspec.json.decode(file.read(), type=kind)
+    return None
+
+
+def read(path: Path, kind: type[Stored]) -> Stored:
+    """Return what a JSON file stores. Raise ResultsError."""
+    with reading(path):
+        return msgspec.json.decode(path.read_bytes(), type=kind)

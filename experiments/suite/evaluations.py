@@ -1,0 +1,113 @@
+"""The evaluations: their suites, their figures, and what each figure shows.
+
+`spaxos` repeats the evaluation of the S-Paxos paper (SRDS 2012) and adds what its critics asked
+for. `measured` repeats it on real hosts. `family` compares the protocols that offload the leader.
+Figures are drawn from the results of suites, and several may share a suite. `figures.toml`, beside
+this file, declares both, except the suites of real hosts, which depend on their hardware.
+"""
+
+import tomllib
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from experiments.suite.measured_suites import NAMES
+
+
+class Figure(NamedTuple):
+    """A figure of the evaluation."""
+
+    figure_id: str
+    """The name that selects the figure. It is that of its plot, unless figures share a plot."""
+    title: str
+    caption: str
+    """What was run for it, in a few sentences. It is fixed, so it never states a result."""
+    suites: tuple[str, ...]
+    """The suites that it is drawn from; none if it needs no runs."""
+    plot: str = ""
+    """The name of its plot in `dashboards.figures.catalogue`."""
+    old_id: str = ""
+    """Its id in release 0.1.0, if that was another."""
+    is_quick: bool = True
+    """Whether a quick reproduction has it without being asked."""
+
+    @property
+    def is_of_real_hosts(self) -> bool:
+        """Whether it is drawn from runs on real hosts."""
+        return any(suite in NAMES for suite in self.suites)
+
+
+class _Figures(dict[str, Figure]):
+    """Figures by id. Their old ids find them too, but are not listed."""
+
+    def __missing__(self, old_id: str) -> Figure:
+        by_old_id = {figure.old_id: figure for figure in self.values() if figure.old_id}
+        return by_old_id[old_id]
+
+    def __contains__(self, name: object) -> bool:
+        if not name:
+            return False
+        return any(name in (figure.figure_id, figure.old_id) for figure in self.values())
+
+
+def _parse_figure(figure_id: str, table: dict[str, Any]) -> Figure:
+    """Return the figure that a table of figures.toml declares. By default, its plot has its id."""
+    fields = {"plot": figure_id, **table, "suites": tuple(table["suites"])}
+    return Figure(figure_id, **fields)
+
+
+_DECLARATIONS = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
+
+SUITES: dict[str, Sequence[str]] = _DECLARATIONS["suites"]
+"""The suites on modelled hosts, and the overrides (`--set`) of each for a quick run."""
+FIGURES = _Figures(
+    (figure_id, _parse_figure(figure_id, table))
+    for figure_id, table in _DECLARATIONS["figures"].items()
+)
+
+
+class Evaluation(NamedTuple):
+    """Figures that are made together."""
+
+    title: str
+    about: str
+    """What is compared, in a sentence."""
+    figures: tuple[str, ...]
+
+    def figures_for(self, *, quick: bool) -> list[str]:
+        """Return the ids of the figures that a quick or a full reproduction makes."""
+        return [name for name in self.figures if FIGURES[name].is_quick or not quick]
+
+
+_FAMILY_FIGURES = ("designs", "landscape", "family_on_ray")
+_MEASURED_FIGURES = tuple(name for name, figure in FIGURES.items() if figure.is_of_real_hosts)
+
+DEFAULT = "spaxos"
+ON_REAL_HOSTS = "measured"
+
+EVALUATIONS = {
+    DEFAULT: Evaluation(
+        "The S-Paxos evaluation, reproduced",
+        "We test the claims of the S-Paxos paper (SRDS 2012), and the objections to it, on our "
+        "implementation of both protocols.",
+        tuple(name for name in FIGURES if name not in (*_FAMILY_FIGURES, *_MEASURED_FIGURES)),
+    ),
+    ON_REAL_HOSTS: Evaluation(
+        "The S-Paxos evaluation, measured",
+        "We test the claims of the S-Paxos paper (SRDS 2012) by measuring our implementation of "
+        "both protocols. Nothing is modelled, and no cost is assumed.",
+        _MEASURED_FIGURES,
+    ),
+    "family": Evaluation(
+        "Protocols that offload the leader",
+        "We compare relays, shared dissemination, rotating owners and groups on identical hosts, "
+        "and test their papers' claims.",
+        (*_FAMILY_FIGURES, "messages"),
+    ),
+}
+
+
+def suites_of(figure_ids: Iterable[str]) -> list[str]:
+    """Return the suites that figures need, each once, in the order in which they run."""
+    needed = {suite for figure_id in figure_ids for suite in FIGURES[figure_id].suites}
+    return [suite for suite in (*SUITES, *NAMES) if suite in needed]

@@ -1,0 +1,10 @@
+"""The names of the suites of `paxoscope reproduce measured`, which builds them for its hardware."""
+
+REPLICAS = "real_replicas"
+LINKS = "real_links"
+CLIENTS = "real_clients"
+UNLOADED = "real_unloaded"
+CRASHES = "real_crashes"
+
+NAMES = (REPLICAS, LINKS, CLIENTS, UNLOADED, CRASHES)
+"""In the order in which they run: that of the main claim first."""

@@ -1,0 +1,162 @@
+"""Writes the line that answers a sweep. `comparison.answer` has decided what it says."""
+
+from collections.abc import Sequence
+from typing import Any, assert_never
+
+from actors.notation.formatting import listed
+from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Gain, Lead
+from experiments.analysis.comparison_table.cells import TIE, Ratio
+from experiments.analysis.comparison_table.marks import Marking
+from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
+from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.text.names import Names
+from experiments.text.numbers import cell_text, marked, measure_name, ratio_text, rounded
+
+_PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
+
+
+def answer_line(table: ComparisonTable, answer: Answer) -> str:
+    """Return an answer as one sentence."""
+    writer = _Writer(table)
+    form = answer.form
+    match form:
+        case Gain():
+            text = writer.gain(form)
+        case Lead():
+            text = writer.lead(form)
+        case Enough():
+            text = writer.enough(form)
+        case Cost():
+            text = writer.cost(form)
+        case _:
+            assert_never(form)
+    openings = [writer.where(key, value) for key, value in answer.section.items()]
+    if table.is_folded and table.question.load not in answer.section:
+        openings += writer.load(form)
+    text = ", ".join([*openings, text])
+    # A user's protocol keeps its small first letter.
+    has_opening = openings or isinstance(form, Cost)
+    return f"{text[0].upper() if has_opening else text[0]}{text[1:]}."
+
+
+class _Writer:
+    def __init__(self, table: ComparisonTable) -> None:
+        self._table = table
+        self._names = Names(table)
+        self._marking = Marking(table)
+        self._subject = table.question.subject
+        self._measure = table.question.measure
+
+    def gain(self, form: Gain) -> str:
+        (row, ratio), *others = form.ends
+        verb = "reaches" if self._measure == THROUGHPUT else "has"
+        baseline = self._names.contender(self._table.contenders[0])
+        what = f"{self._ratio(ratio)} the {measure_name(self._measure)} of {baseline}"
+        text = f"{self._protocol(row)} {verb} {what}"
+        if self._subject:
+            text += f" {self._at(row)}"
+        for end, last in others:
+            place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
+            text += f", and {self._ratio(last)} {place}"
+        if self._measure == WAIT and not others:
+            text += _downtime_parts(row, self._marking)
+        return text
+
+    def lead(self, form: Lead) -> str:
+        leads = "leads" if self._measure == THROUGHPUT else f"leads in {self._measure_name}"
+        if form.until is None:
+            return f"{self._protocol(form.since)} {leads} from {self._value(form.since)}"
+        since = f"from {self._again(form.since)}"
+        who = self._protocol(form.since) if form.has_leader_since else "they tie"
+        until = f"up to {self._value(form.until)}"
+        return f"{self._protocol(form.until)} {leads} {until}, and {who} {since}"
+
+    def enough(self, form: Enough) -> str:
+        best = "highest" if self._measure == THROUGHPUT else "lowest"
+        cell = form.row.cell(self._measure)
+        number = (
+            f"{cell_text(cell, self._marking.in_sentence(cell))} {MEASURES[self._measure].unit}"
+        )
+        needs = f"{self._protocol(form.row)} needs only {self._value(form.row)}"
+        return f"{needs} for its {best} {self._measure_name}, {number}"
+
+    def cost(self, form: Cost) -> str:
+        row, ratio = form.changes[0]
+        assert row.origin is not None
+        name = measure_name(ratio.cell.measure)
+        step = f"from {self._value(row.origin)} to {self._again(row)}"
+        if ratio.cell.measure == THROUGHPUT:
+            first, *others = (self._ratio(each.ratio) for each in form.changes)
+            return f"going {step} gives {self._by_protocol(form, [f'{first} the {name}', *others])}"
+        has_sign = any(each.ratio.difference < 0 for each in form.changes)
+        changes = [self._difference(each.ratio, has_sign=has_sign) for each in form.changes]
+        verb = "changes" if has_sign else "raises"
+        return f"going {step} {verb} the {name} by {self._by_protocol(form, changes)}"
+
+    def where(self, key: str, value: Any) -> str:
+        return f"{_preposition(key)} {self._names.phrase(key, value)}".lstrip()
+
+    def load(self, form: Form) -> list[str]:
+        """Return the load at which a form holds, unless it compares peaks or the tags suffice."""
+        rows, measure = self._table.rows, self._measure
+        if isinstance(form, Cost):
+            rows, measure = [row for row, _ in form.changes], form.changes[0].ratio.cell.measure
+        has_loads = any(row.loads for row in rows)
+        is_peak = has_loads or any(row.highest["tuned"] for row in rows)
+        if is_latency(measure) and has_loads:
+            otherwise = "at their lowest loads"
+        elif measure == THROUGHPUT and not is_peak:
+            rows, otherwise = self._table.rows, "at the given loads"
+        else:
+            return []
+        first, *others = {self._names.load(row.points[0]) for row in rows}
+        return [otherwise if others else f"{_preposition(self._table.question.load)} {first}"]
+
+    def _ratio(self, ratio: Ratio) -> str:
+        return ratio_text(ratio, self._marking.in_sentence(ratio))
+
+    def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
+        """Return how far a number exceeds its base. A bound on their ratio also bounds this."""
+        sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
+        number = f"{sign if has_sign else ''}{rounded(abs(ratio.difference))}"
+        mark = self._marking.in_sentence(ratio).replace(TIE, "")
+        return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", mark)
+
+    @property
+    def _measure_name(self) -> str:
+        return measure_name(self._measure)
+
+    def _by_protocol(self, form: Cost, texts: Sequence[str]) -> str:
+        if len(self._table.contenders) == 1:
+            return texts[0]
+        names = (self._protocol(each.row) for each in form.changes)
+        return listed(f"{text} for {name}" for text, name in zip(texts, names, strict=True))
+
+    def _protocol(self, row: Row) -> str:
+        return self._names.contender(row.contender)
+
+    def _value(self, row: Row) -> str:
+        return self._names.phrase(self._subject, row.settings[self._subject])
+
+    def _again(self, row: Row) -> str:
+        return self._names.briefly(row, self._subject)
+
+    def _at(self, row: Row) -> str:
+        return self.where(self._subject, row.settings[self._subject])
+
+
+def _preposition(key: str) -> str:
+    return _PREPOSITIONS.get(key, "with")
+
+
+def _downtime_parts(row: Row, marking: Marking) -> str:
+    """Return the election and client retry times of a row and its baseline, if all are known."""
+    assert row.baseline is not None
+    parts = []
+    for measure in WAIT_PARTS:
+        own, base = row.cell(measure), row.baseline.cell(measure)
+        if not (own.has_number and base.has_number):
+            return ""
+        times = (cell_text(each, marking.in_sentence(each)) for each in (own, base))
+        parts.append(f"{measure_name(measure)} {' vs. '.join(times)} s")
+    return f" ({', '.join(parts)})"

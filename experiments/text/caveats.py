@@ -1,0 +1,221 @@
+"""The caveats of a comparison table. Tags, footnotes, the terminal and captions all print these.
+
+`marks` has decided where each one appears.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from enum import Enum, auto
+from itertools import groupby
+from operator import attrgetter
+from typing import NamedTuple, assert_never
+
+from actors.notation.formatting import listed
+from experiments.analysis.comparison_table.cells import Cell
+from experiments.analysis.comparison_table.marks import (
+    BY_SERIOUSNESS,
+    UNANSWERED,
+    Basis,
+    ColumnMarks,
+    Reason,
+    tagged_warnings,
+)
+from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.estimates.estimate import AT_LEAST, SAME_SHARE
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
+from experiments.analysis.warnings.result_checks import RULES, RuleSummary, group_by_rule
+from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RUN_LONGER
+from experiments.analysis.warnings.templates import sentences
+from experiments.schema import suite_order
+from experiments.schema.bottleneck import Cause, Kind, cause_of
+from experiments.schema.points import FOLDER
+from experiments.schema.rows import Point
+from experiments.text.tags import rule_name
+
+_LIMITING_SETTING_RULES = [
+    name for name, rule in RULES.items() if rule.is_about_peak and rule.severity == "warning"
+]
+_BELOW_PEAK_RULES = ("client-bound", *_LIMITING_SETTING_RULES)
+"""The warnings that add nothing to a lower bound and its bottleneck."""
+
+
+class Scope(Enum):
+    """The widest part of a table that a caveat applies to."""
+
+    SWEEP = auto()
+    COLUMN = auto()
+    CELL = auto()
+
+
+class Caveat(NamedTuple):
+    """One reason to read some numbers with care."""
+
+    label: str
+    """A few words, such as "short warm-up"."""
+    detail: str
+    """What was observed and what it means, as sentences."""
+    fix: Fix | None = None
+    rules: Collection[str] = ()
+    """The warnings that it states. A view must not list them again."""
+    scope: Scope = Scope.SWEEP
+    reason: Reason | None = None
+    """Why numbers carry its mark. A caveat about the whole sweep has no mark."""
+
+    @property
+    def mark(self) -> str:
+        """Its mark, or ""."""
+        return self.reason.mark if self.reason else ""
+
+    @property
+    def text(self) -> str:
+        """The label and the detail, without the fix."""
+        return f"{self.label.capitalize()}. {self.detail}"
+
+
+class Footnote(NamedTuple):
+    """The caveats that share a mark."""
+
+    mark: str
+    caveats: Sequence[Caveat]
+
+    @property
+    def labels(self) -> str:
+        """The labels as one sentence."""
+        return f"{', '.join(dict.fromkeys(each.label for each in self.caveats)).capitalize()}."
+
+    @property
+    def fix(self) -> Fix | None:
+        """One change that applies all their fixes."""
+        fixes = [each.fix for each in self.caveats if each.fix]
+        actions = listed(dict.fromkeys(fix.action.lower() for fix in fixes)) if fixes else ""
+        change = {key: value for fix in fixes for key, value in fix.change.items()}
+        return Fix(actions.capitalize(), change) if fixes else None
+
+
+def footnotes(caveats: Sequence[Caveat]) -> list[Footnote]:
+    """Group the `marked_caveats` into one footnote per mark."""
+    return [Footnote(mark, list(group)) for mark, group in groupby(caveats, attrgetter("mark"))]
+
+
+def sweep_caveats(study: Study, table: ComparisonTable) -> list[Caveat]:
+    """Return the caveats that apply to the whole sweep."""
+    rules, total = tagged_warnings(table), len(study.runs)
+    if not any(row.is_below_peak for row in table.rows):  # Otherwise a lower bound states them.
+        counts = study.warnings["rule"].value_counts()
+        rules += [name for name in _LIMITING_SETTING_RULES if 2 * counts.get(name, 0) > total]
+    caveats = []
+    for summary in _summaries(study, rules):
+        is_partial = summary.runs < total
+        caveat = _of_warning(summary, names_points=is_partial)
+        extent = f" in {summary.runs:,} of {total:,} runs" if is_partial else ""
+        caveats.append(caveat._replace(label=caveat.label + extent))
+    return caveats
+
+
+def marked_caveats(
+    study: Study,
+    table: ComparisonTable,
+    rows: Sequence[Row],
+    columns: Sequence[ColumnMarks],
+    stated: Sequence[Caveat] = (),
+) -> list[Caveat]:
+    """Return a caveat for each reason that marks these rows or their headings, unless `stated`."""
+    known = {each.reason for each in stated}
+    marked = {key: cells for key, cells in _marked_cells(rows, columns).items() if key not in known}
+    names = [reason.cause for reason in marked if isinstance(reason.cause, str)]
+    measures = {cell.measure for cells in marked.values() for cell in cells}
+    summaries = {each.name: each for each in _summaries(study, names, measures)}
+    baseline = suite_order.baseline(table.points)
+    on_headings = {reason for column in columns for reason in column.shared}
+    caveats = []
+    for reason in sorted(marked, key=lambda each: BY_SERIOUSNESS.index(each.mark)):
+        scope = Scope.COLUMN if reason in on_headings else Scope.CELL
+        if isinstance(reason.cause, str):
+            is_ambiguous = len(names) > 1 and scope is Scope.CELL  # All warnings share one mark.
+            caveat = _of_warning(summaries[reason.cause], names_points=is_ambiguous)
+        else:
+            points = [cell.point for cell in marked[reason]]
+            caveat = _of_basis(reason.cause, reason.mark, points, study, table)
+        if baseline and all(cell.point.get(FOLDER) == baseline for cell in marked[reason]):
+            caveat = caveat._replace(fix=None)  # A fix reruns the current sweep, which is fine.
+        caveats.append(caveat._replace(scope=scope, reason=reason))
+    return caveats
+
+
+def _marked_cells(rows: Sequence[Row], columns: Sequence[ColumnMarks]) -> dict[Reason, list[Cell]]:
+    """Return the cells that each reason marks. A ratio counts as its numerator."""
+    marked = defaultdict(list)
+    for column in columns:
+        for row in rows:
+            if (number := column.number_of(row)) is None:
+                continue
+            for reason in column.stated(number):
+                marked[reason].append(number if isinstance(number, Cell) else number.cell)
+    return marked
+
+
+def _summaries(
+    study: Study, rules: Collection[str], measures: Collection[str] = ()
+) -> list[RuleSummary]:
+    """Summarise some rules' warnings, at each run's highest percentile among `measures`."""
+    if not rules:
+        return []
+    found = study.warnings
+    found = found[found["rule"].isin(list(rules)) & found["percentile"].isin(["", *measures])]
+    identity = found.columns.intersection(["folder", "run_id", "rule"])
+    return group_by_rule(found.drop_duplicates(list(identity), keep="last"), study.runs)
+
+
+def _of_warning(summary: RuleSummary, *, names_points: bool) -> Caveat:
+    affected = summary.affected if names_points else ""
+    detail = sentences(f"{summary.words}.", affected, summary.rule.remedy)
+    return Caveat(rule_name(summary.name), detail, summary.fix, [summary.name])
+
+
+def _of_basis(
+    basis: Basis, mark: str, points: Sequence[Point], study: Study, table: ComparisonTable
+) -> Caveat:
+    match basis:
+        case Basis.BELOW_PEAK:
+            caveat = Caveat("lower bound", *_below_peak(points, table), _BELOW_PEAK_RULES)
+        case Basis.CUT_SHORT:
+            detail = "Requests were still waiting when the load ended."
+            caveat = Caveat("lower bound", detail, _outlast_waits(points), [UNANSWERED])
+        case Basis.UNSUSTAINABLE:
+            detail = "A replica kept falling behind, so this throughput is an upper bound."
+            fix = next((each.fix for each in _summaries(study, ABOUT_LAG) if each.fix), None)
+            caveat = Caveat("not sustainable", detail, fix, list(ABOUT_LAG))
+        case Basis.BOUNDED_BASELINE:
+            bound = "an upper" if mark == AT_LEAST else "a lower"
+            caveat = Caveat("bounded ratio", f"Its baseline is {bound} bound.")
+        case Basis.BOTH_BOUNDED:
+            caveat = Caveat("inconclusive", "Both numbers are only bounds.")
+        case Basis.NOISE:
+            repeats = max(REPEATS_MIN, 2 * max(int(point["repeats"]) for point in points))
+            fix = Fix("Add repeats", {"repeats": repeats})
+            caveat = Caveat("inconclusive", "The difference may be noise.", fix, ["few-repeats"])
+        case Basis.TIE:
+            caveat = Caveat("tie", f"The difference is below {SAME_SHARE:.0%}.")
+        case _:
+            assert_never(basis)
+    return caveat
+
+
+def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, Fix | None]:
+    """Return why some points missed their peak, and how to reach it."""
+    if all(cause_of(point).kind is Kind.HARNESS for point in points):
+        detail = "The machine or the load generator saturated before any host did."
+        return f"{detail} Use modelled hosts or more machines.", None
+    if any(cause_of(point) is Cause.OFFERED_RATE for point in points):
+        rate_rps = two_digits(2 * table.points["arrival_rate_rps"].max())
+        fix = Fix("Offer more load", {"arrival_rate_rps": rate_rps})
+        return "The system kept up with the offered load.", fix.keeping_axes(table.points)
+    return "The peak was not reached.", PeakSearch(kept=table.question.varied).fix(points)
+
+
+def _outlast_waits(points: Sequence[Point]) -> Fix | None:
+    """Return a longer duration, unless the service was down, which more time may never end."""
+    if all(point["outage"] for point in points):
+        return None
+    return Fix(RUN_LONGER, {"duration_s": two_digits(2 * max(p["duration_s"] for p in points))})

@@ -1,0 +1,55 @@
+"""What stands above the figures and the table of a sweep: its title, its tags and its answer."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from experiments.analysis.comparison_table.answer import answer
+from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.analysis.sweep import Study
+from experiments.text import tags
+from experiments.text.answer_line import answer_line
+from experiments.text.caveats import sweep_caveats
+from experiments.text.tags import Tag
+
+WORDS_MAX = 35
+"""The conditions get what the rest leaves of so many words. A page adds five, for its buttons."""
+
+
+class Headline(NamedTuple):
+    """The head of a first screen, as plain text."""
+
+    title: str
+    tags: Sequence[Tag]
+    further_conditions: Sequence[str]
+    """The conditions for which there is no room among the tags."""
+    answer: str
+    """It is empty if none of the four forms holds."""
+
+    @property
+    def conditions(self) -> str:
+        """All tags and further conditions in one line."""
+        return "; ".join([*self.further_conditions, *(tag.text for tag in self.tags)])
+
+
+def headline(study: Study, table: ComparisonTable | None) -> Headline:
+    """Return the head of a study. It has no `table` if it has no points."""
+    title, _ = study.description
+    about_runs = list(tags.about_runs(study))
+    if table is None:
+        return Headline(title, about_runs, (), "")
+    about_runs += [
+        Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(study, table)
+    ]
+    found = answer(table)
+    line = answer_line(table, found) if found else ""
+    conditions = tags.conditions(table.points)
+    needed = [title, line, *(tag.text for tag in about_runs)]
+    shown = len(conditions)
+    while shown and count_words(" ".join([*needed, *conditions[:shown]])) > WORDS_MAX:
+        shown -= 1
+    return Headline(title, [*map(Tag, conditions[:shown]), *about_runs], conditions[shown:], line)
+
+
+def count_words(text: str) -> int:
+    """Return the number of words in a text. Numbers and signs are none."""
+    return sum(any(map(str.isalpha, token)) for token in text.split())

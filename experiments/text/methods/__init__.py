@@ -1,0 +1,1 @@
+"""Writes the methods paragraph of a paper, and its references."""

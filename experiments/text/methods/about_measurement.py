@@ -1,0 +1,243 @@
+"""Writes the sentences of a paper's methods paragraph that say how the results were measured.
+
+Each public function covers one subject, such as the length of the runs or the confidence intervals.
+It takes a table of runs, and yields whole sentences, or none if the subject does not apply. The
+module `methods` joins them.
+"""
+
+from collections import Counter
+from collections.abc import Iterator
+
+import pandas as pd
+
+from actors.notation.formatting import listed
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.precision import (
+    MEASURES,
+    REPEATS_FOR_CONFIDENCE,
+    WIDENING,
+    is_given,
+    why_repeats_cannot_tell,
+)
+from experiments.analysis.regressions import group_by_point
+from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.measurement_window import measured_window
+from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
+from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
+from experiments.schema.peak_roles import AT as AT_PEAK
+from experiments.schema.points import POINT
+from experiments.schema.rows import Run, runs_in
+from experiments.schema.validity import is_valid
+from experiments.suite.revisions import MEASURED_SINCE
+from experiments.suite.run_config import WINDOW_ERROR_MAX
+from experiments.text.methods.clauses import for_each, protocol_names
+from experiments.text.methods.references import cite
+from experiments.text.phrases import checked_replies, kind_of_intervals, values
+
+DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
+"""The settings that these sentences describe, so that the methods need not list them."""
+
+_TUNED_SETTINGS = {
+    "^clients": "the number of clients",
+    "(?:^| )window": "the window",
+    "(?:^| )batch_bytes_max": "the batch size",
+    "(?:^| )batch_delay_ms": "the batch delay",
+    "protocol_options": "the protocol options",
+}
+"""The words for each setting that a search for the peak may adjust.
+
+The keys are patterns for the column `tuned`, which lists the adjusted settings with spaces between.
+"""
+
+
+def peaks(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe how the peak throughputs were searched, and whether they were reached.
+
+    A search tries several settings. The column `peak_role` marks the point that it ended with.
+    """
+    points = aggregate_repeats(runs)
+    peak_points = points[points["peak_role"] == AT_PEAK]
+    if peak_points.empty:
+        return
+    adjusted = [
+        words
+        for pattern, words in _TUNED_SETTINGS.items()
+        if peak_points["tuned"].str.contains(pattern).any()
+    ]
+    yield (
+        f"For each protocol and configuration, we searched for the peak throughput by adjusting "
+        f"{listed([*adjusted, 'timeouts'])} until a host resource was at least "
+        f"{SATURATED_SHARE:.0%} utilized, and the throughput was near the computed capacity or no "
+        "longer grew."
+    )
+    is_saturated = peak_points["limited_by"].isin(RESOURCES)
+    if unsaturated := int((~is_saturated).sum()):
+        yield f"In {unsaturated} of {len(peak_points)} configurations, no resource was saturated."
+
+
+def durations(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe how often and how long each point was measured."""
+    points = aggregate_repeats(runs)
+    how_often = "once"
+    if points["repeats"].max() > 1:
+        how_often = f"{values(points['repeats'])} times"
+        if (runs["backend"] == "simulation").all():
+            how_often += ", with different seeds"
+        elif not points["precision"].any():  # The repeats were fixed, without a `stopping_rule`.
+            how_often += ", in random order"
+    warmups_s, lengths_s = zip(*map(measured_window, runs_in(runs)), strict=True)
+    warmup = f"after a warm-up of {values(warmups_s)} s" if any(warmups_s) else "without a warm-up"
+    yield f"We measured each point {how_often}, for {values(lengths_s)} s {warmup}."
+
+
+def steady_state(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe when the warm-up and the measurement ended, in runs without a fixed length."""
+    adaptive = runs[runs["run_length"] != "fixed"]
+    # An `as_needed` run that never converged has no `window_s`. Old tables lack the column.
+    has_no_window = adaptive.reindex(columns=["window_s"])["window_s"].isna()
+    fell_back = has_no_window & (adaptive["run_length"] == "as_needed")
+    for rule, count in Counter(map(_run_length_rule, runs_in(adaptive[~fell_back]))).items():
+        opening = "Each run" if count == len(runs) else f"{count} of {len(runs)} runs"
+        yield f"{opening} {rule}."
+    if fell_back.any():
+        yield (
+            f"In {fell_back.sum()} of {len(runs)} runs, the results had not converged within the "
+            "time limit, so we used the fixed warm-up and duration."
+        )
+
+
+def _run_length_rule(run: Run) -> str:
+    """Return how long a run lasted, by the stopping rule of the release that stored it."""
+    criterion = "until omitting any third of the measurement changed the throughput and the"
+    if run["revision"] >= MEASURED_SINCE:
+        change_share = CHANGE_SHARE_MAX if run["backend"] == "simulation" else WINDOW_ERROR_MAX
+        return (
+            f"lasted, up to a time limit, {criterion} percentiles by at most "
+            f"{change_share:.0%}, and the 95% batch-means interval of the 99th percentile "
+            f"was within {INTERVAL_SHARE_MAX:.0%} or could not be halved in the time left"
+        )
+    if run["run_length"] == "until_steady":
+        return f"lasted, up to a time limit, {criterion} percentiles by at most 2%"
+    return (
+        "warmed up until the throughput was steady by White's marginal standard error "
+        f"rule{cite('white1997')}, and lasted {criterion} 99th percentile by at most 5%"
+    )
+
+
+def intervals(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe what the numbers and their intervals are."""
+    if kind := kind_of_intervals(aggregate_repeats(runs)):
+        yield (
+            f"We report the median of the repeats and {kind}, and call two results different only "
+            "if the 95% interval of their ratio excludes 1."
+        )
+
+
+def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe when the repeats of a point stopped, if the experiment asked for a precision.
+
+    The precision is the largest accepted distance from a median to the end of its confidence
+    interval, in percent of the median.
+    """
+    points = aggregate_repeats(runs)
+    precision = points["precision"].max()
+    if not precision or points["repeats"].max() == 1:
+        return
+    yield (
+        "We repeated a point until the intervals of its throughput and 99th percentile were "
+        f"within {precision:g}% of the median."
+    )
+    yield (
+        f"This stopping rule is adapted from that of Chow and Robbins{cite('chow1965')}, which is "
+        "for a mean and for many samples: we centre Student's t interval on the median, widen it "
+        f"by a factor of {WIDENING:g}, and from {REPEATS_FOR_CONFIDENCE} repeats on extend it to "
+        "cover the interval from order statistics."
+    )
+    if runs["protocol"].nunique() > 1:
+        yield (
+            f"We added repeats where the medians of two protocols differed by over {precision:g}% "
+            "but their intervals overlapped."
+        )
+    yield from _exceptions_to_precision(runs, points, precision)
+
+
+def _exceptions_to_precision(
+    runs: pd.DataFrame, points: pd.DataFrame, precision: float
+) -> Iterator[str]:
+    """Say how many points have no interval, an unreliable one, or one wider than `precision`."""
+    if unrepeated := int((points["repeats"] == 1).sum()):
+        yield f"Of the {len(points)} points, {unrepeated} had one run and therefore no interval."
+    is_unreliable = _has_unreliable_interval(runs)
+    if unreliable := int(is_unreliable.sum()):
+        yield (
+            f"At {unreliable} of {len(points)} points, an interval is not reliable, because the "
+            "system was overloaded, requests were still waiting at the end, or the store was still "
+            "filling."
+        )
+    is_too_wide = _misses_precision(points) & ~is_unreliable
+    if too_wide := int(is_too_wide.sum()):
+        yield f"An interval stayed wider than {precision:g}% at {too_wide} of {len(points)} points."
+
+
+def _has_unreliable_interval(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return, for each point, whether it has a measure that more repeats would not make precise."""
+    is_unreliable = []
+    for repeats in group_by_point(runs, POINT).values():
+        reasons = (why_repeats_cannot_tell(repeats, measure) for measure in MEASURES)
+        is_unreliable.append(any(reasons))
+    return pd.Series(is_unreliable)
+
+
+def _misses_precision(points: pd.DataFrame) -> "pd.Series[bool]":
+    """Return, for each point, whether one of its intervals is wider than its precision allows."""
+    # From the median to the upper end of its interval, as a share of the median.
+    half_widths = pd.DataFrame(
+        {measure: points[f"{measure}_high"] / points[measure] - 1 for measure in MEASURES}
+    )
+    # If a system keeps up with an open-loop load, its throughput merely repeats the arrival rate.
+    # The interval of such a throughput does not count.
+    equals_offered_load = is_given(points["throughput_rps"], points["arrival_rate_rps"])
+    half_widths.loc[equals_offered_load, "throughput_rps"] = 0
+    widest = half_widths.max(axis=1).round(6)  # Floating-point error must not count as a miss.
+    return widest > points["precision"] / 100
+
+
+def checks(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe the safety checks after a run: agreement of the replicas, and linearizability."""
+    is_real_system = are_real(runs)  # Such as etcd, which is observed only through its clients.
+    # On the backend "null_actor", clients call a process that does nothing, so there are no
+    # replicas.
+    has_checked_replicas = (runs["backend"] != "null_actor") & ~is_real_system
+    if has_checked_replicas.any():
+        replicas = "surviving replicas" if runs["faults"].str.contains("kill").any() else "replicas"
+        if is_real_system.any():
+            replicas += f" of {protocol_names(runs[~is_real_system])}"
+        # Reads that bypass the log are not executed by all replicas.
+        operation = "request" if (runs["reads_from"] == "log").all() else "write"
+        yield (
+            f"After each run, we checked that the {replicas} had executed the same requests in the "
+            f"same order, and every acknowledged {operation} exactly once."
+        )
+    checked_share = runs["linearizability_checked"]
+    # Runs in which none, some or all of the replies were checked are described separately.
+    yield from for_each(runs, [checked_share > 0, checked_share == 1], _linearizability_clause)
+
+
+def _linearizability_clause(runs: pd.DataFrame) -> str:
+    """Return which share of the replies was checked in each of these runs; "" if one had none."""
+    lowest_share = runs["linearizability_checked"].fillna(0).min()
+    replies = checked_replies(lowest_share)
+    if lowest_share < 1:
+        replies = f"at least {replies}"
+    return f"we checked {replies} for linearizability" if lowest_share else ""
+
+
+def exclusions(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe how many of all runs, valid or not, were left out, and why."""
+    excluded = runs[~is_valid(runs)]
+    # A run that ended normally is only invalid if it violated safety.
+    unsafe = int((excluded["outcome"] == "ok").sum())
+    if unsafe:
+        yield f"We left out {unsafe} of {len(runs)} runs for violating safety."
+    if failed := len(excluded) - unsafe:
+        yield f"We left out {failed} of {len(runs)} runs, which failed or were invalid."

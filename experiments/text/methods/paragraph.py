@@ -1,0 +1,170 @@
+"""Describes how results were measured, as the methods paragraph of a paper.
+
+The paragraph is the sentences of `SUBJECTS`. A subject is a function that takes the valid runs and
+yields plain sentences about them, or none if it does not apply. It cites by `references.cite`.
+Each module `about_*` lists in `DESCRIBED` the settings that it puts into words. All other changed
+settings appear by their names, so none is lost.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+
+import pandas as pd
+
+from actors.notation.formatting import listed
+from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.schema.points import is_planned
+from experiments.schema.validity import is_valid
+from experiments.schema.variants import has_groups
+from experiments.storage.presentations import protocol_name
+from experiments.suite.defaults import defaults
+from experiments.suite.revisions import RAFT_PROTOCOLS
+from experiments.suite.run_config import WINDOWS
+from experiments.text.methods import (
+    about_hosts,
+    about_measurement,
+    about_systems,
+    about_workload,
+    references,
+)
+from experiments.text.methods.clauses import for_each, protocol_names
+from experiments.text.methods.message_sizes import with_message_sizes
+from experiments.text.methods.references import Language, cite
+from experiments.text.phrases import count, values
+
+_KEY_SETTINGS = ("window", "batch_bytes_max")
+"""Settings that readers need even if they have their default."""
+
+_GROUP_LEADERS = {
+    "balanced": "a group's leadership returned to its first host once that host was up again",
+    "sticky": "a group's leadership stayed with the elected host",
+}
+"""A clause for each value of the setting `group_leaders`."""
+
+_HASH_DIGITS, _SHOWN_HASH_DIGITS = 40, 12
+"""The length of the hash of a Git commit, and how much of it a paper gives."""
+
+_DESCRIBED = {
+    *("protocol", "replicas", "case", "own_files", *_KEY_SETTINGS),
+    *(*about_workload.DESCRIBED, *about_hosts.DESCRIBED, *about_measurement.DESCRIBED),
+}
+
+
+def methods(runs: pd.DataFrame, language: Language, folder: Path | None = None) -> str:
+    """Return a paragraph about some runs, of which at least one is valid.
+
+    If their result `folder` is given, the paragraph includes the sizes of requests and replies.
+    """
+    return references.write(_paragraph(runs, folder), language)
+
+
+def cited(runs: pd.DataFrame) -> list[str]:
+    """Return the keys of the references that `methods` cites."""
+    return references.cited_in(_paragraph(runs, None))
+
+
+def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
+    valid = with_message_sizes(runs[is_valid(runs)].reset_index(drop=True), folder)
+    sentences = [sentence for subject in SUBJECTS for sentence in subject(valid)]
+    return " ".join([*sentences, *about_measurement.exclusions(runs)])
+
+
+def _systems(runs: pd.DataFrame) -> Iterator[str]:
+    """Name what was measured: Paxoscope's own protocols, and real systems such as etcd."""
+    names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
+    paxoscope = _paxoscope_version(runs)
+    replicas = count(runs["replicas"], "replica")
+    real_systems = about_systems.versions(runs)
+    if names:
+        protocols = listed(f"{protocol_name(name)}{cite(name)}" for name in names)
+        yield f"We measured {protocols} with {replicas}, as implemented in {paxoscope}."
+    if real_systems and names:
+        yield f"The same clients drove the real {real_systems}."
+    elif real_systems:
+        yield (
+            f"We measured the real {real_systems} with {replicas}, "
+            f"driven by the clients of {paxoscope}."
+        )
+
+
+def _paxoscope_version(runs: pd.DataFrame) -> str:
+    """Return the name Paxoscope with its versions, its citation and the commits that ran."""
+    # A suffix after the hash marks uncommitted changes, so it stays.
+    commits = [
+        f"{commit[:_SHOWN_HASH_DIGITS]}{commit[_HASH_DIGITS:]}"
+        for commit in runs["commit"].unique()
+        if commit
+    ]
+    source = f" (commit {listed(commits)})" if commits else ""
+    return f"Paxoscope {values(runs['paxoscope_version'])}{cite('paxoscope')}{source}"
+
+
+def _groups(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe how the keys were sharded over several logs, and who led these after a fault."""
+    if has_groups(runs):
+        yield (
+            "With groups, independent logs shared the hosts and split the keys by hash, and their "
+            "leaders were spread over the hosts."
+        )
+        with_faults = runs[(runs["groups"] != 1) & (runs["faults"] != "")]
+        yield from for_each(with_faults, ["group_leaders"], _group_leaders_clause)
+
+
+def _group_leaders_clause(runs: pd.DataFrame) -> str:
+    return _GROUP_LEADERS[runs["group_leaders"].iloc[0]]
+
+
+def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe the elections of Raft in runs of revision 0, which had no random timeouts."""
+    old_runs = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & (runs["revision"] == 0)]
+    if len(old_runs):
+        names = protocol_names(old_runs)
+        yield f"In {names}, replicas became candidates in turn rather than after random timeouts."
+
+
+def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
+    """List the `_KEY_SETTINGS`, and every changed setting that no other subject describes."""
+    runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
+    # What a named profile or workload sets counts as changed, as readers cannot know its values.
+    changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
+    planned = [key for key in WINDOWS if is_planned(runs, key).any()]
+    key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]
+    keys = [*key_settings, *sorted(changed - _DESCRIBED)]
+    if not keys:
+        return
+    settings = listed(f"{key} = {values(runs[key])}" for key in keys)
+    yield f"We used {settings}, and defaults for all other settings."
+    if planned:
+        yield f"Paxoscope chose {listed(planned)} automatically for each point."
+
+
+SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
+    _systems,
+    _groups,
+    about_workload.load,
+    about_workload.independence,
+    about_workload.service,
+    about_workload.operations,
+    about_workload.traced_operations,
+    about_workload.keys,
+    about_workload.sizes,
+    about_workload.reads,
+    about_hosts.backends,
+    about_systems.hosts,
+    about_systems.clients,
+    about_hosts.regions,
+    about_hosts.network,
+    about_hosts.cpu,
+    about_hosts.storage,
+    about_hosts.faults,
+    about_hosts.timeouts,
+    _former_elections,
+    _other_settings,
+    about_measurement.peaks,
+    about_measurement.durations,
+    about_measurement.steady_state,
+    about_measurement.intervals,
+    about_measurement.stopping_rule,
+    about_measurement.checks,
+)
+"""The subjects of the paragraph, in order."""

@@ -1,0 +1,105 @@
+"""Names the protocols and the settings of the rows of one comparison table."""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any
+
+from experiments.analysis.comparison_table.cells import Ratio
+from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
+from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values
+from experiments.analysis.variation import is_quantity
+from experiments.schema import suite_order
+from experiments.schema.points import CHOSEN, FOLDER
+from experiments.schema.rows import Point, cell
+from experiments.storage.presentations import protocol_name
+from experiments.suite import AUTO
+from experiments.text import setting_names
+
+RatioOf = Callable[[Row], Ratio | None]
+
+
+class Names:
+    """The words for the values that the rows of a table have. All are plain text."""
+
+    def __init__(self, table: ComparisonTable) -> None:
+        self._table = table
+        self._services = set(table.points["service"])
+        self._texts: dict[str, Mapping[Any, str]] = {}
+        self._phrases: dict[str, Mapping[Any, str]] = {}
+
+    def heading(self, key: str) -> str:
+        """Return the heading of the column of a setting."""
+        return setting_names.heading(key, self._services)
+
+    def value(self, row: Row, key: str) -> str:
+        """Return a setting of a row as it stands below its heading."""
+        if key not in self._texts:
+            self._texts[key] = setting_names.value_texts(key, self._values(key), self._table.points)
+        return self._texts[key][row.settings[key]]
+
+    def companions(self, row: Row, key: str) -> str:
+        """Return the settings of a row that change together with one of its others."""
+        return self._listed(row.highest, self._table.question.companions(key))
+
+    def tuned(self, row: Row) -> str:
+        """Return the settings of a row that a search has chosen, apart from its load."""
+        keys = [key for key in row.highest["tuned"].split() if key != self._table.question.load]
+        return self._listed(row.highest, keys)
+
+    def phrase(self, key: str, value: Any) -> str:
+        """Return a value of a setting in words that need no heading."""
+        if key not in self._phrases:
+            self._phrases[key] = setting_names.phrases(
+                key, self._values(key), self._services, self._table.points
+            )
+        return self._phrases[key][value]
+
+    def briefly(self, row: Row, key: str) -> str:
+        """Return a setting of a row where it is named already: a quantity needs only its unit."""
+        value = row.settings[key]
+        return self.value(row, key) if is_quantity(key, value) else self.phrase(key, value)
+
+    def load(self, point: Point) -> str:
+        """Return the load of a point, such as "16 clients"."""
+        key = "arrival_rate_rps" if point["arrival_rate_rps"] else "clients"
+        return self.phrase(key, cell(point, key))
+
+    def contender(self, contender: Values) -> str:
+        """Return a protocol, with its own settings if these tell it from another row of it."""
+        name, own = self.protocol_and_settings(contender)
+        namesakes = [each for each in self._table.contenders if each[0] == contender[0]]
+        return f"{name} ({own})" if own and len(namesakes) > 1 else name
+
+    def protocol_and_settings(self, contender: Values) -> tuple[str, str]:
+        """Return the name of a protocol, and the settings of which it has its own values."""
+        protocol, *values = contender
+        name = protocol_name(protocol)
+        own = []
+        for key, value in zip(self._table.question.contender.companions, values, strict=True):
+            if value == "" or (key == "case" and repeats_protocol(value, protocol)):
+                continue
+            if key == "case" and letters(name) in letters(value):
+                name = self.phrase(key, value)
+            else:
+                own.append(self.phrase(key, value))
+        return name, ", ".join(own)
+
+    def ratios(self, rows: Sequence[Row]) -> Iterator[tuple[str, RatioOf]]:
+        """Yield each of the two ratios that some rows have, with the name of its base."""
+        table = self._table
+        if any(row.baseline for row in rows):
+            yield self.contender(table.contenders[0]), table.against_protocol
+        if origin := next((row.origin for row in rows if row.origin), None):
+            subject = table.question.subject
+            base = self.phrase(subject, origin.settings[subject])
+            if setting_names.unit(subject):
+                base = self.briefly(origin, subject)
+            if subject == FOLDER and suite_order.baseline(table.points):
+                base = "baseline"
+            yield base, table.against_first
+
+    def _listed(self, point: Point, keys: Sequence[str]) -> str:
+        return ", ".join(self.phrase(key, cell(point, key)) for key in keys)
+
+    def _values(self, key: str) -> Iterable[Any]:
+        values = self._table.points[key].unique().tolist()
+        return values if key == "faults" else [*values, CHOSEN, AUTO]

@@ -1,0 +1,205 @@
+"""Puts settings into words and units, such as "16 KiB batches". All texts are plain.
+
+A `heading` names a setting, `value_texts` stand below it, and `phrases` need no heading. The names
+come from the `Label` on each setting's field.
+"""
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from typing import Any
+
+import pandas as pd
+
+from actors.protocols.speeds import parse_slow_hosts
+from actors.protocols.traits import Label
+from actors.simulation.host_simulator import DISK_SYNC_MAX_S
+from experiments.schema.points import CHOSEN
+from experiments.storage.presentations import protocol_name
+from experiments.suite import AUTO
+from experiments.suite.run_config import DECLARED, RunConfig, format_value, setting_unit
+from experiments.text.fault_names import fault_names
+from experiments.text.places import place_name
+
+READS = {
+    "log": "through the log",
+    "leader": "at the leader under a lease",
+    "any_replica": "at any replica",
+}
+"""Where reads are served, by the value of `reads_from`."""
+
+_LAGGING_REPLICAS = {"leave_behind": "left behind", "wait": "waited for"}
+
+
+_SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
+    ("arrival_rate_rps", 0): "closed loop",
+    ("backend", "null_actor"): "on Ray, without replicas",
+    ("backend", "ray"): "on Ray",
+    ("backend", "simulation"): "simulated",
+    ("case", ""): "no case",
+    ("clients", CHOSEN): "at the peak",
+    ("disk", "none"): "no modelled disk",
+    ("disk_mb_s", 0): "unlimited disk",
+    ("egress_mbit_s", 0): "unlimited uplink",
+    ("ingress_mbit_s", 0): "unlimited downlink",
+    ("own_files", ""): "latest code",
+    ("profile", "none"): "no profile",
+    ("protocol_options", ""): "default options",
+    ("regions", ""): "one region",
+    ("slow_hosts", ""): "equal hosts",
+    ("tuned", ""): "as set",
+    ("workload", "none"): "no named workload",
+}
+"""These values have the same words with and without a heading."""
+
+_UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
+_UNITS |= {"rps": "requests/s"}
+_BYTE_UNITS = (("MB", 1000**2), ("kB", 1000), ("MiB", 1024**2), ("KiB", 1024))
+
+
+def sized_item(services: Iterable[str]) -> str:
+    """Return what `request_bytes` is the size of with these services: a record or a request."""
+    return "record" if set(services) == {"kv"} else "request"
+
+
+def heading(key: str, services: Iterable[str] = ()) -> str:
+    """Return the name of a setting for a table or an axis, without a unit."""
+    return _label(key).heading.format(Item=sized_item(services).title())
+
+
+def title(key: str) -> str:
+    """Return the heading of a setting with its unit, such as "Request size (bytes)"."""
+    return f"{heading(key)} ({unit(key)})" if unit(key) else heading(key)
+
+
+def noun(key: str, services: Iterable[str] = ()) -> str:
+    """Return the name of a setting within a sentence."""
+    name = heading(key, services)
+    return name if name[:2].isupper() else name[0].lower() + name[1:]
+
+
+def unit(key: str) -> str:
+    """Return the unit in which a setting is given, or ""."""
+    name = setting_unit(key)
+    return name if name == "bytes" else _UNITS.get(name, "")
+
+
+def value_texts(
+    key: str, values: Iterable[Any], points: pd.DataFrame | None = None
+) -> dict[Any, str]:
+    """Return each of some values of a setting with its unit. No two texts are equal.
+
+    `points` give the context for a value whose meaning depends on other settings.
+    """
+    if key == "faults":
+        return fault_names(values)
+    texts = {value: _value_text(key, value) for value in values}
+    if key == "disk" and "none" in texts and points is not None:
+        texts["none"] = _storage_without_preset(points) or texts["none"]
+    if points is not None:
+        texts |= {
+            value: text for value, text in unused_lengths(key, points).items() if value in texts
+        }
+    return texts
+
+
+def phrases(
+    key: str,
+    values: Iterable[Any],
+    services: Iterable[str] = (),
+    points: pd.DataFrame | None = None,
+) -> dict[Any, str]:
+    """Return each of some values of a setting in words that are clear without a heading."""
+    services = set(services)
+    words = {"noun": noun(key, services), "item": sized_item(services)}
+    result = {}
+    for value, text in value_texts(key, values, points).items():
+        if (key, value) in _SPECIAL_VALUES:
+            result[value] = text
+        elif value in (CHOSEN, AUTO) and key != "case":
+            result[value] = f"{words['noun']} {text}"
+        else:
+            ending = "" if value == 1 else "s"
+            result[value] = _label(key).phrase.format(value=text, s=ending, **words)
+    return result
+
+
+def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
+    """Return the `phrases` of a single value, such as "3 hosts"."""
+    if (key, value) == ("clients", AUTO):
+        value = CHOSEN
+    return phrases(key, [value], services)[value]
+
+
+def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:
+    """Return a text for a default warm-up or duration that only runs until steady have."""
+    if key not in ("warmup_s", "duration_s"):
+        return {}
+    default = getattr(RunConfig(), key)
+    is_unused = set(points.loc[points[key] == default, "run_length"]) == {"until_steady"}
+    return {default: "until steady"} if is_unused else {}
+
+
+def _label(key: str) -> Label:
+    """Return the label of a setting, or of another column such as the folder or the region."""
+    if key in DECLARED:
+        return DECLARED[key].label
+    return Label(key.replace("_", " ").capitalize(), "{value}")
+
+
+def _storage_without_preset(points: pd.DataFrame) -> str:
+    """Describe where the points with `disk = "none"` keep their log, or "" if that varies."""
+    baseline = points[points["disk"] == "none"]
+    is_durable = baseline["crash_model"] == "full"
+    if not is_durable.any():
+        return "memory (no sync)"
+    if not is_durable.all() or baseline[["disk_sync_ms", "disk_mb_s"]].any(axis=None):
+        return ""
+    if (baseline["backend"] == "simulation").all():
+        return f"unmodelled (0\N{EN DASH}{1e3 * DISK_SYNC_MAX_S:g} ms sync)"
+    return "real disk" if (baseline["backend"] == "ray").all() else ""
+
+
+def _value_text(key: str, value: Any) -> str:
+    if (key, value) in _SPECIAL_VALUES:
+        return _SPECIAL_VALUES[key, value]
+    if value == CHOSEN:
+        return AUTO
+    if key == "slow_hosts":
+        with suppress(ValueError):  # Stored results can hold any text.
+            return ", ".join(each.in_words for each in parse_slow_hosts(value))
+    if isinstance(value, str):
+        return _name_text(key, value)
+    return _number_text(key, value)
+
+
+def _number_text(key: str, value: float) -> str:
+    if key.endswith("_fraction"):
+        return f"{100 * value:,.10g}%"
+    if unit(key) == "bytes":
+        return _bytes_text(value)
+    if unit(key) == "Mbit/s" and value >= 1000:
+        return f"{value / 1000:,.12g} Gbit/s"
+    return f"{format_value(value)} {unit(key)}".strip()
+
+
+def _name_text(key: str, value: str) -> str:
+    match key:
+        case "protocol":
+            return protocol_name(value)
+        case "reads_from" | "lagging_replicas":
+            return (READS | _LAGGING_REPLICAS).get(value, value)
+        case "region":
+            return place_name(value)
+        case "tuned":
+            return "tuned for the peak"
+        case "workload":
+            return value.upper().replace("-", " ")
+    return format_value(value)
+
+
+def _bytes_text(size: float) -> str:
+    """Return a size exactly, in the unit that needs the fewest digits."""
+    exact = [f"{size // scale:,.0f} {name}" for name, scale in _BYTE_UNITS if size % scale == 0]
+    if size and exact:
+        return min(exact, key=lambda text: len(text.split()[0]))
+    return f"{format_value(size)} B"

@@ -1,0 +1,182 @@
+"""The tags of a sweep: the conditions that do not vary, where it ran, and how its runs ended."""
+
+import math
+from collections.abc import Iterator
+from typing import Literal, NamedTuple
+
+import pandas as pd
+
+from actors.notation.formatting import counted, listed
+from actors.protocols.config import CPU_COSTS
+from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.regions import placement
+from experiments.analysis.sweep import Study
+from experiments.analysis.warnings.fixes import Fix
+from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
+from experiments.metrics.host_usage import has_single_leader
+from experiments.schema.peak_roles import as_asked
+from experiments.schema.points import CHOSEN
+from experiments.schema.rows import points_in
+from experiments.schema.validity import OK, is_valid
+from experiments.text import setting_names
+from experiments.text.numbers import TIMES
+from experiments.text.places import place_name
+
+Tone = Literal["plain", "good", "warning", "error"]
+
+_UNDECIDED = "weak-verdict"
+_REGIONS_NAMED_MAX = 5
+
+_RULE_NAMES = {
+    "lag": "late messages",
+    "no-warmup": "short warm-up",
+    "too-short": "few tail samples",
+    "late-retry": "late client retry",
+    "costly-catch-up": "costly catch-up",
+    "unsteady": "not converged",
+    "offered-rate-missed": "overloaded",
+    "outage": "service down",
+    "changing-leader": "unstable leader",
+    "mixed-code": "mixed code versions",
+    "mixed-frames": "mixed client batching",
+    "saturated-client-actor": "saturated client process",
+}
+"""Words for the warnings whose names do not speak for themselves."""
+
+
+class Tag(NamedTuple):
+    """A few words about all runs of a sweep."""
+
+    text: str
+    tone: Tone = "plain"
+    detail: str = ""
+    """The explanation of a caveat. Pages fold it into the tag."""
+    fix: Fix | None = None
+
+
+def conditions(points: pd.DataFrame) -> list[str]:
+    """Return the main settings that all points share, the most important first."""
+    asked = as_asked(points)
+    first = asked.iloc[0]
+
+    def is_shared(*keys: str) -> bool:
+        given = (key == "clients" or first[key] != CHOSEN for key in keys)
+        return all(given) and all((asked[key] == first[key]).all() for key in keys)
+
+    def phrase(key: str) -> str:
+        return setting_names.phrase(key, first[key], asked["service"].unique())
+
+    has_workload = first["workload"] != "none"
+    load = "arrival_rate_rps" if first["arrival_rate_rps"] else "clients"
+    is_symmetric = first["egress_mbit_s"] == first["ingress_mbit_s"]
+    keys = "faults", "slow_hosts", "replicas", "workload" if has_workload else "request_bytes"
+    texts = [phrase(key) for key in keys if is_shared(key) and first[key] != ""]
+    if first["regions"] and is_shared("regions"):
+        texts += _regions(points)
+    if is_symmetric and first["egress_mbit_s"] and is_shared("egress_mbit_s", "ingress_mbit_s"):
+        texts += setting_names.value_texts("egress_mbit_s", [first["egress_mbit_s"]]).values()
+    elif not is_symmetric:
+        texts += [phrase(key) for key in ("egress_mbit_s", "ingress_mbit_s") if is_shared(key)]
+    if asked[list(CPU_COSTS)].any(axis=1).all():
+        texts.append("modelled CPU")
+    if is_shared(load, "arrival_rate_rps"):
+        texts.append(phrase(load))
+    delays = ["network_delay_ms"] if _does_delay_matter(points) else []
+    disturbances = *delays, "jitter_ms", "loss_fraction"
+    texts += [phrase(key) for key in disturbances if first[key] and is_shared(key)]
+    if first["crash_model"] == "full" and is_shared("crash_model", "disk"):
+        texts.append(phrase("disk") if first["disk"] != "none" else "durable log")
+    return texts
+
+
+def _regions(points: pd.DataFrame) -> Iterator[str]:
+    """Yield the hosts' regions and the leader's, for points that share the setting `regions`."""
+    hosts = placement(points["regions"].iloc[0], points["replicas"].max(), 0).hosts
+    names = [place_name(region) for region in dict.fromkeys(hosts)]
+    further = len(names) - _REGIONS_NAMED_MAX
+    yield ", ".join(names[:_REGIONS_NAMED_MAX]) + (f" and {further} more" if further > 0 else "")
+    if any(map(has_single_leader, points_in(points))) and not points["hosts_down"].any():
+        yield f"{'initial leader' if points['leader_changes'].any() else 'leader'} in {names[0]}"
+
+
+def _does_delay_matter(points: pd.DataFrame) -> bool:
+    """Return whether `network_delay_ms` is noticeable beside the delays between regions."""
+    keys = ["regions", "replicas", "network_delay_ms"]
+    return any(
+        2 * delay_ms > SAME_SHARE * min(placement(regions, replicas, 0).round_trips_ms, default=0)
+        for regions, replicas, delay_ms in points[keys].drop_duplicates().itertuples(index=False)
+    )
+
+
+def places(runs: pd.DataFrame) -> list[str]:
+    """Return where some runs took place."""
+    is_modelled = runs[list(OF_THE_MODEL)].any(axis=1)
+    is_on_ray = runs["backend"].isin(("ray", "null_actor"))
+    texts = []
+    real = runs[is_on_ray & ~is_modelled]
+    if len(real):
+        texts.append(", ".join([_real_place(real), *_real_limits(real)]))
+    if (is_on_ray & is_modelled).any():
+        texts.append("on Ray, with modelled hosts")
+    return [*texts, *setting_names.value_texts("backend", runs["backend"][~is_on_ray]).values()]
+
+
+def _real_place(runs: pd.DataFrame) -> str:
+    nodes = runs["nodes"].max()  # It is nan if all have failed.
+    machines = runs["machines"].max()
+    if machines > 1:
+        return f"on {machines:.0f} machines"
+    if nodes > 1 and math.isnan(machines):  # Older results do not say whose nodes these were.
+        return f"on {nodes:.0f} Ray nodes"
+    return "on Ray, on one machine"
+
+
+def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
+    """Yield the real link rates and CPU quotas of the hosts, as on a test bed."""
+    rates = runs["link_mbit_s"]
+    if rates.any():
+        texts = setting_names.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))
+        yield f"{listed(texts.values(), 'or')} links{_unless_all(rates)}"
+    quotas = runs["host_cores"].where(runs["ray_cores"].notna())
+    if quotas.any():
+        cores = listed((f"{quota:g}" for quota in sorted(quotas.dropna().unique())), "or")
+        yield f"{cores} {'core' if cores == '1' else 'cores'} per host{_unless_all(quotas)}"
+
+
+def _unless_all(limits: "pd.Series[float]") -> str:
+    return " in some runs" if limits.hasnans else ""
+
+
+def about_runs(study: Study) -> Iterator[Tag]:
+    """Yield where the runs of a study took place, and how they ended."""
+    runs = study.runs
+    valid = runs[is_valid(runs)]
+    yield from map(Tag, places(valid))
+    if (dilation := valid["dilation"][valid["backend"] != "simulation"].max()) > 1:
+        yield Tag(f"up to {dilation:g}{TIMES} time dilation")
+    if study.p99_ms_max < math.inf:
+        yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {study.p99_ms_max:g} ms")
+    yield from _outcomes(runs, is_undecided=_UNDECIDED in set(study.warnings["rule"]))
+    if earlier := len(study.all_runs) - len(runs):
+        yield Tag(f"{counted(earlier, 'earlier run')} excluded")
+
+
+def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
+    total = counted(len(runs), "run")
+    failed = int((runs["outcome"] != OK).sum())
+    unsafe = int((~is_valid(runs)).sum()) - failed
+    if unsafe:
+        yield Tag(f"{unsafe:,} of {total} unsafe", "error")
+    if failed:
+        yield Tag(f"{failed:,} of {total} failed", "error")
+    if unsafe or failed:
+        return
+    if is_undecided:
+        yield Tag(f"{total}, safety check inconclusive", "warning")
+    else:
+        yield Tag(f"{total}, all safe" if len(runs) > 1 else f"{total}, safe", "good")
+
+
+def rule_name(name: str) -> str:
+    """Return the name of a warning as words, such as "few batches"."""
+    return _RULE_NAMES.get(name, name.replace("-", " "))

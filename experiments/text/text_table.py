@@ -1,0 +1,246 @@
+"""The comparison table as texts: its columns, its rows with their bars, and its footnotes.
+
+Pages and the terminal only arrange these texts.
+"""
+
+import math
+from collections.abc import Callable, Iterator, Sequence
+from typing import Literal, NamedTuple
+
+import pandas as pd
+
+from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
+from experiments.analysis.comparison_table.question import MEDIAN
+from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
+from experiments.analysis.estimates.guarantees import Loss, guarantees
+from experiments.analysis.sweep import Study
+from experiments.metrics.bottlenecks.detection import better_options
+from experiments.schema.bottleneck import Bound, Kind, busiest_resource, is_peak
+from experiments.schema.bottleneck_names import LOAD_CAUSES, NOT_SATURATED, short_name
+from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.peak_roles import BEST
+from experiments.schema.rows import Point
+from experiments.suite.definition import PERCENTILES
+from experiments.suite.run_config import KINDS
+from experiments.text import numbers, setting_names
+from experiments.text.caveats import Caveat, Footnote, footnotes, marked_caveats, sweep_caveats
+from experiments.text.names import Names, RatioOf
+
+Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
+
+_AFTER_FAULTS = (*WAIT_PARTS, "recovery_s", "catch_up_s")
+
+
+class Text(NamedTuple):
+    """A cell or a heading."""
+
+    text: str = ""
+    note: str = ""
+    """What stands beside or below the text, in smaller type."""
+    is_clear: bool = False
+    """Whether it is a ratio whose direction is known."""
+    remark: str = ""
+    """A caveat about a protocol. Unlike the note, it does not tell the row from others."""
+
+
+class Column(NamedTuple):
+    """A column, and how it writes the cell of a row."""
+
+    heading: Text
+    role: Role
+    write: Callable[[Row], Text]
+    measure: str = ""
+    marks: ColumnMarks | None = None
+    """None unless the column holds numbers."""
+
+
+class TextRow(NamedTuple):
+    """A row, with a text for each column."""
+
+    cells: Sequence[Text]
+    protocol: str
+    bar_share: float
+    """The length of its bar, from 0 to 1."""
+    bound: Bound
+    begins_group: bool
+    """Whether it is the first row with its settings."""
+    loads: Sequence["TextRow"]
+    point: Point
+    """The point behind its main measure."""
+
+
+class TextTable(NamedTuple):
+    """The first rows of a comparison table."""
+
+    columns: Sequence[Column]
+    rows: Sequence[TextRow]
+    further_rows: int
+    footnotes: Sequence[Footnote]
+    footnotes_of_loads: Sequence[Footnote]
+    """The footnotes that appear only when a row is unfolded."""
+    caveats: Sequence[Caveat]
+    """The caveats in the `footnotes`, and in the tags above the table."""
+
+    def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
+        """Return the warnings that neither a tag nor a footnote states."""
+        stated = [rule for each in self.caveats for rule in each.rules]
+        return warnings[~warnings["rule"].isin(stated)]
+
+
+def text_table(
+    study: Study, table: ComparisonTable, rows_max: int, *, percentile: str = ""
+) -> TextTable:
+    """Return up to so many rows of a study's table, with the median and a `percentile`.
+
+    That is a name such as "p95", by default that of the study.
+    """
+    rows = table.rows[:rows_max]
+    columns = list(_Columns(table, rows, PERCENTILES[percentile or study.percentile]))
+    measure = table.question.measure
+    values = (each.cell(measure).estimate.value for row in rows for each in (row, *row.loads))
+    longest = max(filter(math.isfinite, values), default=0.0)
+
+    def text_row(row: Row, above: Row | None, *, is_load: bool = False) -> TextRow:
+        repeated = _repeated_columns(table.keys, row, above) + is_load
+        cells = [Text()] * repeated + [column.write(row) for column in columns[repeated:]]
+        main_cell = row.cell(measure)
+        main = main_cell.estimate
+        share = main.value / longest if main.value > 0 else 0.0
+        loads = [text_row(each, row, is_load=True) for each in row.loads]
+        begins_group = above is None or repeated < len(table.keys)
+        return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
+
+    marks = [column.marks for column in columns if column.marks]
+    marked = marked_caveats(study, table, rows, marks)
+    loads = [each for row in rows for each in row.loads]
+    of_loads = marked_caveats(study, table, loads, marks, stated=marked)
+    texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
+    return TextTable(
+        columns,
+        texts,
+        further_rows=len(table.rows) - len(rows),
+        footnotes=footnotes(marked),
+        footnotes_of_loads=footnotes(of_loads),
+        caveats=[*sweep_caveats(study, table), *marked],
+    )
+
+
+def _repeated_columns(keys: Sequence[str], row: Row, above: Row | None) -> int:
+    """Return how many of the first settings of a row are those of the row above."""
+    if above is None:
+        return 0
+    differing = (i for i, key in enumerate(keys) if row.settings[key] != above.settings[key])
+    return next(differing, len(keys))
+
+
+class _Columns:
+    """Yields the columns that some rows of a table need."""
+
+    def __init__(self, table: ComparisonTable, rows: Sequence[Row], percentile: str) -> None:
+        self._table = table
+        self._rows = rows
+        self._percentile = percentile
+        self._names = Names(table)
+        self._marking = Marking(table, rows)
+        self._has_loads = any(row.loads for row in rows)
+
+    def __iter__(self) -> Iterator[Column]:
+        table, rows = self._table, self._rows
+        main = table.question.measure
+        yield from map(self._setting, table.keys)
+        yield Column(Text("Protocol"), "protocol", self._protocol)
+        yield self._measure(main, "main")
+        for base, ratio_of in self._names.ratios(rows):
+            ratios = (ratio_of(each) for row in rows for each in (row, *row.loads))
+            if any(ratio and ratio.has_number for ratio in ratios):
+                yield self._ratio(base, ratio_of)
+        for measure in _AFTER_FAULTS if main == WAIT else ():
+            if any(row.cell(measure).estimate.value >= 0 for row in rows):
+                yield self._measure(measure, "part" if measure in WAIT_PARTS else "detail")
+        if main != THROUGHPUT:
+            yield self._measure(THROUGHPUT)
+        has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
+        if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
+            yield Column(Text("Load"), "load", self._load)
+        if main != WAIT and any(row.limit.cause for row in rows):
+            yield Column(Text("Bottleneck"), "limit", _limit)
+        for measure in dict.fromkeys([MEDIAN, self._percentile]):
+            if measure != main:
+                yield self._measure(measure)
+
+    def _setting(self, key: str) -> Column:
+        def write(row: Row) -> Text:
+            return Text(self._names.value(row, key), self._names.companions(row, key))
+
+        return Column(Text(self._names.heading(key)), "setting", write)
+
+    def _protocol(self, row: Row) -> Text:
+        name, own_settings = self._names.protocol_and_settings(row.contender)
+        notes = [own_settings, self._names.tuned(row) if row.highest["peak_role"] == BEST else ""]
+        remarks = []
+        if row.baseline and (row.highest["groups"] != 1 or row.baseline.highest["groups"] != 1):
+            remarks.append(Loss(guarantees(row.highest), guarantees(row.baseline.highest)).in_words)
+        if is_peak(row.highest) and (options := better_options(row.highest)):
+            remarks.append(f"{options} may be faster")
+        return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
+
+    def _load(self, row: Row) -> Text:
+        return Text(self._names.load(row.highest))
+
+    def _measure(self, measure: str, role: Role = "number") -> Column:
+        name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
+        if any(row.cell(measure).has_wide_run_interval for row in self._rows):
+            unit += " (95% CI)"
+        lowest_loads = {self._names.load(row.points[0]) for row in self._rows}
+        is_at_lowest_load = self._has_loads and is_latency(measure)
+        if is_at_lowest_load and len(lowest_loads) == 1:
+            unit += f", at {min(lowest_loads)}"
+        if measure == THROUGHPUT and self._has_loads:
+            name = "Highest throughput"
+        if measure == MEDIAN and role != "main":
+            name = "Median"
+        if REGION in self._table.keys and not is_latency(measure):
+            unit += ", all regions"
+        marks = self._marking.of_measure(measure)
+
+        def write(row: Row) -> Text:
+            cell = row.cell(measure)
+            has_interval = role == "main" or cell.has_wide_run_interval
+            notes = [numbers.interval_text(cell) if has_interval else ""]
+            if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
+                notes.append(f"at {self._names.load(cell.point)}")
+            return Text(
+                numbers.cell_text(cell, self._marks_at(row, marks).mark(cell)),
+                ", ".join(filter(None, notes)),
+            )
+
+        heading = Text(numbers.marked_heading(name, marks.heading), unit)
+        return Column(heading, role, write, measure, marks)
+
+    def _marks_at(self, row: Row, marks: ColumnMarks) -> ColumnMarks:
+        """Return a column's marks for a row. A heading does not speak for unfolded loads."""
+        return marks if row in self._rows else marks._replace(shared=())
+
+    def _ratio(self, base: str, ratio_of: RatioOf) -> Column:
+        marks = self._marking.of_ratios(ratio_of)
+
+        def write(row: Row) -> Text:
+            ratio = ratio_of(row)
+            is_clear = ratio is not None and ratio.direction.is_clear
+            return Text(
+                numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)), is_clear=is_clear
+            )
+
+        heading = Text(numbers.marked_heading(f"vs. {base}", marks.heading))
+        return Column(heading, "ratio", write, marks=marks)
+
+
+def _limit(row: Row) -> Text:
+    """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
+    cause, share = row.limit.cause, row.highest["busiest_share"]
+    busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
+    if cause in LOAD_CAUSES:
+        return Text(NOT_SATURATED, busiest)
+    is_setting = cause.kind is Kind.SETTING and cause in KINDS
+    name = setting_names.noun(cause) if is_setting else short_name(row.limit)
+    return Text(name, "" if cause.kind is Kind.RESOURCE else busiest)

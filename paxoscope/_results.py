@@ -1,0 +1,245 @@
+"""The results of a suite for programs and notebooks: tables, the main finding, and figures."""
+
+from functools import cached_property
+from os import PathLike
+from os.path import expanduser
+from pathlib import Path
+
+import pandas as pd
+import plotly.graph_objects as go
+
+from dashboards import folder_report
+from dashboards.export import images
+from dashboards.export.tables import latex_with_notes
+from dashboards.figures.selection import figures
+from dashboards.report import html
+from dashboards.report.first_screen import ROWS_MAX
+from dashboards.summary import Findings, findings_of
+from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Study
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.analysis.warnings.result_checks import group_by_rule
+from experiments.errors import InputError
+from experiments.schema.points import POINT, varying_settings
+from experiments.schema.validity import is_valid
+from experiments.terminal import Terminal
+from experiments.text.headline import headline
+from experiments.text.methods.paragraph import methods
+from experiments.text.methods.references import MARKDOWN
+from experiments.text.phrases import count
+from experiments.text.text_table import text_table
+
+_SETTINGS = ("protocol", "replicas", "clients")
+_MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
+
+
+class Results:
+    """The runs of a result folder, with their tables, their main finding and their figures.
+
+    `paxoscope.run` and `paxoscope.load` return this. A notebook displays the comparison table and a
+    figure. Results are falsy if a run failed, violated safety or is missing, so `assert results`
+    tests that all went well. The methods raise `ResultsError` if a stored table cannot be read.
+
+    Example:
+        >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
+        ...                         clients=24, duration_s=0.2)
+        >>> results.points["protocol"].tolist()
+        ['jpaxos', 'spaxos']
+        >>> results.failures.empty
+        True
+        >>> figure = results.figure()
+    """
+
+    def __init__(self, folder: Path, runs: pd.DataFrame, *, is_complete: bool = True) -> None:
+        self.folder = folder.absolute()
+        """The absolute path of the result folder."""
+        self.runs = runs
+        """A DataFrame with one row per run. `paxoscope list columns` describes the columns."""
+        self.is_complete = is_complete
+        """Whether all runs of the suite are there.
+
+        Runs are missing if the sweep is running or was interrupted, or if your protocol file was
+        edited during it.
+        """
+
+    def __bool__(self) -> bool:
+        return self.is_complete and self.failures.empty
+
+    @property
+    def failures(self) -> pd.DataFrame:
+        """The runs that failed or violated safety. `outcome` and `safety` give the reasons."""
+        return self.runs[~is_valid(self.runs)]
+
+    @cached_property
+    def points(self) -> pd.DataFrame:
+        """One row per point, which is one combination of settings, over all its valid repeats.
+
+        Each measure has three columns. For example, `throughput_rps` is the median, and
+        `throughput_rps_low` and `throughput_rps_high` are the ends of its interval. That is the 95%
+        confidence interval with six or more repeats or with a precision, and otherwise the range.
+        The settings that differ between points and the main measures come first.
+        """
+        points = aggregate_repeats(self.runs)
+        varying = varying_settings(points, POINT) if len(points) else []
+        measured = [f"{measure}{end}" for measure in _MEASURES for end in ENDS]
+        settings = list(dict.fromkeys([*_SETTINGS, *varying]))
+        first_columns = [*settings, "repeats", *measured, "limited_by"]
+        other_columns = points.columns.difference(first_columns, sort=False)
+        return points[[*first_columns, *other_columns]].sort_values(settings, ignore_index=True)
+
+    @cached_property
+    def findings(self) -> Findings:
+        """The main finding: its `sentence`, its `reason`, its `conditions`, and further `facts`."""
+        return findings_of(self._study)
+
+    def table(self, subject: str = "", measure: str = "", *, by_load: bool = False) -> pd.DataFrame:
+        """Return the comparison table, which the dashboard, the report and the terminal show.
+
+        It has a row for each protocol and combination of settings. Unless the load is the subject,
+        a row has the highest throughput of all loads, and the latency at the lowest load. The
+        columns are:
+
+        - The varied settings, the protocol, and the load of the highest throughput.
+        - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load for the latency columns.
+        - `limited_by`: the bottleneck, such as "uplink of the leader".
+        - `vs_protocol` and `vs_first`: the main measure relative to the first protocol and to the
+          subject's first value, respectively. Their `_direction` is "better", "worse", "tie" or
+          "open" (inconclusive).
+        - Each measure, such as `throughput_rps`.
+        - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
+        - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
+        - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.
+        - `p99_interval_low_ms` and `p99_interval_high_ms`: a single run's 95% interval for the p99.
+          `p99_interval_share` gives the p99's precision as one relative half-width.
+
+        Raise `InputError` if no run is valid, or if the subject or measure does not apply.
+
+        Args:
+            subject: A setting that was varied. By default, the suite's subject or the first.
+            measure: The main measure, such as "latency_ms_p99". The default depends on the sweep.
+            by_load: Whether each load gets its own row.
+
+        Example:
+            >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
+            ...                         clients=30, duration_s=0.2)
+            >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
+            [['jpaxos', ''], ['spaxos', 'better']]
+        """
+        return as_frame(self._study.table(subject, measure), by_load=by_load)
+
+    def with_baseline(self, baseline: "Results") -> "Results":
+        """Return these results and a baseline as one sweep, which also varies the `folder`.
+
+        Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.
+        `report` still covers only this folder. Raise `InputError` if no points match.
+
+        Args:
+            baseline: The results of another folder.
+
+        Example:
+            >>> quick = {"backend": "simulation", "case": "100 Mbit/s hosts", "duration_s": 0.2}
+            >>> few = paxoscope.run("demo", out="results/few", clients=3, **quick)
+            >>> many = paxoscope.run("demo", out="results/many", clients=6, **quick)
+            >>> many.with_baseline(few).table()["folder"].tolist()
+            ['few', 'few', 'many', 'many']
+        """
+        study = SweepPair.of(baseline._study, self._study).study
+        is_complete = self.is_complete and baseline.is_complete
+        both = Results(self.folder, study.runs, is_complete=is_complete)
+        both._study = study
+        return both
+
+    @cached_property
+    def _study(self) -> Study:
+        return Study(self.runs, self.folder)
+
+    @cached_property
+    def warnings(self) -> pd.DataFrame:
+        """The reasons why numbers may mislead, with one row per run and warning.
+
+        The column `severity` says how serious a warning is, and `words` holds its text.
+        """
+        return self._study.shown(self._study.all_warnings)
+
+    @property
+    def figures(self) -> list[str]:
+        """The names of the figures that can be drawn from these runs, the main ones first."""
+        return figures.names(self.folder, self.runs)
+
+    def figure(self, name: str = "", **options: object) -> go.Figure:
+        """Draw a figure, and return it as a Plotly figure.
+
+        `name` is one of `figures`. Without it, you get the figure of the main finding. Each setting
+        that varies gets a place in the figure, and these `options` change that:
+
+        - `x`, `rows` and `columns` name the settings for the x axis and the panels.
+        - `where` filters settings to one or more values: `{"replicas": [3, 5]}`.
+        - `percentile` selects the latency percentile, such as "p50".
+        - `log_x` and `log_y` make an axis logarithmic, or linear.
+
+        The figure reference lists further options. Raise `InputError` if the figure or an option
+        does not apply to these runs.
+        """
+        return figures.figure(self.folder, name, self.runs, None, **options)
+
+    def save_figure(
+        self, file: str | PathLike[str], name: str = "", width: str = "8.4cm", **options: object
+    ) -> Path:
+        """Draw a figure in the style of a paper, write it to a file, and return the file's path.
+
+        The extension of `file` selects PDF, SVG or PNG. `name` is one of `figures`, by default the
+        main finding's figure. `width` is the paper's column width in cm, mm, in or pt. `options`
+        are the same as for `figure`. Drawing needs Chrome or Chromium.
+        """
+        path = Path(expanduser(file))
+        images.save({path: self.figure(name, **options)}, images.parse_width(width))
+        return path
+
+    def latex_table(self) -> str:
+        """Return `table(by_load=True)` for LaTeX, which needs the packages booktabs and siunitx."""
+        study = self._study if len(self._study.points) else Study(self._runs_to_describe())
+        return latex_with_notes(study, study.table())
+
+    def methods(self) -> str:
+        """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
+        return methods(self._runs_to_describe(), MARKDOWN, self.folder)
+
+    def _runs_to_describe(self) -> pd.DataFrame:
+        """Return the runs. Raise InputError if none of them is valid."""
+        if self.points.empty:
+            raise InputError(f"{self.folder}: no run is valid, so there is nothing to describe")
+        return self.runs
+
+    def report(self) -> Path:
+        """Write the HTML report of the whole folder, and return its path."""
+        return folder_report.write(self.folder)
+
+    def __repr__(self) -> str:
+        """Return the findings, the warnings, and where the results are."""
+        warnings = [
+            f"{summary.rule.severity}: {summary.text}"
+            for summary in group_by_rule(self.warnings, self.runs)
+        ]
+        total = f"{count([len(self.runs)], 'run')} in {self.folder}"
+        if len(self.failures):
+            total += f"; {len(self.failures):,} failed"
+        if not self.is_complete:
+            total += "; some are missing"
+        return "\n".join([repr(self.findings), *warnings, total])
+
+    def _ipython_display_(self) -> None:
+        from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
+
+        table = None if self._study.points.empty else self._study.table()
+        texts = table and text_table(self._study, table, ROWS_MAX)
+        warnings = group_by_rule(
+            texts.unstated(self.warnings) if texts else self.warnings, self.runs
+        )
+        head = headline(self._study, table)
+        text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
+        display({"text/plain": repr(self), "text/html": text}, raw=True)
+        # On a terminal, IPython would open a browser for it.
+        if Terminal().is_jupyter and self.figures:
+            display(self.figure())

@@ -1,0 +1,176 @@
+"""From the entries of the form to a suite and its folder."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from dashboards.app.form import explanations, origins, size
+from dashboards.app.form.fields import CASES, NAME, Entry
+from dashboards.app.form.origins import EXAMPLE, Origin
+from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, review
+from experiments.errors import InputError
+from experiments.extras.advice.question import Question
+from experiments.storage.store import ResultsWriter
+from experiments.suite import Suite, expand, load_suite, shipped_suites
+
+
+def edited(origin: Origin, root: Path, **entries: Entry) -> Review:
+    return review(origin, origin.entries | entries, root, ["reserved"])
+
+
+def stored(folder: Path, suite: Suite) -> Origin:
+    with ResultsWriter(folder, suite):
+        return origins.stored(folder, folder.name)
+
+
+def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, replicas="3, 5", request_bytes="1kB 2kB", repeats="3")
+    suite, _ = ready_to_start(result)
+    assert suite.axes["request_bytes"] == [1000, 2000]
+    (tmp_path / "file.toml").write_text(suite.to_toml())
+    assert load_suite(str(tmp_path / "file.toml")) == suite
+    assert size.count_runs(suite) == len(expand(suite))
+    assert explanations.reading(result, "request_bytes").values == ["1,000 bytes", "2,000 bytes"]
+    assert "10 Mbit/s" in explanations.reading(result, "egress_mbit_s").remark, "of the profile"
+
+
+@pytest.mark.sampled(every=5)
+@pytest.mark.parametrize("name", shipped_suites())
+def test_an_unchanged_form_is_its_shipped_suite(name: str, tmp_path: Path) -> None:
+    result = edited(origins.shipped(name), tmp_path)
+    assert result.errors == {}
+    assert result.suite == load_suite(name)
+    assert list(result.suite.axes) == list(load_suite(name).axes)
+    assert size.count_points(result.suite) == len(result.points)
+
+
+def test_each_wrong_value_is_reported_at_its_field(tmp_path: Path) -> None:
+    wrong = edited(EXAMPLE, tmp_path, clients="many", repeats="0", profile=["mine.toml"])
+    assert wrong.errors.keys() == {"clients", "repeats", "profile"}
+    conflicting = edited(EXAMPLE, tmp_path, replicas="3, 4", duration_s="0.25")
+    assert conflicting.errors.keys() == {"replicas", "duration_s"}
+    assert wrong.suite is conflicting.suite is None
+    assert edited(EXAMPLE, tmp_path, own_files="x").errors.keys() == {WHOLE_SWEEP}
+
+
+def test_a_form_without_settings_is_refused_like_such_a_suite(tmp_path: Path) -> None:
+    assert review(EXAMPLE, {}, tmp_path).errors.keys() == {WHOLE_SWEEP}
+
+
+def test_a_large_sweep_can_be_downloaded_but_not_started(tmp_path: Path) -> None:
+    many = edited(EXAMPLE, tmp_path, repeats="1000")
+    long = edited(EXAMPLE, tmp_path, backend=["ray"], duration_s="1 h")
+    peaks = edited(EXAMPLE, tmp_path, peak="true", seed=", ".join(map(str, range(101))))
+    for result in (many, long, peaks):
+        assert result.suite is not None
+        with pytest.raises(InputError, match="limit"):
+            ready_to_start(result)
+    numbers = ", ".join(map(str, range(1, 1000)))
+    huge = edited(EXAMPLE, tmp_path, clients=numbers, window=numbers, seed=numbers)
+    assert huge.errors.keys() == {WHOLE_SWEEP}
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["../up", "a/b", "/abs", "a\\b", "..", ".hidden", "~", "-o", "a\nb", "a\0", "x" * 61,
+     "demo", "reserved"],
+)  # fmt: skip
+def test_a_name_becomes_no_path_and_takes_no_reserved_folder(name: str, tmp_path: Path) -> None:
+    assert edited(EXAMPLE, tmp_path, name=name).errors.keys() == {NAME}
+
+
+@pytest.mark.parametrize("name", ["परीक्षा", "ทดสอบที่ 2", "cafe\u0301"])
+def test_a_name_may_have_the_marks_of_any_script(name: str, tmp_path: Path) -> None:
+    assert edited(EXAMPLE, tmp_path, name=name).destination.folder == name
+
+
+def test_a_folder_is_continued_only_with_all_its_points(tmp_path: Path) -> None:
+    origin = stored(tmp_path / "mine", replace(EXAMPLE.suite, name="named otherwise"))
+    more = edited(origin, tmp_path, name="mine", repeats="3", replicas="3, 5")
+    assert more.suite is not None
+    assert {run.run_id for run in expand(origin.suite)} < {run.run_id for run in expand(more.suite)}
+    assert NAME in edited(origin, tmp_path, name="mine", replicas="5").errors
+    assert NAME in edited(origin, tmp_path, name="mine", jitter_ms="1").errors
+    assert ready_to_start(edited(origin, tmp_path))[1].folder == "mine-2"
+    (tmp_path / "link").symlink_to(tmp_path / "mine")
+    (tmp_path / "file").touch()
+    for name in ("link", "file"):
+        assert NAME in edited(origin, tmp_path, name=name).errors
+
+
+def test_what_the_form_cannot_edit_is_kept_and_named(tmp_path: Path) -> None:
+    suite = replace(load_suite("raft_relief"), name="old", revision=0, p99_ms_max=7.0)
+    origin = stored(tmp_path / "old", suite)
+    result = edited(origin, tmp_path, name="old")
+    assert result.suite == suite
+    notes = " ".join(explanations.notes(origin, result))
+    assert "revision" in notes
+    assert "p99_ms_max" in notes
+
+
+def test_a_field_says_if_the_cases_override_it(tmp_path: Path) -> None:
+    origin = origins.shipped("designs")
+    result = edited(origin, tmp_path, protocol=["jpaxos"], case=["relays", "turns"])
+    assert result.suite is not None
+    assert list(result.suite.cases) == ["relays", "turns"]
+    assert "Not used" in explanations.reading(result, "protocol").remark
+    assert not result.suite.description, "it describes all four designs"
+    assert any("description" in note for note in explanations.notes(origin, result))
+
+
+def test_the_code_in_a_stored_suite_is_shown_as_an_error_and_never_run(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("mine.py").write_text("open('ran', 'w').close()\nPROTOCOL = None\n")
+    Path("theirs").mkdir()
+    Path("theirs/suite.toml").write_text(
+        'name = "theirs"\n[base]\nservice = "mine:SERVICE"\n[cases]\nown = { protocol = "mine" }'
+    )
+    origin = origins.stored(Path("theirs"), "theirs").with_changes({"protocol": "raft"})
+    assert edited(origin, tmp_path).errors.keys() == {"service", CASES}
+    assert not Path("ran").exists()
+    with pytest.raises(InputError):
+        origins.shipped("theirs/suite.toml")
+    with pytest.raises(InputError):
+        EXAMPLE.with_changes({"protocol": "mine"})
+
+
+def test_the_last_round_of_advise_is_no_origin(tmp_path: Path) -> None:
+    with pytest.raises(InputError, match="advise"):
+        stored(tmp_path / "advice", Question().suite({"one leader": {}}))
+
+
+@pytest.mark.parametrize("changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}])
+def test_a_change_by_a_link_has_the_effect_of_set(changes: dict[str, str], tmp_path: Path) -> None:
+    origin = origins.shipped("srds12_unloaded").with_changes(changes)
+    by_set = load_suite("srds12_unloaded", [f"{key}={text}" for key, text in changes.items()])
+    result = edited(origin, tmp_path)
+    assert result.suite is not None
+    assert (result.suite.peak, result.points) == (by_set.peak, list(by_set.points()))
+
+
+def test_a_folder_with_a_shipped_name_and_other_settings_is_continued(tmp_path: Path) -> None:
+    origin = stored(tmp_path / "demo", replace(EXAMPLE.suite, name="demo"))
+    assert ready_to_start(edited(origin, tmp_path, name="demo", repeats="3"))[1].folder == "demo"
+
+
+@pytest.mark.system
+def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, clients="4000000", request_bytes="1MB", duration_s="0.1")
+    assert "memory" in result.errors[WHOLE_SWEEP]
+    for name in shipped_suites():
+        size.check_memory(load_suite(name).points())
+
+
+@pytest.mark.parametrize("key", ["warmup_s", "duration_s", "window"])
+def test_a_default_that_the_run_chooses_shows_no_number(key: str, tmp_path: Path) -> None:
+    remark = explanations.reading(edited(EXAMPLE, tmp_path), key).remark
+    assert remark
+    assert not any(map(str.isdigit, remark))
+
+
+def test_a_fixed_length_run_shows_its_default_duration(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, warmup_s="1")
+    assert "5 s" in explanations.reading(result, "duration_s").remark

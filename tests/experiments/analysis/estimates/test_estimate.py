@@ -1,0 +1,75 @@
+"""The marks of an estimate, and the one rule for whether two points differ."""
+
+import math
+
+import pytest
+
+from experiments.analysis.estimates.estimate import (
+    MISSING_VALUE,
+    Estimate,
+    contrast,
+    is_at_most,
+    leading,
+    ratio_in_words,
+)
+from experiments.metrics.run_metrics import run_metrics
+from experiments.schema.measures import DIAGNOSTICS, MEASURES, THROUGHPUT
+from tests.support.fake_backend import measured
+from tests.support.simulated import point
+
+P99 = "latency_ms_p99"
+
+
+def p99(value: float, low: float = 0, high: float = 0, **marks: float) -> dict[str, float]:
+    """Return a point that is exact, unless it has the ends of three repeats."""
+    ends = {f"{P99}_low": low or value, f"{P99}_high": high or value}
+    return {P99: value, **ends, "repeats": 3 if low else 1, "noise_share": 0.0, **marks}
+
+
+@pytest.mark.parametrize(
+    ("better", "worse", "verdict"),
+    [
+        (p99(100), p99(109), "equal"),
+        (p99(100), p99(111), "ahead"),
+        (p99(100, 90, 130), p99(125, 120, 140), "unclear"),
+        (p99(100), p99(50, overloaded=1), "ahead"),
+        (p99(100), p99(200, lower_bound_percentile=95), "ahead"),
+        (p99(100), p99(105, lower_bound_percentile=95), "unclear"),
+        (p99(100, lower_bound_percentile=95), p99(200), "unclear"),
+    ],
+)
+def test_a_contrast_and_a_ranking_agree(better: dict, worse: dict, verdict: str) -> None:
+    for pair in ((better, worse), (worse, better)):
+        found = contrast(*pair, P99)
+        assert (found.better, found.verdict) == (better, verdict)
+        assert len(leading(pair, P99)) == (1 if verdict == "ahead" else 2)
+
+
+def test_a_ratio_with_a_lower_bound_is_a_bound() -> None:
+    exact = p99(100)
+    cut_short = p99(200, lower_bound_percentile=95)
+    assert ratio_in_words(p99(200), exact, P99) == "2.0 times"
+    assert ratio_in_words(cut_short, exact, P99) == "at least 2 times"
+    assert ratio_in_words(exact, cut_short, P99) == "at most 0.5 times"
+    assert ratio_in_words(cut_short, cut_short, P99) == MISSING_VALUE
+    assert ratio_in_words(p99(200, overloaded=1), exact, P99) == MISSING_VALUE
+
+
+def test_only_a_known_latency_is_within_a_bound() -> None:
+    points = p99(10), p99(10, overloaded=1), p99(10, lower_bound_percentile=99), p99(math.nan)
+    assert [is_at_most(each, P99, 20) for each in points] == [True, False, False, False]
+
+
+def test_no_throughput_does_not_tie_for_the_best() -> None:
+    assert leading([{THROUGHPUT: 0.0}, {THROUGHPUT: 100.0}], THROUGHPUT) == [{THROUGHPUT: 100.0}]
+
+
+def test_a_low_throughput_is_not_shown_as_zero() -> None:
+    assert float(Estimate.of({THROUGHPUT: 0.05}, THROUGHPUT).number) == 0.05
+
+
+def test_every_computed_column_is_declared() -> None:
+    """Otherwise, results that are older than the column could not be read."""
+    config = point(network_delay_ms=1)
+    undeclared = run_metrics(config, measured(config).tables).keys() - {*MEASURES, *DIAGNOSTICS}
+    assert undeclared == {"service_ms_p95", "service_ms_p999"}, "all results have these two"

@@ -1,0 +1,86 @@
+"""Of a folder with the runs of several versions of a suite, those of the last one count."""
+
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+import pytest
+
+from experiments.analysis.sweep import Study
+from experiments.errors import InputError
+from experiments.suite import Suite
+from tests.support.results.folders import write_results
+from tests.support.results.result_set import results_in_regions
+from tests.support.sweeps import sweep_of
+
+BOTH = ["jpaxos", "spaxos"]
+
+
+def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Study:
+    """Return the study of some runs, of which those with these axes were made last."""
+    base = {"clients": 100, "warmup_s": 2.0, "duration_s": 1.0}
+    write_results(folder, runs, Suite(name="synthetic", base=base, axes=axes))
+    return Study(runs, folder)
+
+
+@pytest.mark.parametrize(
+    ("protocols", "replicas"),
+    [(BOTH, [5]), (["spaxos"], [5, 7])],
+)
+def test_the_settings_that_were_run_last_count_with_all_protocols(
+    tmp_path: Path, protocols: list[str], replicas: list[int]
+) -> None:
+    study = after(tmp_path, sweep_of(replicas=[3, 5, 7]), protocol=protocols, replicas=replicas)
+    assert (set(study.points["replicas"]), len(study.points)) == (set(replicas), 2 * len(replicas))
+
+
+def test_a_single_point_is_compared_with_all_earlier_ones(tmp_path: Path) -> None:
+    study = after(tmp_path, sweep_of(protocol=["jpaxos"], replicas=[3, 5]), replicas=[5])
+    assert len(study.points) == 2
+
+
+def test_all_runs_count_if_those_that_were_run_last_have_failed(tmp_path: Path) -> None:
+    runs = sweep_of(replicas=[3, 5]).assign(outcome=["ok", "error"] * 2)
+    assert set(after(tmp_path, runs, protocol=BOTH, replicas=[5]).points["replicas"]) == {3}
+
+
+@pytest.mark.system
+def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path: Path) -> None:
+    def results(protocol: str, window: int) -> dict[str, Any]:
+        return {"throughput_rps": window, "latency_ms_p99": window * (1 + (protocol == "jpaxos"))}
+
+    runs = sweep_of(results, window=range(1, 13))
+    (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
+    rows = Study(runs, tmp_path).table().rows
+    assert [(row.protocol, row.highest["window"]) for row in rows] == [
+        ("jpaxos", 5),
+        ("spaxos", 10),
+    ]
+    assert rows[1].baseline is rows[0]
+    (tmp_path / "suite.toml").write_text("p99_ms_max = 0.5")
+    with pytest.raises(InputError, match=r"0\.5 ms"):
+        Study(runs, tmp_path).table()
+
+
+@pytest.mark.system
+def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) -> None:
+    runs, tables = results_in_regions()
+    write_results(tmp_path, runs, **tables)
+    table = Study(runs, tmp_path).table()
+    ratios = {row.settings["region"]: table.against_protocol(row) for row in table.rows}
+    assert [(name, each.direction.name) for name, each in ratios.items()] == [
+        ("paris", "WORSE"),
+        ("tokyo", "BETTER"),
+    ]
+
+
+@pytest.mark.parametrize(
+    "earlier",
+    [{"run_length": "until_steady", "duration_s": 5.0}, {"tuned": "clients", "peak_role": "at"}],
+)
+def test_a_single_point_is_not_compared_with_runs_that_were_measured_differently(
+    tmp_path: Path, earlier: dict[str, Any]
+) -> None:
+    last = sweep_of(protocol=["jpaxos"])
+    runs = pd.concat([last.assign(run_id="earlier", **earlier), last], ignore_index=True)
+    assert list(after(tmp_path, runs).runs["run_id"]) == list(last["run_id"])

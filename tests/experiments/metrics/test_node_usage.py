@@ -1,0 +1,174 @@
+"""Real hosts name their limits. Each case gives the samples of three hosts and their clients."""
+
+import math
+from typing import Any
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from experiments.extras.calibration.measured import hosts_of
+from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.metrics.run_result import RunResult
+from experiments.runner.sweep import row_of
+from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.rows import Run, is_real
+from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
+from experiments.storage import environment
+from experiments.suite import Suite, run_of
+from experiments.suite.run_config import BIN_S, RunConfig
+
+SUITE = Suite(name="nodes")
+BINS = np.arange(30)
+
+Samples = dict[str, float]
+"""The gauges of an actor, and its counts in one bin."""
+
+NODE = {
+    "host_cores": 8.0, "link_mbit_s": math.nan, "own_node": 1.0, "send_queue_bytes": 0.0,
+    "machine_busy_s": 0.1, "machine_idle_s": 0.7, "cpu_s": 0.002,
+}  # fmt: skip
+QUOTA = {"host_cores": 0.2, "quota_cores": 0.2, "quota_cpu_s": 0.004}
+SHARED = {"own_node": 0.0}
+FULL_QUEUE = {"send_queue_bytes": 100_000.0}
+LATE_ACKS = {"delayed_bytes": 100_000.0}
+BUSY_LEADER = {"cpu_s": 0.099, "send_queue_bytes": 0.0}
+
+
+def traffic(out_mbit_s: float, in_mbit_s: float) -> Samples:
+    bytes_per_mbit_s = BIN_S * 1e6 / 8
+    return {
+        "interface_bytes_out": out_mbit_s * bytes_per_mbit_s,
+        "interface_bytes_in": in_mbit_s * bytes_per_mbit_s,
+    }
+
+
+def run_with(
+    hosts: Samples | None = None,
+    leader: Samples | None = None,
+    clients_node: Samples | None = None,
+    nodes: int = 3,
+    **settings: Any,
+) -> Run:
+    """Return the row of a run. The leader has the samples of all hosts, and its own."""
+    ends = {"bin": BINS + 1, "time_s": (BINS + 1) * BIN_S, "sampled_late_s": 0.0, "samples": 1}
+    actors = [NODE | traffic(1, 1) | (clients_node or {}) | {"actor": "client_actor-0", "host": -1}]
+    for host in range(3):
+        replica = NODE | traffic(1, 1) | (hosts or {}) | ((leader or {}) if host == 0 else {})
+        actors.append(replica | {"actor": f"replica-{host}", "host": host, "leads": host == 0})
+        actors.append({"actor": f"coordinator-{host}", "host": host, "cpu_s": 0.001})
+    tables = {name: pd.DataFrame(columns=[*columns]) for name, columns in TABLES.items()}
+    counters = pd.concat((pd.DataFrame(ends | actor) for actor in actors), ignore_index=True)
+    tables["counters"] = counters.astype({"leads": float})
+    idle = dict.fromkeys(TIMELINE_COLUMNS, 0)
+    tables["timeline"] = pd.DataFrame(idle | ends | {"bin": BINS, "completed": 100})
+    config = RunConfig(**{"protocol": "spaxos", "warmup_s": 1, "duration_s": 2, **settings})
+    result = RunResult("ok", "ok", tables, nodes=nodes, background_cpu_share=0.0)
+    return row_of(SUITE, run_of(SUITE, config), result, {**environment.describe(), "cores": 8})
+
+
+@pytest.mark.sampled(every=19)
+@pytest.mark.parametrize(
+    ("samples", "limit"),
+    [
+        ({}, "clients"),
+        ({"hosts": QUOTA}, "clients"),
+        ({"hosts": QUOTA | {"quota_cpu_s": 0.0175, "quota_exhausted_s": 0.05}}, "clients"),
+        # Ray has used what the actors have left of the quota.
+        ({"hosts": QUOTA, "leader": {"cpu_s": 0.01, "quota_cpu_s": 0.019}}, "CPU of the leader"),
+        ({"hosts": QUOTA | {"quota_cpu_s": 0, "quota_exhausted_s": 0.095}}, "CPU of every host"),
+        ({"leader": {"cpu_s": 0.095}}, "CPU of the leader"),  # One thread, on eight cores.
+        ({"hosts": {"link_mbit_s": 100}, "leader": traffic(97, 48)}, "uplink of the leader"),
+        ({"hosts": {"link_mbit_s": 100} | traffic(66, 97)}, "downlink of every host"),
+        (
+            {"hosts": {"link_mbit_s": 100, "cpu_s": 0.1}, "leader": traffic(94, 47)},
+            "uplink of the leader",
+        ),
+        # Each host is judged by its own link.
+        ({"hosts": {"link_mbit_s": 10}, "leader": {"link_mbit_s": 99} | traffic(9, 5)}, "clients"),
+        # The links state a rate that is not their limit, or none.
+        ({"leader": {"link_mbit_s": 1e4} | traffic(97, 48) | FULL_QUEUE}, "uplink of the leader"),
+        ({"hosts": traffic(66, 97), "clients_node": FULL_QUEUE}, "downlink of every host"),
+        ({"leader": traffic(97, 48), "clients_node": FULL_QUEUE}, "client link"),
+        ({"hosts": FULL_QUEUE, "clients_node": {"link_mbit_s": 1}}, "client link"),
+        # A busy reader acknowledges late, too.
+        ({"leader": traffic(97, 48) | LATE_ACKS}, "uplink of the leader"),
+        ({"leader": traffic(97, 48) | LATE_ACKS | BUSY_LEADER}, "CPU of the leader"),
+        # The queue is tiny, or not in front of the busiest link.
+        ({"leader": traffic(5, 2) | BUSY_LEADER | {"send_queue_bytes": 1}}, "CPU of the leader"),
+        ({"hosts": FULL_QUEUE, "leader": traffic(5, 2) | BUSY_LEADER}, "CPU of the leader"),
+        ({"hosts": FULL_QUEUE, "leader": traffic(5, 2) | {"send_queue_bytes": 0}}, "undetermined"),
+        ({"hosts": {"send_queue_bytes": math.nan}}, "undetermined"),
+        ({"hosts": {"send_queue_bytes": 1e4 * (BINS % 4 > 0)}}, "undetermined"),
+        ({"hosts": {"send_queue_bytes": math.nan}, "clients": 3}, "clients"),
+        ({"leader": {"disk_s": 0.099}, "crash_model": "full"}, "undetermined"),
+        ({"leader": {"disk_s": 0.01}, "crash_model": "full"}, "clients"),
+        # The hosts share a machine or the quota of a pod, or the clients have too small a quota.
+        ({"hosts": {"machine_idle_s": 0.001, "core_wait_s": 0.04}}, "machine"),
+        ({"hosts": {"machine_idle_s": 0.001, "core_wait_s": 0.001}}, "clients"),
+        (
+            {"hosts": {"machine_idle_s": 0, "core_wait_s": 0.04, "quota_exhausted_s": 0.04}},
+            "clients",
+        ),
+        ({"hosts": QUOTA | SHARED | {"quota_cpu_s": 0.02}, "nodes": 1}, "machine"),
+        ({"clients_node": QUOTA | {"quota_cpu_s": 0.02}}, "machine"),
+        ({"leader": QUOTA | {"quota_cpu_s": 0.02, "has_clients": 1}}, "machine"),
+        ({"hosts": QUOTA | {"quota_cpu_s": 0.02, "quota_group": 7}}, "machine"),
+        ({"hosts": QUOTA, "leader": {"quota_cpu_s": 0.02, "quota_group": 7}}, "CPU of the leader"),
+        ({"leader": QUOTA | {"quota_cpu_s": 0.02}}, "CPU of host 0"),  # It is the slow host.
+        # The real cores of a modelled host only carry out its model.
+        ({"hosts": QUOTA | {"quota_cpu_s": 0.02}, "egress_mbit_s": 1000}, "machine"),
+    ],
+)
+def test_a_run_on_real_hosts_names_what_limited_it(samples: dict[str, Any], limit: str) -> None:
+    assert limit_name(run_with(**samples)) == limit
+
+
+@pytest.mark.parametrize(
+    ("of_host_0", "limit"),
+    [({}, "uplink of every host"), (QUOTA | {"quota_cpu_s": 0.02}, "lagging follower, host 0")],
+)
+def test_behind_full_links_only_a_slow_host_is_blamed_for_its_lag(
+    of_host_0: Samples, limit: str
+) -> None:
+    hosts = {"link_mbit_s": 100, "role": "replica", "batches_executed": 100} | traffic(97, 60)
+    assert limit_name(run_with(hosts, of_host_0 | {"batches_executed": 70})) == limit
+
+
+def test_a_run_records_what_its_hosts_have_and_use() -> None:
+    throttled = {
+        "cpu_s": 0.016,
+        "quota_cpu_s": 0.02,
+        "quota_exhausted_s": 0.09,
+        "throttled_s": 0.07,
+    }
+    run = run_with(QUOTA | {"link_mbit_s": 100}, throttled | traffic(50, 25))
+    assert (run["host_cores"], run["link_mbit_s"], run["own_node"]) == (0.2, 100, 1)
+    assert (run["throttled_share"], run["throttled_s"]) == pytest.approx((0.9, 1.4))
+    assert run["ray_cores"] == pytest.approx(0.03)
+    assert own_capacities(run)["cpu_cores"] == pytest.approx(0.17)
+    assert run["network_mbit_s_out_leader_host"] == pytest.approx(50), "once for its two actors"
+
+
+def test_a_protocol_on_real_hosts_is_no_real_system() -> None:
+    run = run_with(QUOTA)
+    assert has_real_hosts(run)
+    assert not is_real(run)
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("run", [{"hosts": SHARED, "nodes": 1}, {"egress_mbit_s": 1000}])
+def test_shared_cores_and_those_of_a_modelled_host_are_not_its_own(run: dict[str, Any]) -> None:
+    assert own_capacities(run_with(**run))["cpu_cores"] == math.inf
+
+
+def test_clients_on_the_node_of_a_host_count_for_its_link_but_not_for_its_traffic() -> None:
+    own = {"has_clients": 1, "link_mbit_s": 100, "network_bytes_out": 10 * BIN_S * 1e6 / 8}
+    run = run_with(leader=own | traffic(97, 48))
+    assert run["network_mbit_s_out_leader_host"] == pytest.approx(10)
+    assert limit_name(run) == "uplink of the leader"
+
+
+@pytest.mark.parametrize(("protocol", "cores"), [("jpaxos", 1), ("spaxos", 2)])
+def test_a_calibration_gives_a_protocol_one_core_for_each_actor(protocol: str, cores: int) -> None:
+    assert hosts_of(pd.DataFrame([run_with(protocol=protocol)])).cores == cores

@@ -1,0 +1,83 @@
+"""The tags say what did not vary, where the runs took place, and how they ended."""
+
+import math
+from typing import Any
+
+import pandas as pd
+import pytest
+
+from experiments.analysis.sweep import Study
+from experiments.text import tags
+from experiments.text.headline import WORDS_MAX, count_words, headline
+from tests.support.facts import numbers
+from tests.support.sweeps import gain_by_hosts, study_of, sweep_of, without_noise
+
+
+def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
+    study = Study(without_noise(runs))
+    return [tag.text for tag in headline(study, study.table()).tags if tag.tone == tone]
+
+
+@pytest.mark.parametrize(
+    ("columns", "place"),
+    [
+        ({"backend": "simulation"}, "simulated"),
+        ({"egress_mbit_s": 100.0}, "on Ray, with modelled hosts"),
+        ({"nodes": 3, "machines": 1.0}, "on Ray, on one machine"),
+        ({"nodes": 4, "machines": 4.0}, "on 4 machines"),
+        ({"nodes": 4, "machines": math.nan}, "on 4 Ray nodes"),
+    ],
+)
+def test_a_run_took_place_in_one_of_four_ways(columns: dict[str, Any], place: str) -> None:
+    assert tags.places(sweep_of().assign(**columns)) == [place]
+
+
+def test_a_test_bed_names_its_link_rate_and_its_quota() -> None:
+    runs = sweep_of().assign(machines=1.0, host_cores=0.25, ray_cores=0.01)
+    assert numbers(*tags.places(runs)) == ["0.25"]
+    assert numbers(*tags.places(runs.assign(link_mbit_s=[20.0, 50.0]))) == ["20", "50", "0.25"]
+
+
+@pytest.mark.parametrize(("delay_ms", "is_named"), [(0.1, False), (30.0, True)])
+def test_regions_and_the_leader_are_named_but_no_negligible_delay(
+    delay_ms: float, is_named: bool
+) -> None:
+    points = study_of(regions=["paris tokyo 220"], network_delay_ms=[delay_ms]).points
+    text = " | ".join(tags.conditions(points))
+    assert (text.count("Paris"), text.count("Tokyo")) == (2, 1)
+    assert (f"{delay_ms:g}" in numbers(text)) == is_named
+
+
+@pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])
+def test_slow_motion_is_named_unless_time_is_virtual(backend: str, shown: list[str]) -> None:
+    runs = sweep_of().assign(dilation=[2.0, 4.0], backend=backend, machines=1.0)
+    texts = [tag.text for tag in tags.about_runs(Study(runs)) if tag.tone == "plain"]
+    assert numbers(" ".join(texts)) == shown
+
+
+def test_only_the_settings_that_all_points_share_are_conditions() -> None:
+    points = study_of(replicas=[3, 5], request_bytes=[777], clients=[42]).points
+    assert numbers(" ".join(tags.conditions(points))) == ["777", "42"]
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("fault", [{"outcome": ["ok", "timeout"]}, {"safety": ["ok", "diverged"]}])
+def test_runs_are_called_safe_only_if_all_are_valid(fault: dict[str, Any]) -> None:
+    assert len(with_tone(sweep_of(), "good")) == 1
+    runs = sweep_of().assign(**fault)
+    assert (with_tone(runs, "good"), numbers(*with_tone(runs, "error"))) == ([], ["1", "2"])
+
+
+@pytest.mark.parametrize(("warmups_s", "count"), [([0.0, 0.0, 0.0, 2.0], 1), ([0.0, 2.0] * 2, 0)])
+def test_a_warning_is_a_tag_if_it_concerns_most_runs(warmups_s: list[float], count: int) -> None:
+    assert len(with_tone(sweep_of(window=[1, 2]).assign(warmup_s=warmups_s), "warning")) == count
+
+
+def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
+    runs = without_noise(sweep_of(gain_by_hosts).assign(jitter_ms=0.1, network_delay_ms=5.0))
+    study = Study(runs.assign(suite=" ".join(["word"] * 18)))
+    head = headline(study, study.table())
+    shown = " ".join([head.title, head.answer, *(tag.text for tag in head.tags)])
+    assert head.further_conditions
+    assert count_words(shown) <= WORDS_MAX
+    assert all(each in head.conditions for each in tags.conditions(study.points))
