@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from actors.notation.formatting import counted_values
 from dashboards.figures import headline as figures
 from dashboards.figures.compared_pair import Comparison, largest_gain
 from dashboards.figures.designs import designs
@@ -26,7 +27,6 @@ from experiments.schema.variants import Variant
 from experiments.text import numbers
 from experiments.text.headline import headline
 from experiments.text.names import Names
-from experiments.text.phrases import count
 
 
 class Fact(NamedTuple):
@@ -134,7 +134,7 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     sustainable = [point for point in points if not is_unsustainable(point)]
     best, *tied = leading(sustainable or points, measure)
     fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
-    others = f", with no clear lead over {count([len(tied)], 'other row')}" if tied else ""
+    others = f", with no clear lead over {counted_values([len(tied)], 'other row')}" if tied else ""
     superlative = "highest" if measure == THROUGHPUT else "lowest"
     if 0 < len(sustainable) < len(points):
         superlative += " sustainable"

@@ -8,6 +8,7 @@ from pathlib import Path
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import counted_values
 from dashboards import folder_report
 from dashboards.export import images
 from dashboards.export.tables import latex_with_notes
@@ -28,7 +29,6 @@ from experiments.terminal import Terminal
 from experiments.text.headline import headline
 from experiments.text.methods.paragraph import methods
 from experiments.text.methods.references import MARKDOWN
-from experiments.text.phrases import count
 from experiments.text.text_table import text_table
 
 _SETTINGS = ("protocol", "replicas", "clients")
@@ -222,7 +222,7 @@ class Results:
             f"{summary.rule.severity}: {summary.text}"
             for summary in group_by_rule(self.warnings, self.runs)
         ]
-        total = f"{count([len(self.runs)], 'run')} in {self.folder}"
+        total = f"{counted_values([len(self.runs)], 'run')} in {self.folder}"
         if len(self.failures):
             total += f"; {len(self.failures):,} failed"
         if not self.is_complete:

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import requests
 
+from actors.notation.formatting import format_three_digits
 from experiments.storage import store
-from experiments.text.numbers import rounded
 from tests.support import command
 from tests.support.pages import dashboard_server
 from tests.support.safety import assert_safe
@@ -64,4 +64,4 @@ def test_a_sweep_on_ray_reaches_its_report_and_the_dashboard(tmp_path: Path) -> 
         dashboard.kill()
     for page in ((folder / "report.html").read_text(encoding="utf-8"), served):
         for throughput_rps in runs["throughput_rps"]:
-            assert re.search(rf'[>"]\s*{rounded(throughput_rps)}\b', page)
+            assert re.search(rf'[>"]\s*{format_three_digits(throughput_rps)}\b', page)

@@ -24,6 +24,7 @@ from typing import Literal, NamedTuple, cast, get_args
 
 import msgspec
 
+from actors.notation.formatting import either
 from actors.notation.spelling import NUMBER, did_you_mean, format_number, parse_number, plain
 from actors.protocols.speeds import RESOURCES, SHARE, Slowdown
 from actors.protocols.types import NodeId, ReplicaId, Role
@@ -364,14 +365,14 @@ def _parse_target(verb: Verb, words: str, before: Sequence[Event]) -> Target:
     if part not in get_args(Part):
         raise FaultError(_describe_unknown_word(part, (*allowed_parts, "it")))
     if part not in allowed_parts:
-        raise FaultError(f"cannot {verb} a {part}, only a {_join_with_or(allowed_parts)}")
+        raise FaultError(f"cannot {verb} a {part}, only a {either(allowed_parts)}")
     if re.fullmatch(r"\d{1,9}", who, re.ASCII):
         return Target(part, int(who))
     # A leader runs, so it cannot be restarted or resumed.
     needs_number = part == "client_actor" or verb in ("restart", "resume")
     roles = () if needs_number else ("leader", "follower")
     if words != "it" and who not in roles:
-        choices = _join_with_or(("a number", *roles))
+        choices = either(("a number", *roles))
         raise FaultError(f"{part} {_abbreviate(who)}: must be {choices}")
     return Target(part, cast(Who, who))
 
@@ -397,9 +398,4 @@ def _abbreviate(text: str) -> str:
 
 
 def _describe_unknown_word(wrong: str, known: Sequence[str]) -> str:
-    return f"{_abbreviate(wrong)} must be {_join_with_or(known)}{did_you_mean(wrong, known)}"
-
-
-def _join_with_or(names: Sequence[str]) -> str:
-    *leading, last = names
-    return f"{', '.join(leading)} or {last}" if leading else last
+    return f"{_abbreviate(wrong)} must be {either(known)}{did_you_mean(wrong, known)}"

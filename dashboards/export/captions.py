@@ -14,6 +14,7 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import counted_values, either, format_span, format_values
 from dashboards.export.tables import table_caveats
 from dashboards.figures.catalogue import entry_of
 from dashboards.figures.drawing.curves import at_lowest_load, size_name, varies
@@ -45,7 +46,7 @@ from experiments.text.methods.setup import (
     hosts_of,
     where_clients_were,
 )
-from experiments.text.phrases import count, either, kind_of_intervals, span, values
+from experiments.text.phrases import kind_of_intervals
 from experiments.text.setting_names import noun
 
 
@@ -119,7 +120,7 @@ def _axes_sentence(figure: go.Figure) -> str:
 def _high_load_phrase(runs: pd.DataFrame) -> str:
     if runs["arrival_rate_rps"].all():  # The rate is 0 in runs with closed-loop clients.
         return "at the highest offered load"
-    most_clients = count(runs["clients"].agg(["max"]), "client")
+    most_clients = counted_values(runs["clients"].agg(["max"]), "client")
     return "at the peak" if has_peaks(runs) else f"with {most_clients}"
 
 
@@ -133,13 +134,13 @@ def _drawn_load_phrase(runs: pd.DataFrame) -> str:
     if varies(rates) or (not rates.any() and varies(runs["clients"])):
         return "at the load that the figure names for each line"
     if rates.any():
-        return f"at an offered load of {values(rates)} requests/s"
-    return f"with {count(runs['clients'], 'client')}"
+        return f"at an offered load of {format_values(rates)} requests/s"
+    return f"with {counted_values(runs['clients'], 'client')}"
 
 
 def _low_load_phrase(runs: pd.DataFrame) -> str:
     idle = low_load_points(aggregate_repeats(runs))
-    return f"{count(idle['clients'], 'client')} and {_workload_phrase(idle)}"
+    return f"{counted_values(idle['clients'], 'client')} and {_workload_phrase(idle)}"
 
 
 def _delays_phrase(runs: pd.DataFrame) -> str:
@@ -179,14 +180,14 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "delays": _delays_phrase,
     "drawn_load": _drawn_load_phrase,
     "faults": _faults_sentence,
-    "fewest_clients": lambda runs: count(at_lowest_load(runs)["clients"], "client"),
+    "fewest_clients": lambda runs: counted_values(at_lowest_load(runs)["clients"], "client"),
     "high_load": _high_load_phrase,
     "low_load": _low_load_phrase,
     "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
     "pooled": _if_repeated("The samples of all repeats are pooled."),
     "reads": lambda runs: read_paths_in_words({*runs["reads_from"]}),
     "size": lambda runs: size_name(runs).lower(),
-    "trials": lambda runs: count(aggregate_repeats(runs)["repeats"], "valid trial"),
+    "trials": lambda runs: counted_values(aggregate_repeats(runs)["repeats"], "valid trial"),
     "unmodelled_cpu": lambda runs: (
         "We did not model CPU cost." if runs["cpu_us_per_request"].isna().all() else ""
     ),
@@ -230,8 +231,8 @@ def _setup_sentence(runs: pd.DataFrame) -> str:
 def _load_phrase(runs: pd.DataFrame) -> str:
     rates = runs.loc[runs["arrival_rate_rps"] > 0, "arrival_rate_rps"]
     clients = runs.loc[runs["arrival_rate_rps"] == 0, "clients"]
-    closed = [count(clients, "closed-loop client")] if len(clients) else []
-    offered = [f"an open-loop load of {values(rates)} requests/s"] if len(rates) else []
+    closed = [counted_values(clients, "closed-loop client")] if len(clients) else []
+    offered = [f"an open-loop load of {format_values(rates)} requests/s"] if len(rates) else []
     return either([*closed, *offered])
 
 
@@ -249,7 +250,7 @@ def _workload_phrase(runs: pd.DataFrame) -> str:
         # The service "null" does no work, "kv" is a key-value store, and any other is a file.
         service, trace = group[["service", "kv_trace"]].iloc[0]
         if service == "null":
-            return f"payloads of {count(group['request_bytes'], 'byte')}"
+            return f"payloads of {counted_values(group['request_bytes'], 'byte')}"
         if service != "kv":
             return f"the service {PurePath(service).name}"
         if trace:
@@ -270,8 +271,8 @@ def _round_trips_phrase(runs: pd.DataFrame) -> str:
     added_ms = 2 * delayed.query("regions != ''")["network_delay_ms"]
     phrases = []
     if len(without_regions_ms):
-        phrases.append(f"{values(without_regions_ms)} ms")
+        phrases.append(f"{format_values(without_regions_ms)} ms")
     if between_regions_ms:
-        added = f" plus {values(added_ms)} ms" if len(added_ms) else ""
-        phrases.append(f"{span(between_regions_ms)} ms between regions{added}")
+        added = f" plus {format_values(added_ms)} ms" if len(added_ms) else ""
+        phrases.append(f"{format_span(between_regions_ms)} ms between regions{added}")
     return f"round trips of {either(phrases)}" if phrases else ""

@@ -11,16 +11,11 @@ from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
+from actors.notation.formatting import MISSING_VALUE, format_significant
 from experiments.analysis.comparison_table.cells import TIE, WARNED, Cell
 from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.estimate import (
-    AT_LEAST,
-    AT_MOST,
-    MISSING_VALUE,
-    Estimate,
-    format_significant,
-)
+from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, Estimate
 from experiments.analysis.estimates.intervals import Interval
 from experiments.analysis.sweep import Study
 from experiments.analysis.variation import LOADS, is_quantity, swept_settings

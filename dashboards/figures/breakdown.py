@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_three_digits
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.figures.drawing.highest_load import load_notes, with_drawn_runs
@@ -29,7 +30,7 @@ from experiments.errors import InputError
 from experiments.schema.peak_roles import has_peaks
 from experiments.schema.phases import ALL, PHASE_COLUMNS, PHASES, SLOWEST, Phase, mean_phases
 from experiments.suite.run_config import one_of
-from experiments.text.numbers import OVERLOADED, rounded
+from experiments.text.numbers import OVERLOADED
 from experiments.text.setting_names import phrase
 
 REQUESTS = {ALL: "All requests", SLOWEST: "Slowest 1%"}
@@ -200,7 +201,8 @@ def _notes(runs: pd.DataFrame, phases: pd.DataFrame) -> Iterator[str]:
         if phases.loc[phases["run_id"].isin(own["run_id"]), "leads"].all():
             yield f"With {phrase('clients', clients)}, only the leader's host serves requests."
     if (error_ms := np.max(runs.get("clock_error_ms", 0.0))) > 0:
-        yield f"Clock skew may shift up to {rounded(error_ms)} ms between To host and To client."
+        error = format_three_digits(error_ms)
+        yield f"Clock skew may shift up to {error} ms between To host and To client."
 
 
 # --- Drawing ------------------------------------------------------------------------------------
@@ -244,7 +246,7 @@ def _segments(bars: Sequence[_Bar], phase: Phase) -> Json:
         "y": [bar.name for bar in bars],
         "width": [0.52 if bar.hosts else 0.8 for bar in bars],
         "marker": {"color": fill, "line": {"width": 0}},
-        "text": [rounded(length_ms) if length_ms else "" for length_ms in lengths_ms],
+        "text": [format_three_digits(length_ms) if length_ms else "" for length_ms in lengths_ms],
         "textposition": "inside",
         "insidetextanchor": "middle",
         "textangle": 0,
@@ -265,14 +267,18 @@ def _total_text(bar: _Bar) -> str:
         return OVERLOADED
     if not bar.samples:
         return "none sampled" if bar.hosts else "too few samples"
-    return rounded(bar.total_ms) if bar.hosts else f"<b>{rounded(bar.total_ms)}</b>"
+    return (
+        format_three_digits(bar.total_ms)
+        if bar.hosts
+        else f"<b>{format_three_digits(bar.total_ms)}</b>"
+    )
 
 
 def _hover_text(bar: _Bar, phase: Phase) -> str:
     length_ms = bar.phases_ms[phase.column]
     facts = {
-        phase.label: f"{rounded(length_ms)} ms ({length_ms / bar.total_ms:.0%})",
-        "Total": f"{rounded(bar.total_ms)} ms",
+        phase.label: f"{format_three_digits(length_ms)} ms ({length_ms / bar.total_ms:.0%})",
+        "Total": f"{format_three_digits(bar.total_ms)} ms",
         "Sampled requests": f"{bar.samples:,}",
     }
     return theme.hover(bar.name, facts)

@@ -141,7 +141,7 @@ def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
         longest_bar = max(0.0, hosts["used"].max())
     else:
         unit = "% of capacity"
-        texts = [_format_percent(row) for row in rows]
+        texts = [_bar_label(row) for row in rows]
         longest_bar = max(100.0, hosts["used"].max())
     room = _ROOM_FOR_NUMBERS
     if hosts["resource"].nunique() > 1:
@@ -195,7 +195,7 @@ def _of_protocol(point: Point, setting: str) -> str:
     return setting if letters(name) in letters(setting) else f"{name} with {setting}"
 
 
-def _format_percent(row: Mapping[Any, Any]) -> str:
+def _bar_label(row: Mapping[Any, Any]) -> str:
     """Return how much of a host is used, in whole percent, with its interval over repeats."""
     value, low, high = (f"{percent:.0f}" for percent in interval(as_point(row), "used"))
     return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"

@@ -18,6 +18,7 @@ from dashboards.figures.drawing.highest_load import (
 )
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
+from experiments.analysis.estimates.estimate import measure_text
 from experiments.analysis.estimates.points import medians
 from experiments.errors import InputError
 from experiments.metrics.measurement_window import measured_window
@@ -96,7 +97,7 @@ def _subplots(panel: Panel, bars: pd.DataFrame) -> Iterator[Subplot]:
 def _traces(bars: pd.DataFrame, measure: str) -> Iterator[Json]:
     for protocol, rows in bars.groupby("protocol", sort=False):
         hovers = [
-            theme.hover(group, {title: theme.measured(row, key) for key, title in PANELS.items()})
+            theme.hover(group, {title: measure_text(row, key) for key, title in PANELS.items()})
             for group, row in zip(rows["group"], points_in(rows), strict=True)
         ]
         trace = measured_bars(rows, measure, hovers, is_horizontal=True)

@@ -9,6 +9,7 @@ from typing import NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import MISSING_VALUE, format_three_digits
 from dashboards.figures.drawing.bar_groups import measured_bars
 from dashboards.figures.drawing.curves import Curve, varies
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
@@ -27,7 +28,7 @@ from dashboards.figures.drawing.horizontal_bars import (
 )
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.estimates.estimate import SAME_SHARE, measure_text
 from experiments.analysis.estimates.points import medians
 from experiments.errors import InputError
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, limits_of
@@ -36,7 +37,6 @@ from experiments.metrics.host_usage import lead_shares_by_run, usage_by_run
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import cell, points_in, runs_in
 from experiments.suite.run_config import one_of
-from experiments.text.numbers import rounded
 
 UTILIZATION, PER_REQUEST, ABSOLUTE = _SCALES = "utilization", "per_request", "absolute"
 
@@ -200,9 +200,9 @@ def _totals(bars: pd.DataFrame, resource: str, unit: str) -> Json:
     """Return each bar's total as a label, placed beyond its error bars."""
     by_bar = bars.groupby("group", sort=False)
     totals = by_bar[resource].sum(min_count=1)
-    texts = totals.map("{:.0f}%".format if unit == _PERCENT else rounded)
+    texts = totals.map("{:.0f}%".format if unit == _PERCENT else format_three_digits)
     ends = by_bar[f"{resource}_high"].sum()
-    return end_labels(totals.index, ends, texts.where(totals.notna(), theme.MISSING_VALUE))
+    return end_labels(totals.index, ends, texts.where(totals.notna(), MISSING_VALUE))
 
 
 def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> Iterator[Json]:
@@ -211,7 +211,7 @@ def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> I
         hovers = [
             theme.hover(
                 f"{cell(row, 'group')}, {role}",
-                {_RESOURCES[key].name: theme.measured(row, key, units[key]) for key in units},
+                {_RESOURCES[key].name: measure_text(row, key, units[key]) for key in units},
             )
             for row in points_in(rows)
         ]

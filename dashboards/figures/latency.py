@@ -13,6 +13,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_significant
 from dashboards.figures.drawing import world_map
 from dashboards.figures.drawing.bar_groups import group_names, measured_bars
 from dashboards.figures.drawing.builders import Axis
@@ -33,7 +34,7 @@ from dashboards.figures.open_loop import has_offered_loads
 from dashboards.figures.scatter import latency_axis
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.partitions import has_partitions
-from experiments.analysis.estimates.estimate import SAME_SHARE, contrast, leading
+from experiments.analysis.estimates.estimate import SAME_SHARE, contrast, leading, measure_text
 from experiments.analysis.regions import region_names
 from experiments.analysis.variation import LOADS, usual_load
 from experiments.errors import InputError
@@ -193,7 +194,7 @@ def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
 
 
 def _unloaded_label(latency_ms: float, share_above_jpaxos: float) -> str:
-    label = theme.format_significant(latency_ms)
+    label = format_significant(latency_ms)
     if math.isfinite(share_above_jpaxos):
         label += f"<br><b>{share_above_jpaxos:+.0%}</b>"
     return label
@@ -385,7 +386,7 @@ def _region_trace(curve: Curve, percentile: str) -> dict[str, Any]:
     protocol, name, rows = curve.protocol, curve.name, curve.rows
     measure = PERCENTILES[percentile]
     hovers = [
-        f"{name}, {percentile}: {theme.measured(row, measure, 'ms')}" for row in points_in(rows)
+        f"{name}, {percentile}: {measure_text(row, measure, 'ms')}" for row in points_in(rows)
     ]
     trace = measured_bars(rows, measure, hovers)
     trace.update(name=name, legendgroup=name, offsetgroup=name, marker_color=theme.colour(protocol))
@@ -429,7 +430,7 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         if tied:
             verdicts = {contrast(best, other, "latency_ms_p50").verdict for other in tied}
             names = f"{'tie' if verdicts == {'equal'} else 'inconclusive'}: {names}"
-        labels[str(region)] = f"{names}<br>{theme.measured(best, 'latency_ms_p50', 'ms')}"
+        labels[str(region)] = f"{names}<br>{measure_text(best, 'latency_ms_p50', 'ms')}"
         colours.append(theme.MUTED if tied else theme.colour(best["protocol"]))
         winners.append(best)
     figure = with_printed_values(world_map.labelled_map(latency_map.title, labels), layout.note)

@@ -14,6 +14,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_si
 from dashboards.figures.drawing.bar_groups import bar_labels, groups_layout, measured_bars
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve
@@ -118,7 +119,7 @@ def _bar_text(row: dict[Hashable, Any]) -> str:
     """Return the text above a bar: its throughput and, if measured, its share of the limit."""
     if math.isnan(row["throughput_rps"]):
         return "not<br>known" if row["bar"] == "limit" else "no valid<br>run"
-    rate = theme.format_si(row["throughput_rps"])
+    rate = format_si(row["throughput_rps"])
     if row["bar"] == "limit" or math.isnan(row["capacity_rps"]):
         return rate
     return f"{rate}<br>{row['throughput_rps'] / row['capacity_rps']:.0%}"

@@ -15,6 +15,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_ratio
 from dashboards.figures.drawing.bar_groups import grouped_bars, groups_layout, measure_axis
 from dashboards.figures.drawing.curves import size_name, varies
 from dashboards.figures.drawing.grid import with_printed_values
@@ -22,7 +23,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import Layout, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import format_ratio, marked
+from experiments.analysis.estimates.estimate import with_bound
 from experiments.analysis.estimates.speedups import Gain, Peak, best_of, compare_peaks
 from experiments.analysis.variation import KEYS, Variation
 from experiments.schema.measures import THROUGHPUT
@@ -286,7 +287,7 @@ def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
 
 def _marked_ratio(gain: Gain, unit: str = "") -> str:
     """Return the ratio of a gain, with a sign such as \u2265 if it is only a bound."""
-    return marked(f"{format_ratio(gain.times.value)}{unit}", gain.bound)
+    return with_bound(f"{format_ratio(gain.times.value)}{unit}", gain.bound)
 
 
 def _gain_text(gain: Gain) -> str:

@@ -8,6 +8,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_si, format_significant
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.facets import Shown, lines, title_against
@@ -94,9 +95,9 @@ def _load_hover_text(name: str, row: Point) -> str:
     # By chance, more requests can arrive than on average.
     share = min(1.0, row["throughput_rps"] / row["arrival_rate_rps"])
     facts = {
-        "Offered": theme.format_si(row["arrival_rate_rps"], "requests/s"),
+        "Offered": format_si(row["arrival_rate_rps"], "requests/s"),
         "Served": f"{share:.0%}",
-        "Service time p99": f"{theme.format_significant(row['service_ms_p99'])} ms",
+        "Service time p99": f"{format_significant(row['service_ms_p99'])} ms",
         "In flight": f"{row['in_flight']:,.0f} requests",
     }
     state = "" if cell(row, "kept_up") else ", overloaded"

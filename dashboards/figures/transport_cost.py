@@ -19,7 +19,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import ratio_in_words
+from experiments.analysis.estimates.estimate import measure_text, ratio_in_words
 from experiments.metrics.host_usage import host_us_per_message
 from experiments.schema.measures import MEASURES
 from experiments.schema.points import varying_settings
@@ -102,8 +102,8 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
         busiest = max(null_points, key=lambda point: float(point["throughput_rps"]))
         yield (
             "An empty Ray call has a round-trip time of "
-            f"{theme.measured(fewest_clients, 'latency_ms_p50', 'ms')}. An actor serves at most "
-            f"{theme.measured(busiest, 'throughput_rps')} calls per second."
+            f"{measure_text(fewest_clients, 'latency_ms_p50', 'ms')}. An actor serves at most "
+            f"{measure_text(busiest, 'throughput_rps')} calls per second."
         )
 
 
@@ -135,9 +135,7 @@ def _line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
     first_point = curve.records[0]
     style = _STYLES[first_point["backend"], first_point["transport"]]
     hovers = [
-        hover_text(
-            cell(row, "curve"), row, {PANELS[_PER_MESSAGE]: theme.measured(row, _PER_MESSAGE)}
-        )
+        hover_text(cell(row, "curve"), row, {PANELS[_PER_MESSAGE]: measure_text(row, _PER_MESSAGE)})
         for row in curve.records
     ]
     look = {

@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_si
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve, at_lowest_load, has_few_settings
 from dashboards.figures.drawing.facets import Shown, bars, can_share
@@ -208,7 +209,7 @@ def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
         for row in points_in(rows)
     ]
     rates = rows[THROUGHPUT]
-    cells = rows.assign(hover=hovers, shade=rates, text=rates.map(theme.format_si))
+    cells = rows.assign(hover=hovers, shade=rates, text=rates.map(format_si))
     scale = {"x": right, "thickness": 12, "outlinewidth": 0, "tickformat": theme.SI_TICKS}
     colorbar = scale | {"title": {"text": "requests/s"}}
     window_key, batch_key = axes

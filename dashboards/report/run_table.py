@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from dashboards.figures.style import theme
+from actors.notation.formatting import MISSING_VALUE, format_si, format_value
+from experiments.analysis.estimates.estimate import measure_text
 from experiments.analysis.estimates.points import medians
 from experiments.analysis.variation import SETTINGS, swept_settings
 from experiments.metrics.bottlenecks.host_resources import are_real
@@ -25,7 +26,7 @@ from experiments.storage.presentations import protocol_name
 from experiments.storage.store import MACHINE_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.definition import PERCENTILES
-from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig, format_value
+from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
 from experiments.text import setting_names
 from experiments.text.setting_names import unused_lengths
 
@@ -67,7 +68,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
 
     columns = {key: _setting_texts(key, [cell(row, key) for row in rows], runs) for key in settings}
     for measure, heading in headings.items():
-        columns[heading] = [theme.measured(row, measure) for row in rows]
+        columns[heading] = [measure_text(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
     if points["limited_by"].any():
         columns["bottleneck"] = [short_name(Limit.of(row)) for row in rows]
@@ -154,5 +155,5 @@ def _format_cell(key: str, value: Any) -> str:
     if key == "tuned":
         return setting_names.phrase(key, value)
     if key == "memory_bytes":
-        return f"{theme.format_si(value)}B"
-    return format_value(value) if value != "" else theme.MISSING_VALUE
+        return f"{format_si(value)}B"
+    return format_value(value) if value != "" else MISSING_VALUE

@@ -12,6 +12,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_significant
 from dashboards.figures.drawing import bound_marks
 from dashboards.figures.style import theme
 from experiments.storage.claim_evidence import Evidence, Mark, Series
@@ -75,7 +76,7 @@ def _trace_attributes(series: Series) -> dict[str, Any]:
     hovers = []
     for x, y, bound in zip(series.x, series.y, series.bounds, strict=False):
         prefix = "" if bound == "exact" else f"{bound} "
-        number = theme.format_significant(y)
+        number = format_significant(y)
         hovers.append(f"<b>{name}</b><br>{_format_x(x)}: {prefix}{number}")
     labels = {"name": name, "hovertext": hovers, "hoverinfo": "text"}
     return {"x": series.x, "y": series.y, "error_y": _error_bars(series), **labels}

@@ -12,7 +12,7 @@ from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_table import Side
-from experiments.analysis.estimates.estimate import marked
+from experiments.analysis.estimates.estimate import with_bound
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.reproduction.claims import find_claim, in_groups
 from experiments.reproduction.of_real_hosts import both_speedups
@@ -48,7 +48,7 @@ def _labels(series: Series) -> go.Scatter:
     values = zip(series.y, series.bounds, strict=False)
     return go.Scatter(
         y=_tops(series),
-        text=[marked(times_text(speedup, bound) + TIMES, bound) for speedup, bound in values],
+        text=[with_bound(times_text(speedup, bound) + TIMES, bound) for speedup, bound in values],
         mode="text",
         textposition="top center",
         textfont={"shadow": "auto"},  # The line of the claimed value may pass behind it.

@@ -9,17 +9,11 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_percent
 from dashboards.figures.drawing.guides import guide, shaded_area
 from dashboards.figures.style import theme
 from experiments.extras.calibration.calibration_file import Calibration
-from experiments.model.model_errors import (
-    CLOSE_SHARE,
-    UNCOUNTED,
-    Latency,
-    Point,
-    Statistic,
-    format_error,
-)
+from experiments.model.model_errors import CLOSE_SHARE, UNCOUNTED, Latency, Point, Statistic
 from experiments.text.markup import figure_text
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "triangle-down", "pentagon", "hexagon")
@@ -116,7 +110,7 @@ def _error_guides(low: float, high: float, quantity: str) -> list[go.Scatter]:
 def _markers(name: str, rank: int, pairs: Sequence[_Pair], *, is_hollow: bool) -> go.Scatter:
     """Return the markers of some pairs of the `rank`-th group."""
     symbol = _SYMBOLS[rank % len(_SYMBOLS)]
-    errors = [format_error(pair.model / pair.measured - 1) for pair in pairs]
+    errors = [format_percent(pair.model / pair.measured - 1) for pair in pairs]
     return go.Scatter(
         x=[pair.measured for pair in pairs],
         y=[pair.model for pair in pairs],

@@ -6,7 +6,7 @@ predicts beside measured ones.
 
 from pathlib import Path
 
-from dashboards.figures.style import theme
+from actors.notation.formatting import format_percent, format_significant
 from dashboards.report import html
 from dashboards.reproduction.model_figures import (
     latency_against_measured,
@@ -26,7 +26,6 @@ from experiments.model.model_errors import (
     VALIDATION_FILE,
     Statistic,
     Validation,
-    format_error,
 )
 from experiments.storage import presentations
 from experiments.storage.side_files import read
@@ -47,8 +46,8 @@ def render_validation(folder: Path) -> str:
         latency_figure=latency_against_measured(latencies_by_study) if has_latencies else None,
         mean_errors=validation.latency_errors(Statistic.MEAN),
         p99_errors=validation.latency_errors(Statistic.P99),
-        error=format_error,
-        number=theme.format_significant,
+        error=format_percent,
+        number=format_significant,
         close=f"{CLOSE_SHARE:.0%}",
         close_p99=f"{CLOSE_P99_SHARE:.0%}",
     )
@@ -58,7 +57,7 @@ def render_calibration(folder: Path) -> str:
     """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
     calibration = read(folder / CALIBRATION_FILE, Calibration)
     cost_rows = [
-        [setting, theme.format_significant(cost.value), _format_range(cost)]
+        [setting, format_significant(cost.value), _format_range(cost)]
         for setting, cost in calibration.costs.items()
     ]
     usage_rows = [
@@ -66,9 +65,9 @@ def render_calibration(folder: Path) -> str:
             row.point,
             row.host,
             row.resource,
-            theme.format_significant(row.measured),
-            theme.format_significant(row.model),
-            format_error(row.model / row.measured - 1),  # The relative error of the model.
+            format_significant(row.measured),
+            format_significant(row.model),
+            format_percent(row.model / row.measured - 1),  # The relative error of the model.
         ]
         for row in calibration.usage
     ]
@@ -83,12 +82,12 @@ def render_calibration(folder: Path) -> str:
         predicted=[point for point in calibration.points if not point.measured_rps],
         costs=cost_rows,
         usage=usage_rows,
-        error=format_error,
+        error=format_percent,
     )
 
 
 def _format_range(cost: Cost) -> str:
     """Return the range of values that fit equally well, or "" if it is a single value."""
-    low = theme.format_significant(cost.low)
-    high = theme.format_significant(cost.high)
+    low = format_significant(cost.low)
+    high = format_significant(cost.high)
     return "" if low == high else f"{low} to {high}"

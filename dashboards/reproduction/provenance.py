@@ -9,10 +9,9 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from dashboards.figures.style import theme
+from actors.notation.formatting import MISSING_VALUE, format_duration
 from dashboards.figures.style.setting_labels import point_name, repeat_name
 from experiments.metrics.health import failure_reason
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import is_valid
 from experiments.storage.reproduction_files import COMMANDS
@@ -67,7 +66,7 @@ def _most_common(column: "pd.Series[float]") -> float:
 def _describe_setting(runs: pd.DataFrame, key: str) -> str:
     """Return the most common value of a setting and, if it was varied, its range."""
     usual = _most_common(runs[key])
-    text = f"{usual:,g}" if usual else theme.MISSING_VALUE
+    text = f"{usual:,g}" if usual else MISSING_VALUE
     low = runs[key].min()
     high = runs[key].max()
     if low != high:

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_span
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
@@ -48,7 +49,6 @@ from experiments.storage.reproduction_files import MESSAGES, Score, known_option
 from experiments.storage.store import RUNS_FILE, read_table
 from experiments.storage.table_files import to_pandas
 from experiments.suite.evaluations import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
-from experiments.text.phrases import span
 from experiments.text.tags import rule_name
 
 COUNTS = Path(MESSAGES) / "counts.parquet"
@@ -309,7 +309,7 @@ def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:
     return {
         **figure._asdict(),
         "runs": len(runs),
-        "repeats": span(repeats_by_suite or [0]),
+        "repeats": format_span(repeats_by_suite or [0]),
         "places": [place for backend, place in MODELLED_PLACES.items() if backend in backends],
         "profiles": sorted(set(runs["profile"])),
         "excluded": int((~counts).sum()),

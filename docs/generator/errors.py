@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from actors.notation.formatting import format_percent
 from docs.generator.markdown import table
 from experiments.model.model_errors import (
     CLOSE_P99_SHARE,
@@ -16,7 +17,6 @@ from experiments.model.model_errors import (
     Statistic,
     Study,
     Validation,
-    format_error,
     shipped_validation,
 )
 
@@ -94,7 +94,7 @@ def _faults(scorecard: Validation) -> Iterator[str]:
 
 
 def _fault_cell(cost: FaultCost) -> str:
-    error = format_error(cost.error)
+    error = format_percent(cost.error)
     return f"{cost.measured:,g} (**{error}**)" if cost.is_miss else f"{cost.measured:,g} ({error})"
 
 

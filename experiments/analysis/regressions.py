@@ -19,7 +19,7 @@ from typing import Any, Literal, NamedTuple, Self, get_args
 
 import pandas as pd
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, format_value
 from experiments.analysis.estimates.estimate import Estimate, judge
 from experiments.analysis.estimates.intervals import Interval, ratio
 from experiments.analysis.estimates.points import summarise
@@ -33,7 +33,6 @@ from experiments.schema.rows import Point, Run, cell, runs_in
 from experiments.schema.validity import is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import DEFAULT_POINT_KEYS
-from experiments.suite.run_config import format_value
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""

@@ -14,6 +14,7 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
+from actors.notation.formatting import format_duration
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
 from experiments.errors import EXIT_FAILED, ArgumentError
@@ -23,7 +24,6 @@ from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import COMPUTED
 from experiments.extras.advice.design_table import TextTable
 from experiments.extras.advice.question import Question, option_of
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, titled_table
 
 DASHBOARD = "http://127.0.0.1:8050/design"

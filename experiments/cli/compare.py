@@ -16,9 +16,8 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import MISSING_VALUE, counted, format_value
 from experiments.analysis import regressions
-from experiments.analysis.estimates.estimate import MISSING_VALUE
 from experiments.analysis.sweep import Study
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import (
@@ -31,7 +30,6 @@ from experiments.errors import EXIT_FAILED
 from experiments.schema.measures import MEASURES
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
-from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal
 from experiments.text.headline import headline
 
@@ -122,7 +120,7 @@ def _measure_row(point: _Point, measure: str) -> Sequence[Text]:
         Text(f"  {MEASURES[measure].brief}"),
         Text(point[f"{measure}_a_text"].replace(MISSING_VALUE, "-")),
         Text(point[f"{measure}_b_text"].replace(MISSING_VALUE, "-")),
-        Text(_format_percent(point[f"{measure}_change"])),
+        Text(_change_text(point[f"{measure}_change"])),
         Text(_format_interval(point, measure)),
         Text(notable_verdict, _STYLES.get(notable_verdict, "")),
     ]
@@ -149,8 +147,8 @@ def _format_interval(point: _Point, measure: str) -> str:
     if low == high:
         return "no noise"
     if math.isinf(high):
-        return f"from {_format_percent(low)}"
-    return f"{_format_percent(low)} to {_format_percent(high)}"
+        return f"from {_change_text(low)}"
+    return f"{_change_text(low)} to {_change_text(high)}"
 
 
 def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
@@ -171,7 +169,7 @@ def _render_summary(compared: regressions.Comparison) -> RenderableType:
     return Text.assemble((f"\n{compared.summary}", "bold" if compared else "bold red"), *meanings)
 
 
-def _format_percent(share: float) -> str:
+def _change_text(share: float) -> str:
     if math.isnan(share):
         return "-"
     if math.isinf(share):

@@ -7,22 +7,17 @@ from pathlib import Path
 from msgspec.structs import asdict, replace
 from rich.text import Text
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, format_duration, format_value, round_significant
 from experiments.runner.backends import check_runs
 from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.progress.suite_estimate import forecast_of
-from experiments.runner.progress.time_estimate import (
-    Corrections,
-    Kind,
-    format_duration,
-    still_progress,
-)
+from experiments.runner.progress.time_estimate import Corrections, Kind, still_progress
 from experiments.runner.suite_run import simulations_at_once
 from experiments.schema.rows import as_run
 from experiments.suite import Suite, describe_point
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
-from experiments.suite.run_config import RunConfig, format_value
+from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal, numbers, titled_table
 from experiments.text.windows import windows
 
@@ -77,6 +72,6 @@ def _cells(point: RunConfig) -> Iterator[str]:
     if point.run_length == "fixed":
         yield f"{point.load_s:g} s"
     else:
-        yield f"about {float(f'{simulation_cost.virtual_s(point):.2g}'):g} s"
+        yield f"about {round_significant(simulation_cost.virtual_s(point), 2):g} s"
     pace = Corrections.of_this_machine().factor(Kind(is_simulated=point.backend == "simulation"))
     yield format_duration(max(1.0, pace * simulation_cost.run_s(point)))

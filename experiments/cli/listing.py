@@ -10,13 +10,14 @@ from rich.padding import Padding
 from rich.table import Column
 from rich.text import Text
 
+from actors.notation.formatting import format_duration, format_value
 from actors.plugins.extensions import Extensions
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
-from experiments.runner.progress.time_estimate import expected_s, format_duration
+from experiments.runner.progress.time_estimate import expected_s
 from experiments.suite import expand, load_suite
-from experiments.suite.run_config import DECLARED, KINDS, RunConfig, describe_type, format_value
+from experiments.suite.run_config import DECLARED, KINDS, RunConfig, describe_type
 from experiments.suite.subjects import SUBJECTS, suites_by_subject
 from experiments.terminal import Terminal, titled_table
 

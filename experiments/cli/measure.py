@@ -6,7 +6,7 @@ from pathlib import Path
 from rich.table import Column
 from rich.text import Text
 
-from actors.notation.formatting import counted, listed
+from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.scorecards import show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
@@ -19,7 +19,6 @@ from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
 from experiments.runner.progress.machine_pace import least_slowness
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.terminal import Terminal, numbers, titled_table
 
 

@@ -11,9 +11,9 @@ import pandas as pd
 from rich.table import Column, Table
 from rich.text import Text
 
+from actors.notation.formatting import joined
 from experiments.analysis.sweep import Study
 from experiments.analysis.warnings.result_checks import Severity, group_by_rule
-from experiments.analysis.warnings.templates import sentences
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
 from experiments.cli.result_table import print_result, unstated_warnings
@@ -135,7 +135,7 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
     table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
     for summary in group_by_rule(warnings, runs):
         severity = Text(summary.rule.severity, _SEVERITY_STYLES[summary.rule.severity])
-        text = sentences(f"{summary.name}: {summary.words}.", summary.affected, summary.rule.remedy)
+        text = joined(f"{summary.name}: {summary.words}.", summary.affected, summary.rule.remedy)
         table.add_row(severity, Text(f"{text}\n{summary.fix.text}" if summary.fix else text))
     return table
 

@@ -10,13 +10,13 @@ from pathlib import Path
 from rich.table import Column, Table
 from rich.text import Text
 
-from experiments.analysis.estimates.estimate import format_significant
+from actors.notation.formatting import format_percent, format_significant
 from experiments.cli import advise
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
 from experiments.extras.advice.answer import Advice
 from experiments.extras.calibration.calibration_file import ADVICE_FOLDER, Calibration
-from experiments.model.model_errors import FaultMeasure, Point, Statistic, Validation, format_error
+from experiments.model.model_errors import FaultMeasure, Point, Statistic, Validation
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import Group, is_testable, remark_on
 from experiments.reproduction.real_hosts.place import place_of_reproduction
@@ -73,7 +73,7 @@ def _latencies_table(validation: Validation) -> Table:
                 f"  {mean.name}",
                 format_significant(mean.measured_ms),
                 format_significant(mean.model_ms),
-                Text(format_error(mean.error), "red" if mean.is_miss else ""),
+                Text(format_percent(mean.error), "red" if mean.is_miss else ""),
                 mean.role,
             )
     return table
@@ -87,7 +87,7 @@ def _faults_table(validation: Validation) -> Table:
     for study in validation.studies:
         for name, costs in study.faults_by_name.items():
             errors = (
-                Text(format_error(cost.error), "red" if cost.is_miss else "") for cost in costs
+                Text(format_percent(cost.error), "red" if cost.is_miss else "") for cost in costs
             )
             table.add_row(name, *errors)
     return table
@@ -139,5 +139,5 @@ def _point_cells(point: Point, *, has_error: bool) -> list[Text | str]:
     measured = f"{point.measured_rps:,.0f}" if point.measured_rps else ""
     error = Text()
     if has_error:
-        error = Text(format_error(point.error), "red" if point.is_miss else "")
+        error = Text(format_percent(point.error), "red" if point.is_miss else "")
     return [point.name, measured, f"{point.model_rps:,.0f}", error, point.role]

@@ -11,6 +11,7 @@ from pathlib import Path
 from msgspec.structs import replace
 from rich.table import Column, Table
 
+from actors.notation.formatting import format_value
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.cli import options
 from experiments.cli.report import write_report
@@ -23,7 +24,6 @@ from experiments.schema.measures import MEASURES
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
-from experiments.suite.run_config import format_value
 from experiments.terminal import Terminal, numbers, titled_table
 
 _SHOWN_MEASURES = "throughput_rps", "latency_ms_p99"

@@ -20,6 +20,7 @@ from typing import NamedTuple, assert_never
 
 import msgspec
 
+from actors.notation.formatting import format_percent
 from experiments.schema.bottleneck import Cause, Limit
 from experiments.storage.side_files import read
 
@@ -284,7 +285,7 @@ class Errors(NamedTuple):
     @property
     def span(self) -> str:
         """The lowest and the highest error, such as "-2% to +21%"."""
-        ends = dict.fromkeys(map(format_error, (self.lowest, self.highest)))
+        ends = dict.fromkeys(map(format_percent, (self.lowest, self.highest)))
         return " to ".join(ends)
 
 
@@ -376,11 +377,6 @@ class Validation(msgspec.Struct, frozen=True):
 
 def _span_lines(by_situation: dict[Situation, Errors]) -> list[str]:
     return [f"  {situation.in_words}: {errors.span}" for situation, errors in by_situation.items()]
-
-
-def format_error(share: float) -> str:
-    """Return an error in percent, with its sign."""
-    return f"{round(100 * share):+d}%".replace("+0%", "0%")
 
 
 @cache

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from actors.notation.formatting import round_significant
 from experiments.analysis.estimates.bounds import Bounded
 from experiments.reproduction.groups import PAPER, Group
 from experiments.reproduction.readings import NotMeasuredError, Points, select
@@ -130,7 +131,7 @@ def if_exact(measured: Bounded, verdict: Verdict) -> Verdict:
 
 def format_rate(rate: Bounded, unit: str = " requests/s") -> str:
     """Return a throughput with three significant digits, its unit, its bound and its interval."""
-    return _format(rate, lambda rps: f"{float(f'{rps:.3g}'):,.0f}", unit)
+    return _format(rate, lambda rps: f"{round_significant(rps):,.0f}", unit)
 
 
 def format_ratio(ratio: Bounded, unit: str = " times") -> str:

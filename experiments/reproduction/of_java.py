@@ -9,7 +9,7 @@ the same timer as S-Paxos. docs/internals/scorecard.md has the method.
 
 from collections.abc import Mapping
 
-from experiments.analysis.warnings.templates import sentences
+from actors.notation.formatting import joined
 from experiments.model.model_errors import Statistic
 from experiments.reproduction.claim import Claim, Finding, grade
 from experiments.reproduction.groups import MEASURED
@@ -94,7 +94,7 @@ def _judge_ratio(points: Points) -> Finding:
         f"JPaxos leader used {real_ratios[most_real_hosts]:.1f} times as much CPU per request as "
         "the busiest S-Paxos host.",
         evidence=evidence,
-        caveat=sentences(
+        caveat=joined(
             finding.caveat,
             "The simulation gives both protocols JPaxos's costs, whereas the measured ratio also "
             "compares two code bases.",

@@ -13,10 +13,9 @@ from functools import cache
 import numpy as np
 import pandas as pd
 
+from actors.notation.formatting import format_significant, joined
 from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import format_significant
 from experiments.analysis.estimates.intervals import ratio
-from experiments.analysis.warnings.templates import sentences
 from experiments.extras.checking import message_counts
 from experiments.reproduction.claim import (
     Claim,
@@ -90,7 +89,7 @@ def _judge_equal_latency(points: Points) -> Finding:
         verdict=if_exact(remaining_share, verdict),
         reason=reason,
         evidence=_latency_curves(curves),
-        caveat=sentences(caveat_on_tuning, why_bounded("replicas", *at_peaks.values())),
+        caveat=joined(caveat_on_tuning, why_bounded("replicas", *at_peaks.values())),
     )
 
 

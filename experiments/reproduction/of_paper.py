@@ -13,8 +13,8 @@ from typing import Any
 import pandas as pd
 from msgspec.structs import replace
 
+from actors.notation.formatting import joined
 from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.warnings.templates import sentences
 from experiments.reproduction import paper_rules as rules
 from experiments.reproduction.claim import Claim, CostFigure, Finding, format_rate, format_ratio
 from experiments.reproduction.groups import PAPER
@@ -53,7 +53,7 @@ def _judge_spaxos_ratio(points: Points) -> Finding:
     return finding._replace(
         reason=reason,
         evidence=_with_other_shares(finding, by_share),
-        caveat=sentences(finding.caveat, dependence),
+        caveat=joined(finding.caveat, dependence),
     )
 
 
@@ -64,9 +64,7 @@ def _judge_spaxos_peak(points: Points) -> Finding:
     results = [(share, format_rate(rate)) for share, rate in _extremes(by_share, hosts)]
     return finding._replace(
         evidence=_with_other_shares(finding, by_share),
-        caveat=sentences(
-            finding.caveat, _dependence_on_share(results, f"On {hosts} hosts, the peak")
-        ),
+        caveat=joined(finding.caveat, _dependence_on_share(results, f"On {hosts} hosts, the peak")),
     )
 
 

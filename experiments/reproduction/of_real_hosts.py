@@ -8,7 +8,7 @@ from functools import partial
 
 from msgspec.structs import replace
 
-from experiments.analysis.warnings.templates import sentences
+from actors.notation.formatting import joined
 from experiments.model.model_errors import CLOSE_SHARE
 from experiments.reproduction import of_paper
 from experiments.reproduction import paper_rules as rules
@@ -111,7 +111,7 @@ def _judge_ratio(points: Points) -> Finding:
         f"The paper uses up to {rules.CLAIMED_TO_GROW_UP_TO} hosts, but only {most_hosts} fit on "
         "this hardware."
     )
-    return finding._replace(caveat=sentences(finding.caveat, fewer))
+    return finding._replace(caveat=joined(finding.caveat, fewer))
 
 
 def _judge_by_hosts(rule: Callable[[Points, str], Finding], points: Points) -> Finding:
@@ -124,14 +124,14 @@ def _judge_leader_network(points: Points) -> Finding:
     finding = rules.judge_leader_network(points, LINKS)
     most_hosts = points[LINKS]["replicas"].max()
     if cause_of(fastest(measured(points, LINKS, "jpaxos", replicas=most_hosts))) is Cause.CPU:
-        reason = sentences(finding.reason, "One core cannot saturate these links.")
+        reason = joined(finding.reason, "One core cannot saturate these links.")
         return finding._replace(verdict="not testable", reason=reason)
     return finding
 
 
 def _judge_rate(rule: Callable[[Points, str], Finding], points: Points) -> Finding:
     finding = rule(points, REPLICAS)
-    return finding._replace(caveat=sentences(finding.caveat, _OTHER_SYSTEM))
+    return finding._replace(caveat=joined(finding.caveat, _OTHER_SYSTEM))
 
 
 def _judge_model(points: Points) -> Finding:

@@ -12,10 +12,10 @@ from contextlib import suppress
 import numpy as np
 import pandas as pd
 
+from actors.notation.formatting import joined, round_significant
 from experiments.analysis.estimates.bounds import Bounded
 from experiments.analysis.estimates.estimate import judge
 from experiments.analysis.estimates.intervals import interval, ratio
-from experiments.analysis.warnings.templates import sentences
 from experiments.reproduction.claim import (
     Finding,
     agreed,
@@ -263,7 +263,7 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     remaining_share = ratio(by_clients[-1], highest, THROUGHPUT)
     peak = peak_of(at_peak)
     beyond = ""
-    caveat = sentences(why_bounded("replicas", at_peak), _NO_DECLINE)
+    caveat = joined(why_bounded("replicas", at_peak), _NO_DECLINE)
     if remaining_share.value < 1 and judge(remaining_share, 1 - SATURATED_SHARE) == "ahead":
         # A curve that declines has passed its own peak, whatever other batches would reach.
         beyond = f"As in the source, throughput then declines: {most_clients:,} clients get "
@@ -301,7 +301,7 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     return Finding(
         ours=f"about {clients:,} clients",
         verdict=if_exact(peak, verdict),
-        reason=sentences(reason, beyond),
+        reason=joined(reason, beyond),
         evidence=evidence,
         caveat=caveat,
     )
@@ -323,7 +323,7 @@ def _clients_at_saturation(shares_of_peak: "pd.Series[float]") -> int:
     neighbours = shares_of_peak.iloc[max(first_index - 1, 0) : first_index + 1]
     log_clients = np.log(neighbours.index.to_numpy(float))
     clients = np.exp(np.interp(SATURATED_SHARE, neighbours.to_numpy(), log_clients))
-    return int(float(f"{clients:.2g}"))
+    return int(round_significant(clients, 2))
 
 
 def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:

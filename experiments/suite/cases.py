@@ -12,9 +12,10 @@ lacks, so its name describes the default of that setting.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from actors.notation.formatting import format_value
 from experiments.errors import InputError
 from experiments.suite.overrides import as_list
-from experiments.suite.run_config import IMPLIED, RunConfig, check_setting, format_value, implied
+from experiments.suite.run_config import IMPLIED, RunConfig, check_setting, implied
 
 Cases = Mapping[str, Mapping[str, Any]]
 """The settings of each case, by its name."""

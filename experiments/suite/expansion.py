@@ -11,18 +11,12 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from actors.notation.formatting import format_value
 from actors.protocols.clients.regions import normal_form
 from actors.protocols.traits import Trait
 from experiments.suite.definition import Suite
 from experiments.suite.revisions import options_today
-from experiments.suite.run_config import (
-    SEEDS,
-    RunConfig,
-    config_of,
-    format_value,
-    identity,
-    settings_with,
-)
+from experiments.suite.run_config import SEEDS, RunConfig, config_of, identity, settings_with
 
 DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
 """The settings that describe a run if its suite sweeps none."""

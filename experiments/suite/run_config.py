@@ -12,7 +12,6 @@ import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from numbers import Integral, Real
 from typing import Annotated, Any, Literal
 
 import msgspec
@@ -280,14 +279,6 @@ def digest_own_files(config: RunConfig) -> str:
         "trace": digest_file(config.kv_trace) if config.kv_trace else "",
     }
     return ", ".join(f"{what} {digest}" for what, digest in digests.items() if digest)
-
-
-def format_value(value: object) -> str:
-    """Return a value of a setting, or of a table, as one line of text."""
-    if isinstance(value, Real):
-        return f"{value:,}" if isinstance(value, Integral) else f"{value:,.12g}"
-    line = " ".join(str(value).split()) or "none"
-    return "".join(character if character.isprintable() else "?" for character in line)
 
 
 # --- Single values ------------------------------------------------------------------------------

@@ -3,14 +3,14 @@
 from collections.abc import Sequence
 from typing import Any, assert_never
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import format_three_digits, listed
 from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Gain, Lead
 from experiments.analysis.comparison_table.cells import TIE, Ratio
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.text.names import Names
-from experiments.text.numbers import cell_text, marked, measure_name, ratio_text, rounded
+from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
@@ -118,7 +118,7 @@ class _Writer:
     def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
         """Return how far a number exceeds its base. A bound on their ratio also bounds this."""
         sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
-        number = f"{sign if has_sign else ''}{rounded(abs(ratio.difference))}"
+        number = f"{sign if has_sign else ''}{format_three_digits(abs(ratio.difference))}"
         mark = self._marking.in_sentence(ratio).replace(TIE, "")
         return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", mark)
 

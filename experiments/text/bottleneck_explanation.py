@@ -11,8 +11,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import listed
-from dashboards.figures.style import theme
+from actors.notation.formatting import format_si, format_significant, listed
 from experiments.metrics.bottlenecks.detection import doubt_about
 from experiments.metrics.bottlenecks.host_resources import (
     RESOURCE_OF_USAGE,
@@ -94,7 +93,7 @@ def _compare_with_capacity(run: Run) -> str:
     if not is_unsustainable(run):  # A burst can exceed it slightly.
         reached = min(reached, 1.0)
     return (
-        f"The computed capacity is {theme.format_si(run['capacity_rps'], 'requests/s')}. "
+        f"The computed capacity is {format_si(run['capacity_rps'], 'requests/s')}. "
         f"This run reached {_format_share(reached)} of that."
     )
 
@@ -137,7 +136,7 @@ def _describe_machine_usage(run: Run, counters: pd.DataFrame, usage: pd.DataFram
     # CPU time is real, but the time of a run may be slowed down by its dilation.
     cores = float(window["cpu_s"].sum()) / (length_s * run["dilation"])
     usage = usage.assign(cpu_cores=usage["cpu_cores"] / run["dilation"])
-    opening = f"All hosts and clients together kept {theme.format_significant(cores)}"
+    opening = f"All hosts and clients together kept {format_significant(cores)}"
     if run["nodes"] > 1:  # The table has the cores of one node only.
         yield f"{opening} cores busy. The hosts ran on {run['nodes']:.0f} nodes."
     else:
@@ -145,8 +144,8 @@ def _describe_machine_usage(run: Run, counters: pd.DataFrame, usage: pd.DataFram
         yield f"{opening} {of_all_cores} busy. The result depends on this machine."
     leader, other_hosts = usage[usage["leads"]], usage[~usage["leads"]]
     if len(leader) and len(other_hosts):
-        leader_cores = theme.format_significant(leader["cpu_cores"].mean())
-        other_cores = theme.format_significant(other_hosts["cpu_cores"].mean())
+        leader_cores = format_significant(leader["cpu_cores"].mean())
+        other_cores = format_significant(other_hosts["cpu_cores"].mean())
         yield (
             f"The leader's host used {leader_cores} cores, "
             f"each other host {other_cores} on average."

@@ -10,7 +10,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import NamedTuple, assert_never
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import joined, listed
 from experiments.analysis.comparison_table.cells import Cell
 from experiments.analysis.comparison_table.marks import (
     BY_SERIOUSNESS,
@@ -26,7 +26,6 @@ from experiments.analysis.sweep import Study
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.result_checks import RULES, RuleSummary, group_by_rule
 from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RUN_LONGER
-from experiments.analysis.warnings.templates import sentences
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, Kind, cause_of
 from experiments.schema.points import FOLDER
@@ -169,7 +168,7 @@ def _summaries(
 
 def _of_warning(summary: RuleSummary, *, names_points: bool) -> Caveat:
     affected = summary.affected if names_points else ""
-    detail = sentences(f"{summary.words}.", affected, summary.rule.remedy)
+    detail = joined(f"{summary.words}.", affected, summary.rule.remedy)
     return Caveat(rule_name(summary.name), detail, summary.fix, [summary.name])
 
 

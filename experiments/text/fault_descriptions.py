@@ -7,6 +7,7 @@ parses it into events. Each has a time, and an action with a verb and its target
 from collections.abc import Iterator, Sequence
 
 from actors.faults.schedule import Action, Event, FaultError, Target, parse, verbs_of
+from actors.notation.formatting import listed
 
 _VERBS = {
     "kill": "was killed",
@@ -106,7 +107,7 @@ def _describe_cuts(cuts: Sequence[Action]) -> str:
     is_one_way = cuts[0].one_way
     between = " to " if is_one_way else "\N{EN DASH}"
     pairs = [f"{cut.targets[0].who}{between}{cut.targets[1].who}" for cut in cuts]
-    links = f"{', '.join(pairs[:-1])} and {pairs[-1]}"
+    links = listed(pairs)
     if is_one_way:
         return f"messages from host {links} were blocked"
     return f"the links between hosts {links} were cut"

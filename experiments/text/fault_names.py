@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from actors.faults.schedule import Action, Event, FaultError, Target, parse
-from experiments.suite.run_config import format_value
+from actors.notation.formatting import format_value
 
 NO_FAULT = "no fault"
 

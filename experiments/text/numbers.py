@@ -3,14 +3,15 @@
 import math
 from collections.abc import Callable, Mapping
 
+from actors.notation.formatting import (
+    MISSING_VALUE,
+    format_short_ratio,
+    format_three_digits,
+    round_decimals,
+)
 from experiments.analysis.comparison_table.cells import TIE, Cell, Ratio
 from experiments.analysis.comparison_table.marks import most_serious
-from experiments.analysis.estimates.estimate import (
-    AT_LEAST,
-    AT_MOST,
-    MISSING_VALUE,
-    format_significant,
-)
+from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.schema.bottleneck import Bound
 from experiments.schema.measures import MEASURES
 
@@ -44,36 +45,16 @@ def measure_heading(measure: str) -> str:
     return name if name[1].isdigit() else name[0].upper() + name[1:]
 
 
-def rounded(value: float) -> str:
-    """Return a number with three significant digits, such as 6,140 or 0.470."""
-    return format_significant(float(f"{value:.3g}"))
-
-
 def times_text(times: float, bound: Bound = "exact") -> str:
-    """Return a ratio with two significant digits, or with three just above 1.
-
-    A bound is rounded to its safe side.
-    """
-    decimals = 2 if times == 0 or 0.995 <= times < 1.495 else 1 - _power_of_ten(times)
-    return f"{_round(times, decimals, bound):,.{max(decimals, 0)}f}"
+    """Return a ratio for a table. A bound is rounded to its safe side."""
+    return format_short_ratio(times, _ROUNDINGS.get(bound, round))
 
 
 def safely_rounded(value: float, bound: Bound) -> float:
     """Round a bound to three significant digits, to its safe side. Leave other values unchanged."""
     if bound not in _ROUNDINGS or value == 0:
         return value
-    return _round(value, 2 - math.floor(math.log10(abs(value))), bound)
-
-
-def _round(value: float, decimals: int, bound: Bound) -> float:
-    scale: float = 10**decimals
-    steps = round(value * scale, 6)  # Rounding removes the error of binary fractions.
-    return _ROUNDINGS.get(bound, round)(steps) / scale
-
-
-def _power_of_ten(value: float) -> int:
-    """Return the exponent of a value that is rounded to two digits."""
-    return int(f"{value:.1e}".partition("e")[2])
+    return round_decimals(value, 2 - math.floor(math.log10(abs(value))), _ROUNDINGS[bound])
 
 
 def marked(number: str, mark: str) -> str:
@@ -89,7 +70,7 @@ def marked_heading(heading: str, marks: str) -> str:
 
 def cell_text(cell: Cell, mark: str | None = None) -> str:
     """Return a number without its unit and interval. The default mark is its most serious one."""
-    number = OVERLOADED if cell.estimate.is_overloaded else rounded(cell.estimate.value)
+    number = OVERLOADED if cell.estimate.is_overloaded else format_three_digits(cell.estimate.value)
     if mark is None:
         mark = most_serious(cell.marks) if cell.has_number else ""
     return marked(number, mark)
@@ -97,7 +78,7 @@ def cell_text(cell: Cell, mark: str | None = None) -> str:
 
 def interval_text(cell: Cell) -> str:
     """Return the interval of a number, or "" if it rounds to that number."""
-    value, low, high = map(rounded, cell.shown[:3])
+    value, low, high = map(format_three_digits, cell.shown[:3])
     return "" if low == value == high else f"{low}\N{EN DASH}{high}"
 
 

@@ -10,13 +10,14 @@ from typing import Any
 
 import pandas as pd
 
+from actors.notation.formatting import format_value
 from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.schema.points import CHOSEN
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
-from experiments.suite.run_config import DECLARED, RunConfig, format_value, setting_unit
+from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
 from experiments.text.fault_names import fault_names
 from experiments.text.places import place_name
 

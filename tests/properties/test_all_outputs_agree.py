@@ -7,16 +7,16 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from actors.notation.formatting import MISSING_VALUE, format_significant, format_three_digits
 from dashboards.app.pages.runs import table as runs_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.tables import latex_with_notes
 from dashboards.report.run_table import run_table
-from experiments.analysis.estimates.estimate import AT_LEAST, MISSING_VALUE, format_significant
+from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.regressions import compare
 from experiments.analysis.sweep import Study
 from experiments.runner.tuning import Trial
-from experiments.text.numbers import rounded
 from experiments.text.text_table import text_table
 from paxoscope._results import Results
 from tests.properties.drawn import Draw, brief, stored
@@ -62,7 +62,9 @@ def _plain(text: str, unrounded_ms: float) -> str:
         return MISSING_VALUE
     digits = format_significant(float(number[0]))
     if digits == format_significant(unrounded_ms):
-        digits = rounded(unrounded_ms)  # Rounding the text again would turn 1,165.2 into 1,160.
+        digits = format_three_digits(
+            unrounded_ms
+        )  # Rounding the text again would turn 1,165.2 into 1,160.
     return AT_LEAST * (AT_LEAST in median) + digits
 
 

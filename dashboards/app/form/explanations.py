@@ -5,13 +5,12 @@ from typing import NamedTuple
 
 import msgspec
 
-from actors.notation.formatting import counted, listed
+from actors.notation.formatting import counted, format_duration, listed
 from dashboards.app.form import size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
 from dashboards.app.form.origins import DEFAULTS, Origin
 from dashboards.app.form.review import Review
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.suite import Suite
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with

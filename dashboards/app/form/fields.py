@@ -8,10 +8,11 @@ from typing import NamedTuple
 
 from msgspec.inspect import FloatType, IntType, LiteralType
 
+from actors.notation.formatting import format_value
 from experiments.errors import InputError, brief
 from experiments.suite import AUTO, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
-from experiments.suite.run_config import DECLARED, KINDS, Value, format_value, setting_unit
+from experiments.suite.run_config import DECLARED, KINDS, Value, setting_unit
 from experiments.suite.self_contained import is_settable, read_self_contained, shipped_names
 from experiments.text import setting_names
 

@@ -4,11 +4,12 @@ import math
 from collections.abc import Iterable
 from functools import lru_cache
 
+from actors.notation.formatting import format_duration
 from dashboards.app.form.destination import Destination
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast
 from experiments.runner.progress.suite_estimate import forecast_of
-from experiments.runner.progress.time_estimate import format_duration, still_progress
+from experiments.runner.progress.time_estimate import still_progress
 from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 

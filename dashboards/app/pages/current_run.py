@@ -18,13 +18,13 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
+from actors.notation.formatting import format_duration
 from dashboards.app import following
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.figures.time_series.progress import fault_events, new_data, run_in_progress
-from experiments.analysis.estimates.estimate import in_words
-from experiments.runner.progress.time_estimate import format_duration
+from experiments.analysis.estimates.estimate import measure_with_unit
 from experiments.schema.measures import MEASURES
 from experiments.schema.measures import USUAL as MAIN_MEASURES
 from experiments.schema.rows import as_run
@@ -206,7 +206,9 @@ def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
     # the sample is converted to that form.
     values = {key: getattr(last, key) for key in MAIN_MEASURES}
     sample_as_run = as_run(pd.Series(values, dtype=float))
-    tiles = [tile(MEASURES[key].label, in_words(sample_as_run, key)) for key in MAIN_MEASURES]
+    tiles = [
+        tile(MEASURES[key].label, measure_with_unit(sample_as_run, key)) for key in MAIN_MEASURES
+    ]
     tiles.append(tile("Time", f"{last.time_s:.0f} of {run.config.load_s:g} s"))
     return tiles
 

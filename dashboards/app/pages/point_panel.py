@@ -13,6 +13,7 @@ import pandas as pd
 from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
+from actors.notation.formatting import format_si
 from dashboards.app.components import link, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
 from dashboards.app.pages.result_choices import Choices
@@ -23,7 +24,6 @@ from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.distribution import latency_cdf
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.selection.illustrations import Illustration
-from dashboards.figures.style import theme
 from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
 from dashboards.report import cards
 from experiments.analysis.comparison_table.cells import Cell
@@ -143,7 +143,7 @@ def _facts(point: Point) -> Iterator[tuple[str, Any]]:
     if point["limited_by"]:
         yield "Bottleneck", short_name(Limit.of(point))
     if math.isfinite(point["capacity_rps"]):
-        capacity = theme.format_si(point["capacity_rps"], "requests/s")
+        capacity = format_si(point["capacity_rps"], "requests/s")
         yield "Computed capacity", f"{capacity} ({point['bottleneck']})"
     if sizes := window_sizes(point):
         yield "Pipelining", f"{sizes} (chosen automatically)" if point["planned"] else sizes

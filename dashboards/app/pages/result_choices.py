@@ -10,6 +10,7 @@ from urllib.parse import parse_qs
 
 from dash import ALL, Dash, Input, Output, State
 
+from actors.notation.formatting import format_value
 from dashboards.app.components import select, switch
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.curves import PERCENTILES as COLUMNS
@@ -23,7 +24,6 @@ from experiments.schema.measures import WAIT
 from experiments.schema.phases import PHASE_COLUMNS
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite.definition import MAIN_MEASURES
-from experiments.suite.run_config import format_value
 from experiments.text.names import Names
 from experiments.text.numbers import measure_heading
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 from dash import html
 
+from actors.notation.formatting import format_value
 from dashboards.app.components import bare_graph, error_alert
 from dashboards.app.figure_code import illustration_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
@@ -16,7 +17,6 @@ from dashboards.figures.failures import Failure
 from dashboards.report import first_screen
 from dashboards.report.first_screen import Place
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.suite.run_config import format_value
 from experiments.text import setting_names
 
 

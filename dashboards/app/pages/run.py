@@ -21,6 +21,7 @@ import msgspec
 import pandas as pd
 from dash import html
 
+from actors.notation.formatting import MISSING_VALUE, format_value
 from dashboards.app.components import (
     error_alert,
     explained_graph,
@@ -46,7 +47,7 @@ from dashboards.figures.style.setting_labels import point_name, repeat_name
 from dashboards.figures.time_series.events import events_in_window, has_faults
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.reproduction.provenance import backends
-from experiments.analysis.estimates.estimate import in_words
+from experiments.analysis.estimates.estimate import measure_with_unit
 from experiments.analysis.variation import matching
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
 from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
@@ -59,7 +60,7 @@ from experiments.schema.validity import is_undecided, is_valid
 from experiments.storage import store
 from experiments.storage.presentations import protocol_name
 from experiments.storage.store import ResultsError
-from experiments.suite.run_config import DECLARED, RunConfig, format_value
+from experiments.suite.run_config import DECLARED, RunConfig
 from experiments.text import bottleneck_explanation
 
 _TABLES = ("timeline", "latency", "counters", "events")
@@ -198,7 +199,7 @@ def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
         measures += WAIT_PARTS
     tiles = []
     for measure in measures:
-        text = cpu_per_request(run) if measure == _CPU else in_words(run, measure)
+        text = cpu_per_request(run) if measure == _CPU else measure_with_unit(run, measure)
         tiles.append(tile(MEASURES[measure].label, text, *_badge(warnings, measure)))
     tiles.append(tile("Safety", _safety_in_words(run)))
     columns_if_wide = len(tiles) if len(tiles) <= _TILES_IN_ONE_ROW_MAX else 4
@@ -305,6 +306,6 @@ def _columns_table(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
     """Return a table with the names and the values of some columns of a run."""
     rows = []
     for key in keys:
-        value = theme.MISSING_VALUE if pd.isna(run[key]) else format_value(run[key])
+        value = MISSING_VALUE if pd.isna(run[key]) else format_value(run[key])
         rows.append([key, value])
     return table(["name", "value"], rows)

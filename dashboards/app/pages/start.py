@@ -12,6 +12,7 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, html
 
+from actors.notation.formatting import counted_values, format_duration
 from dashboards.app import activity, following, form_links, prefix, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import copyable_command, running_notice, start_button
@@ -21,9 +22,7 @@ from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.suite.subjects import suites_by_subject
-from experiments.text.phrases import count
 
 PATH = form_links.PATH
 
@@ -104,7 +103,7 @@ def _subjects(*, has_form: bool) -> Iterator[Any]:
         for name, summary in suites.items():
             text = link(summary, FormQuery(suite=name).address) if has_form else summary
             items.append(html.Li([text, html.Small(f"paxoscope run {name}")]))
-        heading = html.Summary([subject, html.Small(count([len(suites)], "suite"))])
+        heading = html.Summary([subject, html.Small(counted_values([len(suites)], "suite"))])
         yield html.Details([heading, html.Ul(items)], className="subject")
 
 

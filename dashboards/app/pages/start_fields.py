@@ -9,6 +9,7 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import html
 
+from actors.notation.formatting import format_value
 from dashboards.app.components import help_button, note
 from dashboards.app.form.explanations import Reading
 from dashboards.app.form.fields import (
@@ -26,7 +27,6 @@ from dashboards.app.form.fields import (
 )
 from dashboards.app.form.origins import Origin
 from experiments.storage.presentations import protocol_name
-from experiments.suite.run_config import format_value
 from experiments.suite.value_lists import TEXT_SEPARATOR
 
 FURTHER = "form-further"

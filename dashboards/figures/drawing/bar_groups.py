@@ -10,6 +10,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import format_si
 from dashboards.figures.drawing.curves import number_duplicates
 from dashboards.figures.drawing.hover import hover_text, marker_attributes
 from dashboards.figures.style import theme
@@ -80,7 +81,7 @@ def bar_number(point: Point, measure: str) -> str:
     """Return the label of a bar: its median, with the mark of a bound."""
     estimate = Estimate.of(point, measure)
     if measure == THROUGHPUT:
-        return estimate.mark + theme.format_si(estimate.value)
+        return estimate.mark + format_si(estimate.value)
     return estimate.number
 
 

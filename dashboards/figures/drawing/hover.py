@@ -9,7 +9,7 @@ import pandas as pd
 from dashboards.figures.drawing.curves import LATENCIES, Curve
 from dashboards.figures.style import setting_labels, theme
 from experiments.analysis.comparison_table.question import MEDIAN
-from experiments.analysis.estimates.estimate import in_words
+from experiments.analysis.estimates.estimate import measure_text, measure_with_unit
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import MEASURES, THROUGHPUT
@@ -40,11 +40,13 @@ def hover_text(
     if percentile in LATENCIES:  # Points have no p90.
         latencies.setdefault(LATENCIES[percentile], percentile)
     facts = {
-        "Throughput": in_words(row, THROUGHPUT),
-        "Latency": ", ".join(f"{label} {in_words(row, key)}" for key, label in latencies.items()),
+        "Throughput": measure_with_unit(row, THROUGHPUT),
+        "Latency": ", ".join(
+            f"{label} {measure_with_unit(row, key)}" for key, label in latencies.items()
+        ),
     }
     if measure in MEASURES and measure not in (THROUGHPUT, *latencies):
-        facts[MEASURES[measure].label] = in_words(row, measure)
+        facts[MEASURES[measure].label] = measure_with_unit(row, measure)
     if row["limited_by"]:
         facts["Bottleneck"] = short_name(Limit.of(row))
     parts = dict.fromkeys([*name.split(", "), *setting_labels.hosts_and_load(row)])
@@ -60,4 +62,4 @@ def cpu_per_request(row: RunOrPoint) -> str:
     """Return the CPU time per request on all hosts, given the row of a run or point."""
     if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
         return theme.NOT_MODELLED
-    return theme.measured(row, "cpu_us_per_request", "µs/request")
+    return measure_text(row, "cpu_us_per_request", "µs/request")

@@ -5,11 +5,11 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
+from actors.notation.formatting import format_value
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.layout import Layout
 from dashboards.figures.style import theme
-from experiments.suite.run_config import format_value
 from experiments.text import setting_names
 from experiments.text.markup import figure_text
 

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from actors.notation.formatting import round_significant
 from dashboards.figures.drawing.builders import spaced_ticks
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.facets import can_share, setting_axis
@@ -155,5 +156,6 @@ def _log_ticks(low: float, high: float) -> list[float]:
         if len(within) >= theme.LOG_TICKS_MIN:
             return within
     return [
-        float(f"{10**place:.3g}") for place in np.linspace(low, high, theme.LOG_TICKS_MIN + 2)[1:-1]
+        round_significant(10**place)
+        for place in np.linspace(low, high, theme.LOG_TICKS_MIN + 2)[1:-1]
     ]

@@ -2,13 +2,14 @@
 
 from collections.abc import Mapping
 
+from actors.notation.formatting import format_value
 from experiments.schema.rows import RunOrPoint, cell
 from experiments.schema.variants import variant_of
 from experiments.storage.presentations import protocol_name
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite.defaults import defaults
 from experiments.suite.derived import derived_defaults
-from experiments.suite.run_config import IMPLIED, format_value
+from experiments.suite.run_config import IMPLIED
 from experiments.text.setting_names import phrase
 
 _SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]

@@ -22,8 +22,7 @@ import plotly.io
 from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
-from experiments.analysis.estimates import estimate
-from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.estimate import measure_text
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.variants import Variant
 from experiments.storage import presentations
@@ -103,8 +102,6 @@ _TOP_LEFT = {
 }
 """Position of the title: in the corner, where it does not cover the labels above a panel."""
 
-MISSING_VALUE = estimate.MISSING_VALUE
-"""Shown instead of a missing number."""
 
 NOT_MODELLED = "not modelled"
 """Shown instead of the CPU usage of a simulated run that charges no CPU time."""
@@ -236,18 +233,9 @@ def dash(rank: int) -> str:
 # --- Numbers ------------------------------------------------------------------------------------
 
 
-format_significant = estimate.format_significant
-measured = estimate.measured
-
-
-def format_si(value: float, unit: str = "") -> str:
-    """Return a number with SI prefix and unit, such as 1.23 M req/s."""
-    return Estimate(value, value, value).text(unit, has_prefix=True)
-
-
 def measured_in_lines(point: RunOrPoint, measure: str, unit: str = "") -> str:
     """Return the median of a measure as text, and its interval in a second line."""
-    return measured(point, measure, unit).replace(" (", "<br>(")
+    return measure_text(point, measure, unit).replace(" (", "<br>(")
 
 
 # --- Plots and their figures --------------------------------------------------------------------

@@ -12,6 +12,7 @@ import pandas as pd
 import plotly.graph_objects as go
 from numpy.typing import NDArray
 
+from actors.notation.formatting import format_si
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.guides import guide
 from dashboards.figures.style import theme
@@ -279,7 +280,7 @@ def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: fl
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
     highest = float(np.nanmax(values))
     if highest >= _NEAR_SHARE * panel.capacity:
-        name = f"limit: {theme.format_si(panel.capacity)}"
+        name = f"limit: {format_si(panel.capacity)}"
         limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
         highest = max(highest, panel.capacity)

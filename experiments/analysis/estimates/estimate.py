@@ -16,6 +16,12 @@ import math
 from collections.abc import Iterable
 from typing import Literal, NamedTuple, Self, TypeVar, assert_never
 
+from actors.notation.formatting import (
+    MISSING_VALUE,
+    format_ratio,
+    format_significant,
+    si_prefix,
+)
 from experiments.analysis.estimates.bounds import Bounded
 from experiments.analysis.estimates.intervals import Interval, interval, ratio
 from experiments.metrics.offered_load import has_no_steady_value
@@ -27,46 +33,13 @@ from experiments.schema.rows import RunOrPoint
 SAME_SHARE = 0.1
 """Two values are called equal only if they differ by less than this share."""
 
-MISSING_VALUE = "\N{EN DASH}"
 AT_LEAST = "\N{GREATER-THAN OR EQUAL TO}"
 AT_MOST = "\N{LESS-THAN OR EQUAL TO}"
 
 Row = TypeVar("Row", bound=RunOrPoint)
 
-_PLAIN_MIN, _PLAIN_END = 1e-9, 1e15
-"""Numbers between these two are written without an exponent."""
 
 _SECONDS_MIN = 0.1
-
-_PREFIXES = ((1e9, "G"), (1e6, "M"), (1e3, "k"))
-
-
-def format_significant(value: float) -> str:
-    """Return a number with three significant digits, or `MISSING_VALUE` if it is not finite.
-
-    Only very large and very small numbers have an exponent.
-    """
-    if not math.isfinite(value):
-        return MISSING_VALUE
-    if value == 0:
-        return "0"
-    if not _PLAIN_MIN <= abs(value) < _PLAIN_END:
-        return f"{value:.2e}"
-    exponent = math.floor(math.log10(abs(value)))
-    decimals = max(0, 2 - exponent)
-    return f"{value:,.{decimals}f}"
-
-
-def format_rounded(value: float) -> str:
-    """Return a number rounded to three significant digits, such as 15,500."""
-    rounded = float(f"{value:.3g}")
-    return f"{rounded:,.12g}"
-
-
-def format_ratio(times: float) -> str:
-    """Return a ratio without an interval. It has two decimals only if it is below 2."""
-    # From 1.995 on, two decimals would round to 2.00.
-    return f"{times:.1f}" if 1.995 <= times < 100 else format_significant(times)
 
 
 class Estimate(NamedTuple):
@@ -106,7 +79,7 @@ class Estimate(NamedTuple):
     @property
     def mark(self) -> str:
         """The sign of its bound; empty if it is exact."""
-        return marked("", self.bound)
+        return with_bound("", self.bound)
 
     @property
     def bounded(self) -> Bounded:
@@ -138,7 +111,7 @@ class Estimate(NamedTuple):
         """
         if self.is_short_time(unit):
             return self.per(1e-3).text("ms")
-        scale, prefix = _prefix_for(self.value) if has_prefix else (1.0, "")
+        scale, prefix = si_prefix(self.value) if has_prefix else (1.0, "")
         scaled = self.per(scale)
         parts = [
             self.mark,
@@ -150,14 +123,6 @@ class Estimate(NamedTuple):
         return " ".join(part for part in parts if part)
 
 
-def _prefix_for(value: float) -> tuple[float, str]:
-    """Return the largest scale that a value reaches, with its prefix, such as 1,000 and "k"."""
-    for scale, prefix in _PREFIXES:
-        if abs(value) >= scale:
-            return scale, prefix
-    return 1.0, ""
-
-
 def _visible_ends(median_and_ends: Interval) -> tuple[str, str] | None:
     """Return the ends of an interval as texts, or None if both look like its median."""
     value, low, high = map(format_significant, median_and_ends)
@@ -166,7 +131,7 @@ def _visible_ends(median_and_ends: Interval) -> tuple[str, str] | None:
     return low, high.replace(MISSING_VALUE, "\N{INFINITY}")
 
 
-def marked(number: str, bound: Bound) -> str:
+def with_bound(number: str, bound: Bound) -> str:
     """Return the text of a number for a table, with the mark of its bound.
 
     A ratio of two lower bounds says nothing about the true one, and stands in parentheses.
@@ -205,15 +170,15 @@ def times_in_words(times: Interval, bound: Bound) -> str:
     return Bounded(times.value, bound).qualify(text)
 
 
-def measured(point: RunOrPoint, measure: str, unit: str = "") -> str:
+def measure_text(point: RunOrPoint, measure: str, unit: str = "") -> str:
     """Return a measure of a run or a point as text, with this unit."""
     return Estimate.of(point, measure).text(unit, has_prefix=measure == THROUGHPUT)
 
 
-def in_words(point: RunOrPoint, measure: str) -> str:
+def measure_with_unit(point: RunOrPoint, measure: str) -> str:
     """Return one of `MEASURES` as text with its unit, or "unbounded" for an overloaded latency."""
     is_overloaded = Estimate.of(point, measure).is_overloaded
-    return "unbounded" if is_overloaded else measured(point, measure, MEASURES[measure].unit)
+    return "unbounded" if is_overloaded else measure_text(point, measure, MEASURES[measure].unit)
 
 
 def is_at_most(point: RunOrPoint, measure: str, bound: float) -> bool:

@@ -8,11 +8,12 @@ from collections.abc import Sequence
 
 import pandas as pd
 
+from actors.notation.formatting import format_value
 from experiments.analysis.warnings.templates import Facts
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import CHOSEN, POINT, varying_settings
 from experiments.suite import AUTO
-from experiments.suite.run_config import NAMES, format_value
+from experiments.suite.run_config import NAMES
 
 NAMES_MAX = 4
 """How many names a warning lists. It only counts the remaining points."""

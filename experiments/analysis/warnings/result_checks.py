@@ -11,6 +11,7 @@ from typing import NamedTuple, get_args
 
 import pandas as pd
 
+from actors.notation.formatting import joined
 from experiments.analysis.variation import matching
 from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.affected_points import PointNames
@@ -53,7 +54,7 @@ class RuleSummary(NamedTuple):
     @property
     def advice(self) -> str:
         """What to do. Any options come last."""
-        return templates.sentences(self.rule.remedy, self.fix.text if self.fix else "")
+        return joined(self.rule.remedy, self.fix.text if self.fix else "")
 
     @property
     def affected(self) -> str:
@@ -63,7 +64,7 @@ class RuleSummary(NamedTuple):
     @property
     def text(self) -> str:
         """The whole warning: the observation, the affected points and the advice."""
-        return templates.sentences(f"{self.words}.", self.affected, self.advice)
+        return joined(f"{self.words}.", self.affected, self.advice)
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:

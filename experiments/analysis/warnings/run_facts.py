@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 
 from actors.host_limits.timeouts import timeout_conflict
+from actors.notation.formatting import round_significant
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.estimates.noise import were_random
@@ -156,7 +157,9 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
         "is_cut_short": runs["lower_bound_percentile"].notna() & ~_is_overloaded(runs),
         "lost_operations": runs["failed"] + runs["unknown"],
         "keys_to_load": _keys_to_load(runs),
-        "filling_rounded": [float(f"{requests:.2g}") for requests in runs["filling_requests"]],
+        "filling_rounded": [
+            round_significant(requests, 2) for requests in runs["filling_requests"]
+        ],
         "filling_s": runs["filling_requests"] / runs["throughput_rps"],
     }
 

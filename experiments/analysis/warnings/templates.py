@@ -62,11 +62,6 @@ def of_group(template: str, group: Sequence[Facts], count: int) -> str:
     return text[:1].upper() + text[1:]
 
 
-def sentences(*parts: str) -> str:
-    """Return the sentences that are not empty, as one text."""
-    return " ".join(part for part in parts if part)
-
-
 def _subjects(count: int) -> dict[str, str]:
     """Return the texts of the fields `_SUBJECTS` for a group of this size."""
     if count == 1:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.protocols.registry import PROTOCOLS
 from actors.runtime.metrics import end_of_bin_s
 from experiments.extras.advice.candidates import ONE_LEADER
@@ -86,7 +87,7 @@ def peak_case(question: Question, design: Design) -> Settings:
 def low_load_rps(config: RunConfig) -> float:
     """Return a load that is far below the capacity of one leader with these settings."""
     rate_rps = min(LOW_LOAD_RPS, LOW_LOAD_SHARE * capacity(config).throughput_rps)
-    return float(f"{rate_rps:.2g}")
+    return round_significant(rate_rps, 2)
 
 
 def low_load_case(question: Question, design: Design) -> Settings:

@@ -2,8 +2,7 @@
 
 from collections.abc import Iterator
 
-from actors.notation.formatting import listed
-from experiments.analysis.estimates.estimate import format_rounded
+from actors.notation.formatting import format_rounded, listed
 from experiments.extras.advice.accuracy import Accuracy
 from experiments.extras.advice.decision import Decision, Doubt
 from experiments.extras.advice.question import Question

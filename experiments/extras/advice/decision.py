@@ -7,6 +7,7 @@ and an import rule keeps them from applying a rule themselves.
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from actors.notation.formatting import round_significant
 from experiments.analysis.estimates.bounds import Bounded
 from experiments.analysis.estimates.estimate import SAME_SHARE
 from experiments.extras.advice import need, recommendation
@@ -217,7 +218,7 @@ def _shown_peak_rps(design: Design) -> float:
     peak_rps = design.peak_rps
     if design.degraded:
         peak_rps = min(peak_rps, design.sustained_rps_in(design.degraded))
-    return float(f"{peak_rps:.3g}")
+    return round_significant(peak_rps)
 
 
 def _nearness(question: Question, nearest: Assessment) -> Nearness:

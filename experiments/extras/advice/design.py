@@ -8,9 +8,10 @@ import math
 
 import msgspec
 
+from actors.notation.formatting import format_rounded
 from actors.protocols.registry import PROTOCOLS
 from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import format_rounded, marked
+from experiments.analysis.estimates.estimate import with_bound
 from experiments.analysis.estimates.guarantees import Guarantees, Loss
 from experiments.analysis.estimates.intervals import Interval
 from experiments.analysis.estimates.speedups import Gain, Peak, compare_peaks
@@ -144,7 +145,7 @@ class Design(msgspec.Struct, frozen=True):
         """The peak with three digits, marked if it is computed or a lower bound."""
         if self.simulated_rps:
             bound = self._simulated_peak.bounded_rps.bound
-            return marked(format_rounded(self.simulated_rps), bound)
+            return with_bound(format_rounded(self.simulated_rps), bound)
         if self.computed_rps:
             return COMPUTED + format_rounded(self.computed_rps)
         return ""

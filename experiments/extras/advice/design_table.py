@@ -8,21 +8,21 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from actors.notation.formatting import counted, listed
-from experiments.analysis.estimates.estimate import (
-    AT_LEAST,
+from actors.notation.formatting import (
+    counted,
     format_ratio,
     format_rounded,
     format_significant,
-    marked,
+    listed,
 )
+from experiments.analysis.estimates.estimate import AT_LEAST, with_bound
 from experiments.extras.advice.assessment import Assessment, Reservation, Standing
 from experiments.extras.advice.decision import Decision
 from experiments.extras.advice.design import COMPUTED, Design, UnderLoad
 from experiments.extras.advice.need import Verdict
 from experiments.extras.advice.plan import Purpose
 from experiments.extras.advice.question import Question
-from experiments.extras.advice.words import describe_load, format_wait
+from experiments.extras.advice.words import describe_load
 
 HEADINGS = (
     "design", "peak req/s", "gain", "limited by", "latency ms", "leader wait s",
@@ -74,7 +74,7 @@ def _wait_cell(name: str, row: Assessment) -> str:
         return ""
     if not row.is_wait_noticeable(name):
         return "none"
-    return marked(format_wait(wait_s.value), wait_s.bound)
+    return with_bound(format_rounded(wait_s.value, 2), wait_s.bound)
 
 
 def _latency_cell(row: Assessment) -> str:
@@ -151,7 +151,7 @@ def _gain_cell(design: Design, baseline: Design) -> str:
     gain = design.gain_over(baseline)
     if gain is None:
         return ""
-    text = marked(f"{format_ratio(gain.times.value)}x", gain.bound)
+    text = with_bound(f"{format_ratio(gain.times.value)}x", gain.bound)
     return text if design.is_simulated_like(baseline) else COMPUTED + text
 
 

@@ -13,11 +13,10 @@ import msgspec
 from msgspec.structs import replace
 
 from actors.host_limits.profiles import NONE
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, format_rounded
 from actors.notation.spelling import format_number
 from actors.protocols.clients import regions
 from actors.services.workloads import WORKLOADS
-from experiments.analysis.estimates.estimate import format_rounded
 from experiments.errors import ArgumentError, InputError
 from experiments.extras.advice.form_limits import form_accepts
 from experiments.extras.advice.question_numbers import NUMBERS

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import assert_never
 
-from actors.notation.formatting import counted, listed
-from experiments.analysis.estimates.estimate import SAME_SHARE, format_rounded, format_significant
+from actors.notation.formatting import counted, format_rounded, format_significant, listed
+from experiments.analysis.estimates.estimate import SAME_SHARE
 from experiments.extras.advice.assessment import Assessment
 from experiments.extras.advice.conclusions import (
     Aim,
@@ -28,7 +28,6 @@ from experiments.extras.advice.words import (
     describe_load,
     describe_quantity,
     describe_single_thread,
-    format_wait,
 )
 from experiments.schema.bottleneck import Cause, Limit
 from experiments.schema.bottleneck_names import short_name
@@ -164,7 +163,8 @@ def _describe_costs(recommended: Recommended, baseline: Design) -> Iterator[str]
     if (wait_s := recommended.longest_wait_s) is not None:
         bound = "at least" if wait_s.may_be_higher else "up to"
         yield (
-            f"When a host stops responding, clients wait for {bound} {format_wait(wait_s.value)} s."
+            "When a host stops responding, clients wait for "
+            f"{bound} {format_rounded(wait_s.value, 2)} s."
         )
 
 

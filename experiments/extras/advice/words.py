@@ -5,9 +5,8 @@ They name no option of the command, because the dashboard shows them, too.
 
 from collections.abc import Sequence
 
-from actors.notation.formatting import counted, listed
+from actors.notation.formatting import counted, format_rounded, listed
 from actors.protocols.registry import PROTOCOLS
-from experiments.analysis.estimates.estimate import format_rounded
 from experiments.extras.advice import candidates
 from experiments.extras.advice.design import Design
 from experiments.extras.advice.need import Guarantee
@@ -113,11 +112,6 @@ def describe_missed(design: Design, missed: Sequence[Guarantee]) -> str:
         Guarantee.CRASHES: f"tolerates only {crashes}",
     }
     return " and ".join(clauses[guarantee] for guarantee in missed)
-
-
-def format_wait(wait_s: float) -> str:
-    """Return a wait with two digits."""
-    return format_rounded(float(f"{wait_s:.2g}"))
 
 
 def capitalized(text: str) -> str:

@@ -9,8 +9,7 @@ from pathlib import Path
 
 import msgspec
 
-from actors.notation.formatting import counted
-from experiments.analysis.estimates.estimate import format_rounded
+from actors.notation.formatting import counted, format_rounded
 from experiments.model.model_errors import HELD_OUT, Point, Situation, shipped_validation
 from experiments.storage import presentations
 

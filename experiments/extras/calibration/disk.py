@@ -12,6 +12,7 @@ import math
 import pandas as pd
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.protocols.config import WRITES_PER_SYNC
 from experiments.extras.calibration.calibration_file import Cost
 from experiments.extras.calibration.measured import SHAPE
@@ -45,7 +46,7 @@ def _fit_bandwidth(points: pd.DataFrame, model: Settings) -> float:
         rate_rps = row["throughput_rps"] / row["busiest_share"]  # If the disk were always busy.
         # A saturated disk spends one part of its time on syncs for `WRITES_PER_SYNC` on writes.
         rates_mb_s.append(rate_rps * request_bytes * (1 + 1 / WRITES_PER_SYNC) / 1e6)
-    return _round_to_3_digits(max(rates_mb_s, default=0.0))
+    return round_significant(max(rates_mb_s, default=0.0))
 
 
 def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost | None:
@@ -63,9 +64,9 @@ def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost |
         # If the bandwidth is unknown, any part of `sync_ms` may really be the time to write.
         low_ms = max(sync_ms - error_ms, 0.0) if disk_mb_s else 0.0
         return Cost(
-            _round_to_3_digits(sync_ms),
-            _round_to_3_digits(low_ms),
-            _round_to_3_digits(sync_ms + error_ms),
+            round_significant(sync_ms),
+            round_significant(low_ms),
+            round_significant(sync_ms + error_ms),
         )
     return None
 
@@ -95,7 +96,3 @@ def solve_sync_ms(config: RunConfig, measured_ms: float) -> tuple[float, float]:
 def _simulate_latency_ms(config: RunConfig) -> float:
     result = simulate(config)
     return run_metrics(result.measured_config(config), result.tables)["latency_ms_mean"]
-
-
-def _round_to_3_digits(value: float) -> float:
-    return float(f"{value:.3g}")

@@ -13,6 +13,7 @@ import numpy as np
 import pandas as pd
 
 from actors.host_limits.profiles import TCP_HEADER_BYTES
+from actors.notation.formatting import counted_values, format_value, round_significant
 from actors.protocols.config import HostLimits, WorkloadConfig
 from actors.protocols.traits import Trait
 from experiments.errors import ArgumentError, InputError
@@ -28,7 +29,6 @@ from experiments.suite.run_config import (
     RunConfig,
     Value,
     config_of,
-    format_value,
     one_of,
     settings_with,
 )
@@ -70,7 +70,7 @@ class Hosts(NamedTuple):
             return self.cores
         columns = "cpu_cores_leader_host", "cpu_cores_other_hosts"
         used = fmean(np.nanmax([cell(row, key) for key in columns]) for row in saturated)
-        return min(self.cores, float(f"{used:.3g}"))
+        return min(self.cores, round_significant(used))
 
 
 class Measured(NamedTuple):
@@ -184,7 +184,7 @@ def describe(settings: Mapping[str, Value]) -> str:
 
 def _describe_setting(key: str, value: Value) -> str:
     if key == "replicas":
-        return "1 host" if value == 1 else f"{format_value(value)} hosts"
+        return counted_values([value], "host")
     if key == "request_bytes":
         return f"{format_value(value)} bytes"
     return f"{key} = {format_value(value)}"

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from experiments.analysis.estimates.estimate import format_significant
+from actors.notation.formatting import format_significant
 from experiments.reproduction.claim import format_rate, format_ratio
 from experiments.reproduction.readings import (
     COMPARED,

@@ -13,6 +13,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX, WorkloadConfig
 from actors.runtime.metrics import end_of_bin_s
 from actors.services.kv_filling import filling_requests
@@ -140,7 +141,7 @@ class Sizing:
         doubled_ms = 2 * getattr(config, self.batch_settings.delay)
         delay_ms = max(doubled_ms, margins.DELAY_LATENCY_SHARE * latency_ms)
         if delay_ms:
-            rounded_ms = float(f"{delay_ms:.2g}")
+            rounded_ms = round_significant(delay_ms, 2)
             yield self.change(config, {self.batch_settings.delay: rounded_ms})
 
     def best_options(self, config: RunConfig) -> Iterator[RunConfig]:

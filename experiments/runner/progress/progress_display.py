@@ -8,11 +8,11 @@ import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.text import Text
 
-from experiments.analysis.estimates.estimate import MISSING_VALUE, Estimate
+from actors.notation.formatting import MISSING_VALUE, format_duration
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.metrics.health import failure_reason
 from experiments.runner.events import SweepObserver
 from experiments.runner.progress.state import CommandProgress
-from experiments.runner.progress.time_estimate import format_duration
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits

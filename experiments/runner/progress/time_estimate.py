@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Self
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, format_duration
 from actors.runtime.cores import available_cores
 from experiments.runner.events import SweepObserver
 from experiments.runner.plan import Forecast
@@ -269,13 +269,3 @@ class SweepProgress(SweepObserver):
             longest_s = max((factor(run.kind) * run.left_s for run in running), default=0.0)
             work_s = max(work_s / min(self._at_once, backend.pending_runs), longest_s)
         return work_s if backend.has_started else work_s + backend.start_s
-
-
-def format_duration(seconds: float) -> str:
-    """Format a time as 1 h 05 min, 3 min 20 s or 45 s."""
-    whole = round(seconds)
-    if whole >= 3600:
-        return f"{whole // 3600} h {whole % 3600 // 60:02} min"
-    if whole >= 60:
-        return f"{whole // 60} min {whole % 60:02} s"
-    return f"{whole} s"

@@ -7,7 +7,15 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import (
+    counted_values,
+    either,
+    format_shares,
+    format_si,
+    format_span,
+    format_values,
+    listed,
+)
 from dashboards.figures.style import theme
 from experiments.analysis.regions import placement
 from experiments.metrics.bottlenecks.host_resources import are_real
@@ -18,7 +26,6 @@ from experiments.suite.run_config import DECLARED, Trait, settings_with
 from experiments.text.fault_descriptions import describe_faults
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.setup import regions_of_clients
-from experiments.text.phrases import count, either, percent, span, values
 from experiments.text.places import place_name
 
 _CPU_COSTS = settings_with(Trait.CPU_COST)
@@ -52,12 +59,12 @@ def backends(runs: pd.DataFrame) -> Iterator[str]:
 def _machine_sentence(ray_runs: pd.DataFrame) -> str:
     machines = ray_runs[["cores", "cpu_model", "memory_bytes", "os"]].drop_duplicates()
     hardware = either(
-        f"{cores} cores ({model}) and {theme.format_si(memory)}B of memory, and ran {system}"
+        f"{cores} cores ({model}) and {format_si(memory)}B of memory, and ran {system}"
         for cores, model, memory, system in machines.itertuples(index=False)
     )
     is_cluster = ray_runs["nodes"].max() > 1
     subject = "The machine that started the runs" if is_cluster else "The machine"
-    return f"{subject} had {hardware} with Python {values(ray_runs['python_version'])}."
+    return f"{subject} had {hardware} with Python {format_values(ray_runs['python_version'])}."
 
 
 def _dilation_sentence(ray_runs: pd.DataFrame, all_runs_count: int) -> str:
@@ -74,14 +81,14 @@ def _dilation_sentence(ray_runs: pd.DataFrame, all_runs_count: int) -> str:
 
 
 def _backend_clause(runs: pd.DataFrame) -> str:
-    ray = f"Ray {values(runs['ray_version'])}"
+    ray = f"Ray {format_values(runs['ray_version'])}"
     match runs["backend"].iloc[0]:
         case "simulation":
             return "the protocols ran in a deterministic discrete-event simulator"
         case "null_actor":
             return f"the clients called an actor of {ray} that does nothing"
     transports = either(runs["transport"].map(_TRANSPORTS))
-    nodes = count(runs["nodes"], "node")
+    nodes = counted_values(runs["nodes"], "node")
     return f"the replicas were processes on {nodes} of {ray} and communicated over {transports}"
 
 
@@ -99,14 +106,14 @@ def _regions_clause(runs: pd.DataFrame) -> str:
     places = placement(region_setting, replicas_max, client_actors)
     hosts = listed(map(place_name, places.hosts))
     if smaller_sizes := set(runs["replicas"]) - {replicas_max}:
-        hosts += f" (smaller systems used the first {values(smaller_sizes)})"
+        hosts += f" (smaller systems used the first {format_values(smaller_sizes)})"
     # In Paxoscope's own protocols, host 0 leads at first. In a user's protocol, another host may.
     are_shipped_protocols = runs["protocol"].isin(theme.PROTOCOLS).all()
     if are_shipped_protocols and have_single_leader(runs).all() and replicas_max > 1:
         hosts += f", with the initial leader in {place_name(places.hosts[0])}"
     clause = f"the hosts were in {hosts}; the clients were {regions_of_clients(places)}"
     if places.round_trips_ms:
-        clause += f"; round trips between regions took {span(places.round_trips_ms)} ms"
+        clause += f"; round trips between regions took {format_span(places.round_trips_ms)} ms"
     return clause
 
 
@@ -124,7 +131,7 @@ def _network_clause(runs: pd.DataFrame) -> str:
         if links:
             return f"we modelled {links} per host"
         return "" if has_regions else "we modelled neither bandwidth nor delay"
-    round_trip = f"{values(2 * runs['network_delay_ms'])} ms"
+    round_trip = f"{format_values(2 * runs['network_delay_ms'])} ms"
     if has_regions:
         delay = f"{round_trip} added to every round trip, also within a region"
     else:
@@ -143,7 +150,7 @@ def _links_in_words(runs: pd.DataFrame) -> str:
         rates = runs[setting]  # A rate of 0 means no limit.
         if rates.any():
             or_unlimited = "" if rates.all() else " (or no limit)"
-            phrases.append(f"{link} of {values(rates[rates > 0])} Mbit/s{or_unlimited}")
+            phrases.append(f"{link} of {format_values(rates[rates > 0])} Mbit/s{or_unlimited}")
     return " and ".join(phrases)
 
 
@@ -155,10 +162,10 @@ def _overhead_clause(runs: pd.DataFrame) -> str:
 def _jitter_and_loss_clause(runs: pd.DataFrame) -> str:
     clauses = []
     if runs["jitter_ms"].any():
-        mean = values(runs["jitter_ms"])
+        mean = format_values(runs["jitter_ms"])
         clauses.append(f"messages had exponentially distributed jitter with a mean of {mean} ms")
     if runs["loss_fraction"].any():
-        lost = percent(runs["loss_fraction"])
+        lost = format_shares(runs["loss_fraction"])
         clauses.append(f"{lost} of all messages were lost and then retransmitted, as in TCP")
     return ", and ".join(clauses)
 
@@ -168,7 +175,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
 
     def describe(group: pd.DataFrame) -> str:
         if costs := _costs_in_words(group, _CPU_COSTS):
-            cores = count(group["modelled_cores"], "core")
+            cores = counted_values(group["modelled_cores"], "core")
             return f"each host had a modelled CPU with {cores}, which took {costs}"
         return "we did not model CPU cost" if group["backend"].iloc[0] == "simulation" else ""
 
@@ -182,7 +189,7 @@ def _costs_in_words(runs: pd.DataFrame, keys: Sequence[str]) -> str:
     for key in keys:
         if runs[key].any():
             template = DECLARED[key].words  # A phrase with "{}" in place of the value.
-            phrases.append(template.format(values(runs[key])))
+            phrases.append(template.format(format_values(runs[key])))
     return listed(phrases)
 
 
@@ -253,7 +260,7 @@ def timeouts(runs: pd.DataFrame) -> Iterator[str]:
         are_defaults = all((group[key] == default[key]).all() for key in _TIMEOUTS)
         if are_defaults and not group["faults"].any():
             return ""
-        heartbeat, suspect, client = (values(group[key]) for key in _TIMEOUTS)
+        heartbeat, suspect, client = (format_values(group[key]) for key in _TIMEOUTS)
         whom = "the leader" if have_single_leader(group).all() else "a host"
         return (
             f"the heartbeat interval was {heartbeat} ms, the timeout for suspecting {whom} "

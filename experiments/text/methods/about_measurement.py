@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import format_values, listed
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.precision import (
     MEASURES,
@@ -32,7 +32,7 @@ from experiments.suite.revisions import MEASURED_SINCE
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
-from experiments.text.phrases import checked_replies, kind_of_intervals, values
+from experiments.text.phrases import checked_replies, kind_of_intervals
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
 """The settings that these sentences describe, so that the methods need not list them."""
@@ -80,14 +80,18 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
     points = aggregate_repeats(runs)
     how_often = "once"
     if points["repeats"].max() > 1:
-        how_often = f"{values(points['repeats'])} times"
+        how_often = f"{format_values(points['repeats'])} times"
         if (runs["backend"] == "simulation").all():
             how_often += ", with different seeds"
         elif not points["precision"].any():  # The repeats were fixed, without a `stopping_rule`.
             how_often += ", in random order"
     warmups_s, lengths_s = zip(*map(measured_window, runs_in(runs)), strict=True)
-    warmup = f"after a warm-up of {values(warmups_s)} s" if any(warmups_s) else "without a warm-up"
-    yield f"We measured each point {how_often}, for {values(lengths_s)} s {warmup}."
+    warmup = (
+        f"after a warm-up of {format_values(warmups_s)} s"
+        if any(warmups_s)
+        else "without a warm-up"
+    )
+    yield f"We measured each point {how_often}, for {format_values(lengths_s)} s {warmup}."
 
 
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:

@@ -9,20 +9,19 @@ from collections.abc import Iterator
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import counted_values, format_values, listed
 from experiments.metrics.bottlenecks.host_resources import are_real, has_real_hosts, own_capacities
 from experiments.schema.rows import runs_in
 from experiments.storage.presentations import protocol_name
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
-from experiments.text.phrases import count, values
 
 
 def versions(runs: pd.DataFrame) -> str:
     """List the real systems among the runs, each with its citation and its versions."""
     versions_by_system = runs[are_real(runs)].groupby("protocol")["system_version"]
     return listed(
-        f"{protocol_name(str(name))}{cite(str(name))} (version {values(system_versions)})"
+        f"{protocol_name(str(name))}{cite(str(name))} (version {format_values(system_versions)})"
         for name, system_versions in versions_by_system
     )
 
@@ -37,9 +36,9 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
             for run in runs_in(group)
         ]
         cores = group["host_cores"][has_own_cores].dropna()
-        resources = [f"a real link of {values(rates)} Mbit/s"] if len(rates) else []
+        resources = [f"a real link of {format_values(rates)} Mbit/s"] if len(rates) else []
         if len(cores):
-            resources.append(count(cores, "core" if len(rates) else "real core"))
+            resources.append(counted_values(cores, "core" if len(rates) else "real core"))
         return f"each host had {listed(resources)}" if resources else ""
 
     return for_each(runs, [runs["link_mbit_s"] > 0, runs["own_node"] > 0], describe)

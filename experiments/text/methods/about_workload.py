@@ -14,7 +14,15 @@ from pathlib import PurePath
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import (
+    counted_values,
+    either,
+    format_shares,
+    format_span,
+    format_values,
+    listed,
+    round_significant,
+)
 from experiments.metrics.bottlenecks.host_resources import are_real
 from experiments.metrics.trace_mix import trace_mix
 from experiments.schema.rows import runs_in
@@ -24,7 +32,6 @@ from experiments.suite.run_config import config_of
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.message_sizes import SIZES
 from experiments.text.methods.references import cite
-from experiments.text.phrases import count, either, percent, span, values
 from experiments.text.setting_names import READS
 
 _MIX = ["kv_get_fraction", "kv_reads", "kv_writes"]
@@ -69,11 +76,12 @@ def load(runs: pd.DataFrame) -> Iterator[str]:
 
     def describe(group: pd.DataFrame) -> str:
         if not group["arrival_rate_rps"].any():
-            return f"the load came from {count(group['clients'], 'closed-loop client')}"
+            return f"the load came from {counted_values(group['clients'], 'closed-loop client')}"
         return (
             "requests arrived in a Poisson process (open loop) at "
-            f"{values(group['arrival_rate_rps'])} requests/s; up to {values(group['clients'])} "
-            "could be outstanding, and latency includes any wait before sending"
+            f"{format_values(group['arrival_rate_rps'])} requests/s; "
+            f"up to {format_values(group['clients'])} could be outstanding, "
+            "and latency includes any wait before sending"
         )
 
     return for_each(runs, [runs["arrival_rate_rps"] > 0], describe)
@@ -99,7 +107,7 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
             return "the clients of each client process sent their requests in lockstep"
         return (
             "clients were independent: requests and replies passed the modelled hosts singly, or "
-            f"in groups of at most one request per {values(client_groups)} clients"
+            f"in groups of at most one request per {format_values(client_groups)} clients"
         )
 
     return for_each(runs, [needs_sentence, runs["client_groups"] > 1], describe)
@@ -121,11 +129,11 @@ def service(runs: pd.DataFrame) -> Iterator[str]:
 def _service_clause(runs: pd.DataFrame) -> str:
     """Return the clause about runs that share their service, its trace and its initial content."""
     run = runs.iloc[0]
-    size = count(runs["request_bytes"], "byte")
+    size = counted_values(runs["request_bytes"], "byte")
     if run["service"] == "null":
         return f"requests had a payload of {size}, and the service did no work"
     if run["service"] != "kv":
-        size_setting = f"request_bytes = {values(runs['request_bytes'])}"
+        size_setting = f"request_bytes = {format_values(runs['request_bytes'])}"
         return f"the service was {PurePath(run['service']).name}, with {size_setting}"
     if run["kv_trace"]:
         trace = PurePath(run["kv_trace"]).name
@@ -134,12 +142,12 @@ def _service_clause(runs: pd.DataFrame) -> str:
         # The name of the distribution becomes an adverb, such as "uniformly".
         size += f" on average ({run['kv_value_sizes']}ly distributed)"
     if run["kv_writes"] == "mixed":
-        key_count = count(runs["kv_keys"], "key")
+        key_count = counted_values(runs["kv_keys"], "key")
         return (
             f"the service was an initially empty key-value store with {key_count} "
             f"and values of {size}"
         )
-    records = count(runs["kv_keys"], "record")
+    records = counted_values(runs["kv_keys"], "record")
     return f"the service was a key-value store, which the clients loaded with {records} of {size}"
 
 
@@ -174,8 +182,8 @@ def traced_operations(runs: pd.DataFrame) -> Iterator[str]:
             continue
         phrases = []
         for operation, share in share_by_operation.items():
-            rounded_share = float(f"{share:.3g}")
-            phrases.append(f"{percent([rounded_share])} {_TRACE_OPERATIONS[operation]}")
+            rounded_share = round_significant(share)
+            phrases.append(f"{format_shares([rounded_share])} {_TRACE_OPERATIONS[operation]}")
         yield f"The trace {PurePath(str(path)).name} consisted of {listed(phrases)}."
 
 
@@ -200,7 +208,7 @@ def _mix_in_words(runs: pd.DataFrame) -> str:
     shares = {_READ_OPERATIONS[read_kind]: read_share}
     for name, share_of_writes in _WRITE_OPERATIONS[write_kind].items():
         shares[name] = share_of_writes * (1 - read_share)
-    return listed(f"{percent([share])} {name}" for name, share in shares.items() if share)
+    return listed(f"{format_shares([share])} {name}" for name, share in shares.items() if share)
 
 
 def keys(runs: pd.DataFrame) -> Iterator[str]:
@@ -213,12 +221,13 @@ def keys(runs: pd.DataFrame) -> Iterator[str]:
         text = "keys were drawn uniformly"
         if run["kv_zipf_skew"]:
             kind = "scrambled Zipf" if run["kv_popular_keys"] == "scattered" else "Zipf"
-            skew = values(group["kv_zipf_skew"])
+            skew = format_values(group["kv_zipf_skew"])
             text = f"keys were drawn from a {kind} distribution with a skew of {skew}"
         if run["kv_popular_keys"] == "latest" and run["kv_writes"] == "insert":
             text += " over the latest records"
         if group["kv_conflict_fraction"].any():
-            text += f", but {percent(group['kv_conflict_fraction'])} of the requests shared one key"
+            shares = format_shares(group["kv_conflict_fraction"])
+            text += f", but {shares} of the requests shared one key"
         return text
 
     settings = ["service", "kv_trace", "kv_popular_keys", "kv_writes"]
@@ -235,7 +244,7 @@ def sizes(runs: pd.DataFrame) -> Iterator[str]:
     # The module `message_sizes` adds the columns `SIZES`. They are nan if a run was not measured.
     measured = runs[SIZES].dropna().round()
     if len(measured):
-        requests, replies = (span(measured[key].tolist()) for key in SIZES)
+        requests, replies = (format_span(measured[key].tolist()) for key in SIZES)
         of_each = " of each workload" if len(measured) > 1 else ""
         yield (
             f"At the highest throughput{of_each}, requests averaged {requests} bytes and replies "

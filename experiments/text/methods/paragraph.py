@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import counted_values, format_values, listed
 from experiments.metrics.bottlenecks.host_resources import are_real
 from experiments.schema.points import is_planned
 from experiments.schema.validity import is_valid
@@ -30,7 +30,6 @@ from experiments.text.methods import (
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.message_sizes import with_message_sizes
 from experiments.text.methods.references import Language, cite
-from experiments.text.phrases import count, values
 
 _KEY_SETTINGS = ("window", "batch_bytes_max")
 """Settings that readers need even if they have their default."""
@@ -73,7 +72,7 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
     """Name what was measured: Paxoscope's own protocols, and real systems such as etcd."""
     names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
     paxoscope = _paxoscope_version(runs)
-    replicas = count(runs["replicas"], "replica")
+    replicas = counted_values(runs["replicas"], "replica")
     real_systems = about_systems.versions(runs)
     if names:
         protocols = listed(f"{protocol_name(name)}{cite(name)}" for name in names)
@@ -96,7 +95,7 @@ def _paxoscope_version(runs: pd.DataFrame) -> str:
         if commit
     ]
     source = f" (commit {listed(commits)})" if commits else ""
-    return f"Paxoscope {values(runs['paxoscope_version'])}{cite('paxoscope')}{source}"
+    return f"Paxoscope {format_values(runs['paxoscope_version'])}{cite('paxoscope')}{source}"
 
 
 def _groups(runs: pd.DataFrame) -> Iterator[str]:
@@ -132,7 +131,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     keys = [*key_settings, *sorted(changed - _DESCRIBED)]
     if not keys:
         return
-    settings = listed(f"{key} = {values(runs[key])}" for key in keys)
+    settings = listed(f"{key} = {format_values(runs[key])}" for key in keys)
     yield f"We used {settings}, and defaults for all other settings."
     if planned:
         yield f"Paxoscope chose {listed(planned)} automatically for each point."

@@ -5,13 +5,12 @@ from collections.abc import Iterator, Sequence
 
 import pandas as pd
 
-from actors.notation.formatting import listed
+from actors.notation.formatting import counted_values, either, format_values, listed
 from experiments.analysis.regions import Placement, placement
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.variants import Variant
 from experiments.suite.run_config import config_of
-from experiments.text.phrases import count, either, values
 from experiments.text.places import place_name
 
 BESIDE_HOST_0 = "beside host 0"
@@ -69,9 +68,9 @@ def hosts_of(*points: RunOrPoint) -> str:
     replicas = [point["replicas"] for point in points]
     kinds = [_kind_of_hosts(point) for point in points]
     if set(kinds) == {"real"}:
-        hosts = f"{count(replicas, 'host')} on Ray"
+        hosts = f"{counted_values(replicas, 'host')} on Ray"
     else:
-        hosts = count(replicas, f"{either(kinds)} host")
+        hosts = counted_values(replicas, f"{either(kinds)} host")
     limits = list(_limits_in_words(points))
     return f"{hosts} ({listed(limits)} each)" if limits else f"{hosts} without resource limits"
 
@@ -92,9 +91,9 @@ def _limits_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
         if limited.empty:
             continue
         if resource == "cores":
-            text = count(limited, "core")
+            text = counted_values(limited, "core")
         else:
-            text = _UNITS[resource].format(values(limited))
+            text = _UNITS[resource].format(format_values(limited))
         yield text if len(limited) == len(amounts) else f"{text} or no limit"
     yield from _disks_in_words(points)
 
@@ -120,10 +119,10 @@ def _disks_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
 def _disk_values(rates: Sequence[float], syncs_ms: Sequence[float]) -> str:
     parts = []
     if limited := [rate for rate in rates if rate]:
-        amount = f"of {values(limited)} MB/s"
+        amount = f"of {format_values(limited)} MB/s"
         parts.append(amount if all(rates) else f"{amount} or no limit")
     if any(syncs_ms):
-        parts.append(f"with syncs of {values(syncs_ms)} ms")
+        parts.append(f"with syncs of {format_values(syncs_ms)} ms")
     return " ".join(parts)
 
 

@@ -2,6 +2,7 @@ import pandas as pd
 import plotly.graph_objects as go
 import pytest
 
+from actors.notation.formatting import MISSING_VALUE
 from dashboards.figures.host_usage import PER_REQUEST, usage_of_hosts
 from dashboards.figures.style import theme
 from tests.support.results.result_set import counters_of, legend_of, runs_of, unchanged
@@ -44,7 +45,7 @@ def test_a_case_without_a_modelled_cpu_has_no_numbers_beside_one_with_it() -> No
     counters = counters_of(runs)
     counters.loc[counters["run_id"].isin(runs.query("replicas == 5")["run_id"]), "cpu_s"] = 0.0
     labels = usage_of_hosts(runs, counters).select_traces({"mode": "text"})
-    assert [each.xaxis for each in labels if theme.MISSING_VALUE in each.text[0]] == ["x4"]
+    assert [each.xaxis for each in labels if MISSING_VALUE in each.text[0]] == ["x4"]
 
 
 def test_replica_and_coordinator_of_a_host_are_stacked() -> None:

@@ -4,6 +4,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from actors.notation.formatting import format_si
 from dashboards.figures.style import theme
 from dashboards.figures.tuning import (
     ablation,
@@ -78,7 +79,7 @@ def test_each_protocol_has_a_heat_map_of_its_own_settings(points: pd.DataFrame) 
 
 def test_numbers_are_written_in_the_cells(points: pd.DataFrame) -> None:
     cells = throughput_by_batch_and_window(points).data[0]
-    assert cells.text[0][1] == theme.format_si(2_048)
+    assert cells.text[0][1] == format_si(2_048)
     assert cells.texttemplate == "%{text}"
 
 

@@ -1,7 +1,7 @@
 import pandas as pd
 import pytest
 
-from dashboards.figures.style import theme
+from actors.notation.formatting import MISSING_VALUE
 from dashboards.report.run_table import constant_settings, environment, run_table
 from experiments.analysis.warnings.result_checks import check_results
 from tests.support.results.result_set import failed, results_with_faults, runs_of
@@ -50,7 +50,7 @@ def test_only_valid_repeats_count() -> None:
     for row in range(3, 6):
         runs = failed(runs, row, outcome="lost")
     rows = rows_of(runs)
-    assert [(row["repeats"], row["Requests/s"] != theme.MISSING_VALUE) for row in rows] == [
+    assert [(row["repeats"], row["Requests/s"] != MISSING_VALUE) for row in rows] == [
         ("2", True),
         ("0", False),
     ]
@@ -59,7 +59,7 @@ def test_only_valid_repeats_count() -> None:
 
 
 def test_an_empty_setting_is_listed_as_missing() -> None:
-    assert dict(constant_settings(runs_of()))["faults"] == theme.MISSING_VALUE
+    assert dict(constant_settings(runs_of()))["faults"] == MISSING_VALUE
 
 
 def test_only_settings_that_all_runs_share_are_listed() -> None:

@@ -2,7 +2,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from dashboards.figures.style import theme
+from actors.notation.formatting import MISSING_VALUE
 from dashboards.reproduction import provenance
 from experiments.suite.evaluations import FIGURES
 from tests.support.results.result_set import failed, runs_of
@@ -32,7 +32,7 @@ def test_the_limits_of_every_profile_are_listed() -> None:
     table = pd.concat([runs(), ethernet], ignore_index=True)
     rows = provenance.limits(table, ["srds12", "ethernet-100mbit"])
     assert ["Uplink (Mbit/s)", "1,000", "100"] in rows
-    assert ["CPU per client request (µs)", "12.7", theme.MISSING_VALUE] in rows
+    assert ["CPU per client request (µs)", "12.7", MISSING_VALUE] in rows
 
 
 def test_a_swept_limit_is_listed_with_its_range() -> None:

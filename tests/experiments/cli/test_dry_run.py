@@ -4,11 +4,12 @@ from pathlib import Path
 
 import pytest
 
+from actors.notation.formatting import format_duration
 from dashboards.app.form import destination, size
 from experiments.cli import run
 from experiments.errors import InputError
 from experiments.runner.progress import time_estimate
-from experiments.runner.progress.time_estimate import expected_s, format_duration
+from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import drive
 from experiments.storage.store import ResultsWriter

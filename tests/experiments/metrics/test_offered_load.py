@@ -7,8 +7,9 @@ import pandas as pd
 import pytest
 
 import paxoscope
+from actors.notation.formatting import MISSING_VALUE
 from dashboards.figures.open_loop import open_loop_points
-from dashboards.figures.style import theme
+from experiments.analysis.estimates.estimate import measure_text
 from experiments.metrics.offered_load import overload_sign
 
 RUN = {"arrival_rate_rps": 6250.0, "throughput_rps": 6150.0, "duration_s": 5.0}
@@ -44,7 +45,7 @@ def test_a_rate_just_above_the_capacity_has_no_p99_and_is_not_chased(tmp_path: P
     steady, overloaded = results.points.sort_values("arrival_rate_rps").to_dict("records")
     assert steady["latency_ms_p99_low"] < steady["latency_ms_p99_high"]
     assert all(math.isnan(overloaded[f"latency_ms_p99{end}"]) for end in ("", "_low", "_high"))
-    assert theme.measured(overloaded, "latency_ms_p99") == theme.MISSING_VALUE
+    assert measure_text(overloaded, "latency_ms_p99") == MISSING_VALUE
     assert overloaded["repeats"] <= 4
     hollow = open_loop_points(results.points).iloc[-1]
     assert not hollow["kept_up"]

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from dashboards.figures.style import theme
+from experiments.analysis.estimates.estimate import measure_text
 from experiments.analysis.estimates.precision import exactness
 from experiments.metrics.latency_tables import percentiles
 from experiments.metrics.measurement_window import in_window
@@ -60,7 +60,7 @@ def test_a_mean_that_omits_the_long_waits_is_a_lower_bound(warmup_s: float, is_b
 
 def test_a_lower_bound_is_marked_and_gets_no_more_repeats() -> None:
     found = measure(faults="3 pause host leader")
-    assert theme.measured(found, P99).startswith("\N{GREATER-THAN OR EQUAL TO}")
+    assert measure_text(found, P99).startswith("\N{GREATER-THAN OR EQUAL TO}")
     known = exactness([found] * 3, P99, asked_share=0.05, least=3, most=30)
     assert (known.share, known.repeats_needed) == (math.inf, 3)
 

@@ -9,11 +9,12 @@ from hypothesis import strategies as st
 from msgspec.inspect import FloatType, IntType, LiteralType
 
 from actors.host_limits.profiles import DISKS, PROFILES
+from actors.notation.formatting import format_value
 from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.services.workloads import WORKLOADS
 from experiments.suite import parse
-from experiments.suite.run_config import KINDS, check_setting, format_value
+from experiments.suite.run_config import KINDS, check_setting
 from experiments.text.setting_names import value_texts
 
 TEXTS = {

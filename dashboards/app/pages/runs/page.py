@@ -32,6 +32,7 @@ from dash import (
 )
 from dash.exceptions import PreventUpdate
 
+from actors.notation.formatting import counted_values
 from dashboards.app import activity, following
 from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
@@ -49,7 +50,6 @@ from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
 from dashboards.app.pages.runs.url_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.schema.validity import is_valid
-from experiments.text.phrases import count
 
 _VIEW = {
     "shown": State("runs-shown", "data"),
@@ -338,7 +338,7 @@ def _toolbar(conditions_text: str, command: str, row_count: int) -> Any:
     )
     button_style: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
     buttons = [
-        note(count([row_count], "row"), id="runs-count", fz=13),
+        note(counted_values([row_count], "row"), id="runs-count", fz=13),
         dmc.CopyButton(
             "Copy the command",
             id="runs-command",

@@ -24,8 +24,7 @@ from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex
-from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import ratio_in_words
+from experiments.analysis.estimates.estimate import measure_text, ratio_in_words
 from experiments.analysis.estimates.intervals import ENDS
 from experiments.analysis.variation import KEYS, changed_between_folders, swept_settings
 from experiments.metrics.health import failure_reason
@@ -210,7 +209,7 @@ def _measure_fields(point: RunOrPoint) -> dict[str, float | str | None]:
         value = cell(point, key)
         fields[key] = value if math.isfinite(value) else None  # JSON has no nan.
     for key in _SHOWN_MEASURES:
-        fields[f"{key}_text"] = theme.measured(point, key).replace(" (", "\n(")
+        fields[f"{key}_text"] = measure_text(point, key).replace(" (", "\n(")
     return fields
 
 
@@ -295,8 +294,8 @@ def compare(one: RunOrPoint, other: RunOrPoint) -> list[tuple[str, str, str, str
     return [
         (
             measure.heading,
-            theme.measured(one, measure.column),
-            theme.measured(other, measure.column),
+            measure_text(one, measure.column),
+            measure_text(other, measure.column),
             ratio_in_words(other, one, measure.column),
         )
         for measure in in_tables(pd.DataFrame([one, other]))

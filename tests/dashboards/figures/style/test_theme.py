@@ -8,9 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from actors.notation.formatting import MISSING_VALUE, format_si, format_significant
 from dashboards.figures.style import theme
 from dashboards.figures.style.theme import padded_log_axis
-from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.estimate import Estimate, measure_text
 
 
 @pytest.mark.parametrize(
@@ -25,12 +26,12 @@ from experiments.analysis.estimates.estimate import Estimate
         (-1.5, "-1.50"),
         (-1e300, "-1.00e+300"),
         (1e-300, "1.00e-300"),
-        (math.nan, theme.MISSING_VALUE),
-        (math.inf, theme.MISSING_VALUE),
+        (math.nan, MISSING_VALUE),
+        (math.inf, MISSING_VALUE),
     ],
 )
 def test_numbers_have_three_significant_digits_and_are_short(value: float, text: str) -> None:
-    assert theme.format_significant(value) == text
+    assert format_significant(value) == text
 
 
 @pytest.mark.parametrize(
@@ -43,7 +44,7 @@ def test_numbers_have_three_significant_digits_and_are_short(value: float, text:
     ],
 )
 def test_si_numbers_have_a_prefix_and_a_unit(value: float, text: str) -> None:
-    assert theme.format_si(value, "requests/s") == text
+    assert format_si(value, "requests/s") == text
 
 
 @pytest.mark.parametrize(
@@ -65,7 +66,7 @@ def test_a_median_has_its_interval_if_it_is_visible(
 
 def test_the_ends_of_an_interval_have_the_prefix_of_its_median() -> None:
     point = {"throughput_rps": 1.2e6, "throughput_rps_low": 9e5, "throughput_rps_high": 1.3e6}
-    shown = theme.measured(point, "throughput_rps", "requests/s")
+    shown = measure_text(point, "throughput_rps", "requests/s")
     assert shown == "1.20 M requests/s (0.900\N{EN DASH}1.30)"
 
 

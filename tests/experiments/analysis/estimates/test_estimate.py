@@ -4,8 +4,8 @@ import math
 
 import pytest
 
+from actors.notation.formatting import MISSING_VALUE
 from experiments.analysis.estimates.estimate import (
-    MISSING_VALUE,
     Estimate,
     contrast,
     is_at_most,

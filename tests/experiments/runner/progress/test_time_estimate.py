@@ -3,6 +3,7 @@ from typing import Any
 import msgspec
 import pytest
 
+from actors.notation.formatting import format_duration
 from experiments.runner.plan import Forecast
 from experiments.runner.progress import time_estimate
 from experiments.runner.progress.time_estimate import (
@@ -12,7 +13,6 @@ from experiments.runner.progress.time_estimate import (
     Corrections,
     SweepProgress,
     expected_s,
-    format_duration,
 )
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
