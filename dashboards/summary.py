@@ -13,8 +13,8 @@ from dashboards.figures.designs import designs
 from dashboards.figures.selection.illustrations import first_figures
 from dashboards.figures.style import theme
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
-from experiments.analysis.estimates.estimate import leading
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.ratio import leading
 from experiments.analysis.sweep import Study
 from experiments.extras.advice.answer import stored_advice
 from experiments.metrics.health import failure_reason

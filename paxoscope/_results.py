@@ -17,7 +17,7 @@ from dashboards.report import html
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.summary import Findings, findings_of
 from experiments.analysis.comparison_table.frame import as_frame
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Study
 from experiments.analysis.sweep_pair import SweepPair

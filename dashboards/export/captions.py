@@ -24,13 +24,12 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import delay_measures
 from dashboards.figures.offloading import baseline_protocol, low_load_points
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.question import P99
 from experiments.analysis.comparison_table.table import REGION
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.regions import placement
 from experiments.analysis.sweep import Study
 from experiments.analysis.variation import KEYS
-from experiments.schema.measures import MEAN_LATENCY, WAIT
+from experiments.schema.measures import MEAN_LATENCY, P99, WAIT
 from experiments.schema.peak_roles import BELOW, has_peaks
 from experiments.schema.rows import runs_in
 from experiments.schema.validity import is_valid

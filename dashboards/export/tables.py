@@ -12,11 +12,11 @@ from typing import Any, NamedTuple, Self
 import pandas as pd
 
 from actors.notation.formatting import MISSING_VALUE, format_significant
-from experiments.analysis.comparison_table.cells import TIE, WARNED, Cell
 from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, Estimate
-from experiments.analysis.estimates.intervals import Interval
+from experiments.analysis.estimates.ratio import TIE
 from experiments.analysis.sweep import Study
 from experiments.analysis.variation import LOADS, is_quantity, swept_settings
 from experiments.schema import suite_order
@@ -28,7 +28,7 @@ from experiments.text import setting_names
 from experiments.text.caveats import Caveat, footnotes, marked_caveats, sweep_caveats
 from experiments.text.markup import latex_text, markdown_text
 from experiments.text.names import Names
-from experiments.text.numbers import marked_heading, measure_heading, safely_rounded
+from experiments.text.numbers import ends_text, marked_heading, measure_heading, safely_rounded
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
 """Measures for which a paper has no room."""
@@ -54,8 +54,8 @@ class Marked(NamedTuple):
             return cls(number.shown, column.mark(number))
         if number is None or not number.has_number:
             return None
-        times = safely_rounded(number.times.value, number.bound)
-        return cls(Estimate(times, times, times), column.mark(number))
+        times = safely_rounded(number.times.value, number.times.bound)
+        return cls(Estimate.single(times), column.mark(number))
 
 
 def latex_with_notes(study: Study, table: ComparisonTable, percentile: str = "") -> str:
@@ -208,9 +208,7 @@ def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
 
 
 def _as_marked(value: object) -> object:
-    """Return an `Estimate` or a bare `Interval` as `Marked`, and anything else as it is."""
-    if isinstance(value, Interval):
-        value = Estimate(*value)
+    """Return an `Estimate` as `Marked`, and anything else as it is."""
     if isinstance(value, Estimate):
         return Marked(value, value.mark)
     return value
@@ -232,7 +230,7 @@ def _format_cell(cell: object) -> str:
 
 def _remarks(cell: Marked) -> str:
     marks = "".join(mark for mark in cell.marks if mark not in _RELATIONS)
-    return f"{marks} {cell.estimate.ends.replace(',', '')}".strip()
+    return f"{marks} {ends_text(cell.estimate).replace(',', '')}".strip()
 
 
 # --- Markdown -----------------------------------------------------------------------------------

@@ -34,7 +34,7 @@ from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.figures.transport_cost import cost_per_curve, transport_costs
-from experiments.analysis.comparison_table.cells import WARNINGS
+from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms
 from experiments.analysis.sweep import Study, read_regions

@@ -7,10 +7,9 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.figures.drawing.curves import Curve
-from experiments.analysis.comparison_table.cells import Direction
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.estimate import Contrast, contrast
-from experiments.analysis.estimates.speedups import Gain, gain_over
+from experiments.analysis.estimates.ratio import Ratio, Verdict, compare
+from experiments.analysis.estimates.speedups import speedup
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 
@@ -28,14 +27,14 @@ class Comparison(NamedTuple):
     """The values of the varied settings."""
 
     @property
-    def contrast(self) -> Contrast:
+    def contrast(self) -> Ratio:
         """The measured throughputs of both protocols, whether they are peaks or not."""
-        return contrast(self.faster, self.slower, THROUGHPUT)
+        return compare(self.faster, self.slower, THROUGHPUT)
 
     @property
-    def gain(self) -> Gain:
+    def gain(self) -> Ratio:
         """The peak of the faster protocol relative to that of the slower one."""
-        return gain_over(self.faster, self.slower)
+        return speedup(self.faster, self.slower)
 
     @property
     def ratio(self) -> float:
@@ -65,4 +64,4 @@ def _throughput_rps(row: Row) -> float:
 def _gain(slowest_first: Sequence[Row]) -> tuple[bool, float]:
     ratio = slowest_first[-1].ratio(slowest_first[0], THROUGHPUT)
     assert ratio is not None
-    return ratio.direction is Direction.BETTER, ratio.times.value
+    return ratio.verdict is Verdict.BETTER, ratio.times.value

@@ -11,12 +11,12 @@ from dashboards.figures.drawing.curves import LATENCIES, PERCENTILES
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.figures.drawing.measure_panels import measure_panels
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.question import MEDIAN, Question
+from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import BELOW_PEAK, REGION, with_bounds
 from experiments.analysis.variation import PROTOCOL
 from experiments.errors import InputError
 from experiments.schema import suite_order
-from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import FOLDER
 from experiments.schema.variants import with_variants

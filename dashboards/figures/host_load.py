@@ -18,7 +18,7 @@ from dashboards.figures.drawing.grid import with_printed_values
 from dashboards.figures.drawing.layout import place_settings
 from dashboards.figures.style import theme
 from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
-from experiments.analysis.estimates.intervals import interval
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import medians
 from experiments.analysis.variation import matching
 from experiments.metrics.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
@@ -30,6 +30,7 @@ from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
 from experiments.storage.joined_runs import measurements_of
 from experiments.text import setting_names
+from experiments.text.numbers import format_ends
 
 _HEIGHT_PIXELS = 330
 
@@ -197,8 +198,9 @@ def _of_protocol(point: Point, setting: str) -> str:
 
 def _bar_label(row: Mapping[Any, Any]) -> str:
     """Return how much of a host is used, in whole percent, with its interval over repeats."""
-    value, low, high = (f"{percent:.0f}" for percent in interval(as_point(row), "used"))
-    return f"{value}%" if low == value == high else f"{value}%<br>({low}\N{EN DASH}{high})"
+    used = Estimate.stored(as_point(row), "used")
+    ends = format_ends(used.low, used.high, "{:.0f}".format, "\N{EN DASH}")
+    return f"{used.value:.0f}%<br>({ends})" if ends else f"{used.value:.0f}%"
 
 
 def _bar_name(row: Mapping[Hashable, Any], with_several: Collection[str]) -> str:

@@ -28,8 +28,8 @@ from dashboards.figures.drawing.horizontal_bars import (
 )
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import SAME_SHARE, measure_text
 from experiments.analysis.estimates.points import medians
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.errors import InputError
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, limits_of
 from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host
@@ -37,6 +37,7 @@ from experiments.metrics.host_usage import lead_shares_by_run, usage_by_run
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import cell, points_in, runs_in
 from experiments.suite.run_config import one_of
+from experiments.text.numbers import measure_text
 
 UTILIZATION, PER_REQUEST, ABSOLUTE = _SCALES = "utilization", "per_request", "absolute"
 
@@ -172,7 +173,7 @@ def _are_balanced(rows: pd.DataFrame, hosts: "pd.Series[int]") -> bool:
     """Return whether `hosts` differ little in every resource, relative to the busiest host."""
     totals = rows.groupby("host")[list(_RESOURCES)].sum()
     chosen = totals[totals.index.isin(hosts)]
-    return bool((chosen.max() - chosen.min() <= SAME_SHARE * totals.max()).all())
+    return bool((chosen.max() - chosen.min() <= TIE_SHARE * totals.max()).all())
 
 
 # --- Drawing ------------------------------------------------------------------------------------

@@ -34,7 +34,7 @@ from dashboards.figures.open_loop import has_offered_loads
 from dashboards.figures.scatter import latency_axis
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.partitions import has_partitions
-from experiments.analysis.estimates.estimate import SAME_SHARE, contrast, leading, measure_text
+from experiments.analysis.estimates.ratio import TIE_SHARE, Verdict, compare, leading
 from experiments.analysis.regions import region_names
 from experiments.analysis.variation import LOADS, usual_load
 from experiments.errors import InputError
@@ -44,6 +44,7 @@ from experiments.schema.rows import cell, points_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
 from experiments.text.fault_descriptions import only_slows
+from experiments.text.numbers import measure_text
 from experiments.text.places import PLACES, place_name
 
 # --- Against clients ----------------------------------------------------------------------------
@@ -405,9 +406,9 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
 @theme.plot(
     "Fastest protocol by region",
     "Each label names the protocol with the lowest median latency in a region. Grey means a tie "
-    f"(within {SAME_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host.",
+    f"(within {TIE_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host.",
     caption="The protocol with the lowest median latency per client region. Grey means a tie "
-    f"(within {SAME_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host. "
+    f"(within {TIE_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host. "
     f"{{numbers}}",
     suits=has_map,
 )
@@ -428,8 +429,8 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
         protocols = sorted(point["protocol"] for point in (best, *tied))
         names = ", ".join(theme.label(protocol) for protocol in protocols)
         if tied:
-            verdicts = {contrast(best, other, "latency_ms_p50").verdict for other in tied}
-            names = f"{'tie' if verdicts == {'equal'} else 'inconclusive'}: {names}"
+            verdicts = {compare(best, other, "latency_ms_p50").as_measured for other in tied}
+            names = f"{'tie' if verdicts == {Verdict.TIE} else 'inconclusive'}: {names}"
         labels[str(region)] = f"{names}<br>{measure_text(best, 'latency_ms_p50', 'ms')}"
         colours.append(theme.MUTED if tied else theme.colour(best["protocol"]))
         winners.append(best)

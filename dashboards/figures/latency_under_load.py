@@ -28,9 +28,11 @@ from experiments.metrics.window_latency import (
     waiting_at,
     window_bins,
 )
+from experiments.schema.bottleneck import Bound
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point, runs_in
 from experiments.suite.run_config import one_of
+from experiments.text.numbers import estimate_text
 
 PERCENTILES = ("p50", "p90", "p99")
 """The percentiles that the figure can show."""
@@ -98,6 +100,6 @@ def _line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
 
 def _hover_text(name: str, point: Point) -> str:
     # Runs record only whether the next higher percentile is a lower bound.
-    may_be_higher = is_lower_bound(point, "latency_ms_p95")
-    p90 = Estimate.of(point, _P90)._replace(is_lower_bound=may_be_higher)
-    return hover_text(name, point, {"Latency p90": p90.text("ms")}, percentile="p90")
+    bound: Bound = "at least" if is_lower_bound(point, "latency_ms_p95") else "exact"
+    p90 = Estimate.of(point, _P90)._replace(bound=bound)
+    return hover_text(name, point, {"Latency p90": estimate_text(p90, "ms")}, percentile="p90")

@@ -1,7 +1,7 @@
 """Plots the throughput that offloading the leader gains, and the latency that it costs.
 
-To *relieve* a leader is to offload it. Each `Gain` compares a protocol with the baseline, which has
-no offloading. Both have the same network, request size and number of hosts.
+Each speedup compares a protocol with the baseline, which has no offloading. Both have the same
+network, request size and number of hosts.
 
 The figure has a heat map of gains for each protocol and network, and below them bars of latencies.
 """
@@ -23,8 +23,8 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import Layout, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import with_bound
-from experiments.analysis.estimates.speedups import Gain, Peak, best_of, compare_peaks
+from experiments.analysis.estimates.ratio import Ratio, Verdict
+from experiments.analysis.estimates.speedups import best_of, speedup
 from experiments.analysis.variation import KEYS, Variation
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.peak_roles import as_asked, has_peaks, with_most_clients
@@ -33,6 +33,7 @@ from experiments.schema.variants import has_groups
 from experiments.storage import presentations
 from experiments.storage.presentations import protocol_name
 from experiments.text.markup import figure_text
+from experiments.text.numbers import with_bound
 
 _SHIPPED = presentations.shipped()
 """The descriptions of the protocols that come with Paxoscope, by name."""
@@ -49,7 +50,7 @@ _OFFLOADING_ORDER = {"relays": 0, "proxies": 1, "shared dissemination": 2, "rota
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
 GAIN = "gain"
-"""The column that `gains` adds. Its cells are values of the class `Gain`."""
+"""The column that `gains` adds. Its cells are values of the class `Ratio`."""
 
 _NETWORK = "egress_mbit_s"
 _CELL_SETTINGS = [_NETWORK, "request_bytes", "replicas"]
@@ -118,8 +119,8 @@ def gains(points: pd.DataFrame) -> pd.DataFrame:
         if protocol != baseline and baseline_curve:
             name, peak = _peak(curve)
             _, baseline_peak = _peak(baseline_curve)
-            if baseline_peak.throughput_rps.value > 0:
-                gain_by_row[name] = compare_peaks(peak, baseline_peak)
+            if baseline_peak[THROUGHPUT] > 0:
+                gain_by_row[name] = speedup(peak, baseline_peak)
     # The index is kept, because a click on a cell finds its point by the label of its row.
     with_gains: pd.DataFrame = points.loc[list(gain_by_row)].assign(
         **{GAIN: pd.Series(gain_by_row, dtype=object)}
@@ -127,10 +128,10 @@ def gains(points: pd.DataFrame) -> pd.DataFrame:
     return with_gains
 
 
-def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Peak]:
-    """Return the row that stands for the highest throughput, and its peak."""
+def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Point]:
+    """Return the index and the point of the highest throughput."""
     best = best_of(list(curve.values()))
-    return next(name for name, point in curve.items() if point is best), Peak.of(best)
+    return next(name for name, point in curve.items() if point is best), best
 
 
 def low_load_layout(points: pd.DataFrame) -> Layout:
@@ -285,13 +286,13 @@ def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
     )
 
 
-def _marked_ratio(gain: Gain, unit: str = "") -> str:
+def _marked_ratio(gain: Ratio, unit: str = "") -> str:
     """Return the ratio of a gain, with a sign such as \u2265 if it is only a bound."""
-    return with_bound(f"{format_ratio(gain.times.value)}{unit}", gain.bound)
+    return with_bound(f"{format_ratio(gain.times.value)}{unit}", gain.times.bound)
 
 
-def _gain_text(gain: Gain) -> str:
+def _gain_text(gain: Ratio) -> str:
     """Return the text of a cell. It is bold if offloading is known to help."""
     text = _marked_ratio(gain, "\N{MULTIPLICATION SIGN}")
     # A lead over a baseline that stayed below its peak would prove nothing.
-    return f"<b>{text}</b>" if gain.is_ahead and gain.is_over_a_peak else text
+    return f"<b>{text}</b>" if gain.verdict is Verdict.BETTER else text

@@ -19,12 +19,12 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import measure_text, ratio_in_words
 from experiments.metrics.host_usage import host_us_per_message
 from experiments.schema.measures import MEASURES
 from experiments.schema.points import varying_settings
 from experiments.schema.rows import Point, cell, points_in
 from experiments.storage.store import CONFIGURATION_COLUMNS
+from experiments.text.numbers import measure_text, relative_text
 
 _PER_MESSAGE = "host_us_per_message"
 
@@ -90,7 +90,7 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
         ray = by_transport.pop("ray", None)
         sockets = next(iter(by_transport.values()), None)  # Both other transports are sockets.
         if ray and sockets:
-            ratios = {key: ratio_in_words(ray, sockets, key) for key in PANELS}
+            ratios = {key: relative_text(ray, sockets, key) for key in PANELS}
             yield (
                 f"<b>{theme.label(str(protocol))}</b>, Ray calls vs. sockets: "
                 f"{ratios['throughput_rps']} the throughput, {ratios['latency_ms_p50']} the "

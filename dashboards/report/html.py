@@ -10,7 +10,8 @@ from markupsafe import Markup
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
-from experiments.analysis.comparison_table.cells import OPEN, WARNED
+from experiments.analysis.estimates.cell import WARNED
+from experiments.analysis.estimates.ratio import INCONCLUSIVE
 from experiments.analysis.warnings.fixes import Change
 from experiments.schema.rows import Point
 from experiments.storage.presentations import protocol_name
@@ -65,7 +66,7 @@ _ENVIRONMENT.globals |= {
     "look": Markup(look.style_sheet()),  # noqa: S704 - our own style sheet.
     "result_style": Markup(look.RESULT_RULES),  # noqa: S704 - our own style sheet.
     "plotly": lambda: Markup(plotly_script.text()),  # noqa: S704 - Plotly's own script.
-    "trailing_marks": OPEN + WARNED,
+    "trailing_marks": INCONCLUSIVE + WARNED,
     "warnings_heading": "Run warnings",
 }
 

@@ -10,7 +10,6 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from actors.notation.formatting import MISSING_VALUE, format_si, format_value
-from experiments.analysis.estimates.estimate import measure_text
 from experiments.analysis.estimates.points import medians
 from experiments.analysis.variation import SETTINGS, swept_settings
 from experiments.metrics.bottlenecks.host_resources import are_real
@@ -28,6 +27,7 @@ from experiments.suite import SHOWN_CHOICES
 from experiments.suite.definition import PERCENTILES
 from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
 from experiments.text import setting_names
+from experiments.text.numbers import measure_text
 from experiments.text.setting_names import unused_lengths
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")

@@ -18,7 +18,6 @@ from experiments.extras.calibration.calibration_file import (
     ADVICE_FOLDER,
     CALIBRATION_FILE,
     Calibration,
-    Cost,
 )
 from experiments.model.model_errors import (
     CLOSE_P99_SHARE,
@@ -29,6 +28,7 @@ from experiments.model.model_errors import (
 )
 from experiments.storage import presentations
 from experiments.storage.side_files import read
+from experiments.text.numbers import format_ends
 
 
 def render_validation(folder: Path) -> str:
@@ -57,7 +57,11 @@ def render_calibration(folder: Path) -> str:
     """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
     calibration = read(folder / CALIBRATION_FILE, Calibration)
     cost_rows = [
-        [setting, format_significant(cost.value), _format_range(cost)]
+        [
+            setting,
+            format_significant(cost.value),
+            format_ends(cost.low, cost.high, format_significant),
+        ]
         for setting, cost in calibration.costs.items()
     ]
     usage_rows = [
@@ -84,10 +88,3 @@ def render_calibration(folder: Path) -> str:
         usage=usage_rows,
         error=format_percent,
     )
-
-
-def _format_range(cost: Cost) -> str:
-    """Return the range of values that fit equally well, or "" if it is a single value."""
-    low = format_significant(cost.low)
-    high = format_significant(cost.high)
-    return "" if low == high else f"{low} to {high}"

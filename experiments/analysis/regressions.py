@@ -20,9 +20,9 @@ from typing import Any, Literal, NamedTuple, Self, get_args
 import pandas as pd
 
 from actors.notation.formatting import counted, format_value
-from experiments.analysis.estimates.estimate import Estimate, judge
-from experiments.analysis.estimates.intervals import Interval, ratio
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
+from experiments.analysis.estimates.ratio import Verdict, judge, times_of
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.variation import swept_settings
 from experiments.errors import ArgumentError, InputError
@@ -45,21 +45,29 @@ COMPARED_METRICS = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_u
 DECIDING_METRICS: Mapping[str, int] = {"throughput_rps": -1, "latency_ms_p99": 1}
 """The measures that decide, and the sign of a change for the worse."""
 
-Verdict = Literal[
+Label = Literal[
     "lost", "worse", "unclear", "not measured", "within", "better", "only in A", "only in B"
 ]
-VERDICTS: Sequence[str] = get_args(Verdict)
-"""All verdicts, the worst first. Three need an explanation:
+VERDICTS: Sequence[str] = get_args(Label)
+"""The released values of the column `verdict`, the worst first. Three need an explanation:
 
 - lost: A has valid runs of the point, but all runs of B failed.
 - unclear: the change is beyond the threshold, but its interval includes 0.
 - within: nothing got worse beyond the threshold, and at most one measure got better.
 """
 
-UNMATCHED: Sequence[Verdict] = ("only in A", "only in B")
+_LABELS: Mapping[Verdict | None, Label] = {
+    Verdict.BETTER: "better",
+    Verdict.WORSE: "worse",
+    Verdict.TIE: "within",
+    Verdict.INCONCLUSIVE: "unclear",
+    None: "not measured",
+}
+
+UNMATCHED: Sequence[Label] = ("only in A", "only in B")
 """The verdicts on points that only one side has."""
 
-REGRESSIONS: Sequence[Verdict] = ("lost", "worse")
+REGRESSIONS: Sequence[Label] = ("lost", "worse")
 
 _VALUES_SHOWN = 4
 """How many values of a setting are listed."""
@@ -315,7 +323,7 @@ def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) ->
     for measure in COMPARED_METRICS:
         row |= _change_columns(measure, a, b)
     verdicts = {
-        f"{measure}_verdict": _judge_measure(measure, a, b, threshold)
+        f"{measure}_verdict": _LABELS[_judge_measure(measure, a, b, threshold)]
         for measure in DECIDING_METRICS
     }
     return row | verdicts | {"verdict": _judge_point(row, list(verdicts.values()))}
@@ -335,37 +343,37 @@ def _change_columns(measure: str, a: _Side, b: _Side) -> _Row:
     }
 
 
-def _times(measure: str, a: _Side, b: _Side) -> Interval:
+def _times(measure: str, a: _Side, b: _Side) -> Estimate:
     """Return a measure of B relative to that of A. From 0, that is inf unless it has stayed 0."""
     before, after = (cell(side.point, measure) for side in (a, b))
     if before == 0:
-        return Interval(1.0 if after == 0 else after * math.inf, math.nan, math.nan)
-    return ratio(b.point, a.point, measure)
+        return Estimate(1.0 if after == 0 else after * math.inf, math.nan, math.nan)
+    return times_of(b.point, a.point, measure)
 
 
-def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdict:
-    """Return the verdict on one measure of a point."""
+def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdict | None:
+    """Return the verdict on one measure of a point, or None if it was not measured."""
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
     if a.valid and b.valid and (before.is_overloaded or after.is_overloaded):
         if before.is_overloaded == after.is_overloaded:  # Only the throughput can decide.
-            return "within"
-        return "worse" if after.is_overloaded else "better"
+            return Verdict.TIE
+        return Verdict.WORSE if after.is_overloaded else Verdict.BETTER
     times = _times(measure, a, b)
     if math.isnan(times.value):
-        return "not measured"
+        return None
     threshold += 1e-9  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
     # If a value is only a lower bound, the true one may be higher, which may change the verdict.
-    if abs(times.value - 1) < threshold:  # Unlike a tie, this is only about the medians.
-        return "unclear" if after.is_lower_bound else "within"
+    if abs(times.value - 1) < threshold:  # A threshold is only about the medians.
+        return Verdict.INCONCLUSIVE if after.may_be_higher else Verdict.TIE
     better_side = before if is_worse else after
-    gains_by_lagging = not is_worse and after.is_upper_bound and not before.is_upper_bound
-    if judge(times, threshold) == "unclear" or better_side.is_lower_bound or gains_by_lagging:
-        return "unclear"
-    return "worse" if is_worse else "better"
+    gains_by_lagging = not is_worse and after.may_be_lower and not before.may_be_lower
+    if not judge(times, threshold).is_clear or better_side.may_be_higher or gains_by_lagging:
+        return Verdict.INCONCLUSIVE
+    return Verdict.WORSE if is_worse else Verdict.BETTER
 
 
-def _judge_point(row: _Row, verdicts: Sequence[Verdict]) -> Verdict:
+def _judge_point(row: _Row, verdicts: Sequence[Label]) -> Label:
     if not row["runs_b"]:
         return "only in A"
     if not row["runs_a"]:

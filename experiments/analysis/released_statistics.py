@@ -1,106 +1,35 @@
-"""The names that earlier releases have offered in this module, for the programs that use them.
+"""Functions that only programs for earlier releases use, as `experiments.results.statistics`.
 
-Paxoscope itself imports them from the modules that define them.
+`old_names.txt` maps the other names of that module.
 """
 
 import math
+from typing import NamedTuple
 
 import pandas as pd
 
-from experiments.analysis.estimates.intervals import ENDS, Interval, interval, ratio
-from experiments.analysis.estimates.points import (
-    LIMIT,
-    METRICS,
-    aggregate_repeats,
-    medians,
-    summarise,
-)
-from experiments.analysis.estimates.precision import REPEATS_FOR_CONFIDENCE
-from experiments.analysis.regions import latency_by_region, region_names
-from experiments.metrics.failover import RECOVERED_SHARE, leaderless_s, recovery_s, unavailability_s
-from experiments.metrics.health import FAULTS
-from experiments.metrics.host_usage import (
-    USAGE,
-    has_single_leader,
-    host_us_per_message,
-    usage_by_host,
-    usage_by_run,
-)
-from experiments.metrics.latency_tables import (
-    distribution,
-    over_time,
-    percentiles,
-    percentiles_by_bin,
-)
-from experiments.metrics.lateness import lateness_ms, standstill_s
-from experiments.metrics.measurement_window import (
-    BINS_PER_S,
-    in_window,
-    measured_window,
-    replies_by_bin,
-    sums_in_window,
-)
-from experiments.metrics.run_metrics import (
-    OPERATIONS,
-    READ_PERCENTILES,
-    WRITE_PERCENTILES,
-    run_metrics,
-)
-from experiments.metrics.student_t import student_t_975
-from experiments.metrics.window_latency import PERCENTILES
-from experiments.schema.measures import REAL_LIMITS, has_own_latencies
-from experiments.schema.points import POINT, varying, varying_settings
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.ratio import times_of
+from experiments.metrics.measurement_window import BINS_PER_S, measured_window, replies_by_bin
 from experiments.schema.rows import Run, RunOrPoint
-from experiments.schema.validity import is_valid
 
-__all__ = [
-    "ENDS",
-    "FAULTS",
-    "LIMIT",
-    "METRICS",
-    "OPERATIONS",
-    "PERCENTILES",
-    "POINT",
-    "READ_PERCENTILES",
-    "REAL_LIMITS",
-    "RECOVERED_SHARE",
-    "REPEATS_FOR_CONFIDENCE",
-    "USAGE",
-    "WRITE_PERCENTILES",
-    "Interval",
-    "aggregate_repeats",
-    "distribution",
-    "enough_warmup_s",
-    "half_interval",
-    "has_own_latencies",
-    "has_single_leader",
-    "host_us_per_message",
-    "in_window",
-    "interval",
-    "is_valid",
-    "latency_by_region",
-    "lateness_ms",
-    "leaderless_s",
-    "measured_window",
-    "medians",
-    "over_time",
-    "percentiles",
-    "percentiles_by_bin",
-    "ratio",
-    "recovery_s",
-    "region_names",
-    "replies_by_bin",
-    "run_metrics",
-    "standstill_s",
-    "student_t_975",
-    "summarise",
-    "sums_in_window",
-    "unavailability_s",
-    "usage_by_host",
-    "usage_by_run",
-    "varying",
-    "varying_settings",
-]
+
+class Interval(NamedTuple):
+    """The three numbers of an `Estimate`, which those programs unpack."""
+
+    value: float
+    low: float
+    high: float
+
+
+def interval(point: RunOrPoint, measure: str) -> Interval:
+    """Return a measure of a point with its interval."""
+    return Interval(*Estimate.stored(point, measure).interval)
+
+
+def ratio(point: RunOrPoint, other: RunOrPoint, measure: str) -> Interval:
+    """Return a measure of one point divided by that of another, with its confidence interval."""
+    return Interval(*times_of(point, other, measure).interval)
 
 
 def enough_warmup_s(run: Run, timeline: pd.DataFrame) -> float | None:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pandas as pd
 
-from experiments.analysis.comparison_table.cells import WARNINGS
-from experiments.analysis.comparison_table.question import P99, Question
+from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
+from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite
@@ -20,7 +20,7 @@ from experiments.analysis.warnings.result_checks import RULES, at_percentile, ch
 from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
-from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.measures import MEASURES, P99, THROUGHPUT
 from experiments.schema.peak_roles import BEST, as_asked, clients_first
 from experiments.schema.points import POINT, varying, varying_settings
 from experiments.schema.rows import points_in

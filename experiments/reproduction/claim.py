@@ -1,5 +1,6 @@
 """What a claim is, and how a measurement becomes a verdict."""
 
+import math
 from collections.abc import Callable, Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -7,11 +8,10 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
-from actors.notation.formatting import round_significant
-from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction.groups import PAPER, Group
 from experiments.reproduction.readings import NotMeasuredError, Points, select
-from experiments.storage.claim_evidence import Evidence
+from experiments.storage.claim_evidence import Evidence, Series
 from experiments.storage.reproduction_files import Score, Verdict
 
 _INTERVAL_STEPS = 101
@@ -83,6 +83,28 @@ class Claim(NamedTuple):
         )
 
 
+def series_of(
+    name: str,
+    protocol: str,
+    values: Mapping[Any, Estimate] | Mapping[Any, float],
+    *,
+    is_secondary: bool = False,
+) -> Series:
+    """Return a series of a claim's figure from values by their x, a number or a name. Skip nan."""
+    by_x = {x: y if isinstance(y, Estimate) else Estimate.single(y) for x, y in values.items()}
+    known = {x: y for x, y in by_x.items() if math.isfinite(y.value)}
+    has_intervals = any(y.low < y.high for y in known.values())
+    return Series(
+        name,
+        protocol,
+        x=tuple(x if isinstance(x, str) else float(x) for x in known),
+        y=tuple(float(y.value) for y in known.values()),
+        bounds=tuple(y.bound for y in known.values()),
+        is_secondary=is_secondary,
+        intervals=tuple((float(y.low), float(y.high)) for y in known.values() if has_intervals),
+    )
+
+
 def grade(*, reproduced: bool, trend: bool) -> Verdict:
     """Return the best verdict whose condition holds."""
     if reproduced:
@@ -92,7 +114,7 @@ def grade(*, reproduced: bool, trend: bool) -> Verdict:
     return "not reproduced"
 
 
-def possible_values(measured: Bounded) -> list[float]:
+def possible_values(measured: Estimate) -> list[float]:
     """Return the median, and values throughout its interval: a claimed range may lie inside it."""
     value, low, high = measured.interval
     return [value, *np.linspace(low, high, _INTERVAL_STEPS)]
@@ -106,7 +128,7 @@ def agreed(verdicts: Iterable[Verdict]) -> Verdict:
     return "undecided" if "not reproduced" in distinct else "trend"
 
 
-def grade_minimum(measured: Bounded, *, reproduced_from: float, trend_from: float) -> Verdict:
+def grade_minimum(measured: Estimate, *, reproduced_from: float, trend_from: float) -> Verdict:
     """Return the verdict on a claim that a value is high.
 
     A lower bound can only confirm such a claim, and an upper bound can only refute it.
@@ -122,30 +144,8 @@ def grade_minimum(measured: Bounded, *, reproduced_from: float, trend_from: floa
     return verdict
 
 
-def if_exact(measured: Bounded, verdict: Verdict) -> Verdict:
+def if_exact(measured: Estimate, verdict: Verdict) -> Verdict:
     """Return the verdict on a claim that a value is in a range. A bound leaves it undecided."""
     if measured.bound == "exact":
         return verdict
     return "undecided"
-
-
-def format_rate(rate: Bounded, unit: str = " requests/s") -> str:
-    """Return a throughput with three significant digits, its unit, its bound and its interval."""
-    return _format(rate, lambda rps: f"{round_significant(rps):,.0f}", unit)
-
-
-def format_ratio(ratio: Bounded, unit: str = " times") -> str:
-    """Return a ratio, such as "at least 4.3 times" or "4.3 times (4.1 to 4.6)"."""
-    return _format(ratio, "{:.1f}".format, unit)
-
-
-def format_percent(percent: Bounded, spec: str) -> str:
-    """Return a percentage, such as "+22% (+20% to +25%)". `spec` is the format of its numbers."""
-    return _format(percent, lambda value: f"{value:{spec}}%")
-
-
-def _format(measured: Bounded, format_number: Callable[[float], str], unit: str = "") -> str:
-    """Return a value with its bound, and with its interval unless both ends look alike."""
-    value, low, high = map(format_number, measured.interval)
-    text = measured.qualify(f"{value}{unit}")
-    return text if low == high else f"{text} ({low} to {high})"

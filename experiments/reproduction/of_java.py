@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from actors.notation.formatting import joined
 from experiments.model.model_errors import Statistic
-from experiments.reproduction.claim import Claim, Finding, grade
+from experiments.reproduction.claim import Claim, Finding, grade, series_of
 from experiments.reproduction.groups import MEASURED
 from experiments.reproduction.measurements import Source, sources
 from experiments.reproduction.paper_rules import (
@@ -24,7 +24,7 @@ from experiments.reproduction.paper_rules import (
     ratios_by_hosts,
 )
 from experiments.reproduction.readings import Points
-from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.claim_evidence import Evidence, Mark
 
 STUDY = "The authors' JPaxos and S-Paxos with Java 17"
 """The name of the measurements of CPU time in `validation.toml`."""
@@ -84,8 +84,8 @@ def _judge_ratio(points: Points) -> Finding:
         x_title=_HOSTS,
         y_title="Speedup over JPaxos",
         series=(
-            Series.of("model", "spaxos", ratios_by_hosts(points, _REPLICAS)),
-            Series.of("from measured CPU time", "spaxos", real_ratios, is_secondary=True),
+            series_of("model", "spaxos", ratios_by_hosts(points, _REPLICAS)),
+            series_of("from measured CPU time", "spaxos", real_ratios, is_secondary=True),
         ),
         mark=Mark("claimed: 5 times", "y", 5),
     )
@@ -115,7 +115,7 @@ def _judge_followers(_points: Points) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title="CPU relative to the leader (%)",
-        series=(Series.of("JPaxos follower", "jpaxos", percents),),
+        series=(series_of("JPaxos follower", "jpaxos", percents),),
         mark=Mark("claimed: lightly loaded", "y", 0, LIGHT_LOAD_PERCENT_MAX),
         kind="bars",
     )

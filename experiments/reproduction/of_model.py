@@ -6,15 +6,8 @@ points, and returns our value, the verdict and the data of its figure.
 
 import pandas as pd
 
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.reproduction.claim import (
-    Claim,
-    Finding,
-    format_rate,
-    format_ratio,
-    grade,
-    if_exact,
-)
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.reproduction.claim import Claim, Finding, grade, if_exact, series_of
 from experiments.reproduction.groups import MODEL
 from experiments.reproduction.readings import (
     COMPARED,
@@ -27,11 +20,12 @@ from experiments.reproduction.readings import (
 )
 from experiments.schema.bottleneck import BURST_FACTOR
 from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.text.numbers import spelled_out_rate, spelled_out_times
 
 _ON_RAY = "srds12_on_ray"
 
 
-def ratio_with_backend(points: Points, backend: str) -> Bounded:
+def ratio_with_backend(points: Points, backend: str) -> Estimate:
     """Return the ratio of the peaks in `srds12_on_ray` on one backend. Raises NotMeasuredError."""
     spaxos = measured(points, _ON_RAY, "spaxos", backend=backend)
     jpaxos = measured(points, _ON_RAY, "jpaxos", backend=backend)
@@ -47,18 +41,19 @@ def _judge_ray_ratio(points: Points) -> Finding:
     spaxos = measured(points, _ON_RAY, "spaxos", backend="ray")
     verdict = grade(reproduced=deviation <= 0.1, trend=deviation <= 0.2)
     reason = (
-        f"On Ray actors, S-Paxos reaches {format_rate(peak_of(spaxos))} and JPaxos "
-        f"{format_rate(peak_of(jpaxos))}. These runs use the same host model, with time dilation."
+        f"On Ray actors, S-Paxos reaches {spelled_out_rate(peak_of(spaxos))} and JPaxos "
+        f"{spelled_out_rate(peak_of(jpaxos))}. "
+        "These runs use the same host model, with time dilation."
     )
     evidence = Evidence(
         x_title="Backend",
         y_title="Speedup over JPaxos",
-        series=(Series.of("S-Paxos", "spaxos", {"simulator": simulated, "Ray": on_ray}),),
+        series=(series_of("S-Paxos", "spaxos", {"simulator": simulated, "Ray": on_ray}),),
         mark=Mark("expected: within 10%", "y", 0.9 * simulated.value, 1.1 * simulated.value),
         kind="bars",
     )
     return Finding(
-        f"{format_ratio(on_ray)} on Ray, {format_ratio(simulated)} in the simulator",
+        f"{spelled_out_times(on_ray)} on Ray, {spelled_out_times(simulated)} in the simulator",
         if_exact(agreement, verdict),
         reason,
         evidence,
@@ -139,7 +134,7 @@ def _series_by_protocol(rows: pd.DataFrame, key: str) -> tuple[Series, ...]:
     for protocol, label in COMPARED.items():
         curve = rows[rows["protocol"] == protocol].sort_values(key)
         percents = dict(zip(curve[key], curve["percent"], strict=True))
-        series.append(Series.of(label, protocol, percents))
+        series.append(series_of(label, protocol, percents))
     return tuple(series)
 
 

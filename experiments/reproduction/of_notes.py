@@ -14,18 +14,17 @@ import numpy as np
 import pandas as pd
 
 from actors.notation.formatting import format_significant, joined
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.intervals import ratio
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.ratio import times_of
 from experiments.extras.checking import message_counts
 from experiments.reproduction.claim import (
     Claim,
     CostFigure,
     Finding,
-    format_rate,
-    format_ratio,
     grade,
     grade_minimum,
     if_exact,
+    series_of,
 )
 from experiments.reproduction.groups import NOTES
 from experiments.reproduction.readings import (
@@ -41,6 +40,7 @@ from experiments.reproduction.readings import (
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import cell, points_in
 from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.text.numbers import spelled_out_rate, spelled_out_times
 
 EQUAL_LATENCY_MS = 10.0
 """The latency at which the throughputs are compared."""
@@ -70,11 +70,11 @@ def _judge_equal_latency(points: Points) -> Finding:
     verdict = grade(reproduced=remaining_share.value <= 0.8, trend=remaining_share.value <= 0.95)
     spaxos_peak = fastest(at_peaks["spaxos"])
     ours = (
-        f"{format_ratio(ratio_at_median)} at a median of {EQUAL_LATENCY_MS:g} ms, "
-        f"{format_ratio(ratio_at_tail)} at a p99 of {EQUAL_LATENCY_MS:g} ms"
+        f"{spelled_out_times(ratio_at_median)} at a median of {EQUAL_LATENCY_MS:g} ms, "
+        f"{spelled_out_times(ratio_at_tail)} at a p99 of {EQUAL_LATENCY_MS:g} ms"
     )
     reason = (
-        f"On {hosts} hosts, the peak speedup is {format_ratio(ratio_at_peaks)}. At its peak, "
+        f"On {hosts} hosts, the peak speedup is {spelled_out_times(ratio_at_peaks)}. At its peak, "
         f"S-Paxos has {spaxos_peak['clients']:,} clients and a median latency of "
         f"{cell(spaxos_peak, _MEDIAN):,.0f} ms."
     )
@@ -82,7 +82,7 @@ def _judge_equal_latency(points: Points) -> Finding:
     caveat_on_tuning = (
         "Both curves use the same fixed window and batch size, which are not tuned for this "
         "latency. If JPaxos reached its peak at that median, the speedup would be "
-        f"{format_ratio(ratio_to_jpaxos_peak)}."
+        f"{spelled_out_times(ratio_to_jpaxos_peak)}."
     )
     return Finding(
         ours=ours,
@@ -100,8 +100,8 @@ def _latency_curves(curves: dict[str, pd.DataFrame]) -> Evidence:
         rows = points_in(curves[protocol])
         medians = {row["throughput_rps"]: cell(row, _MEDIAN) for row in rows}
         tails = {row["throughput_rps"]: cell(row, _TAIL) for row in rows}
-        series.append(Series.of(f"{label}, p50", protocol, medians))
-        series.append(Series.of(f"{label}, p99", protocol, tails, is_secondary=True))
+        series.append(series_of(f"{label}, p50", protocol, medians))
+        series.append(series_of(f"{label}, p99", protocol, tails, is_secondary=True))
     return Evidence(
         x_title="Throughput (requests/s)",
         y_title="Latency (ms)",
@@ -111,7 +111,7 @@ def _latency_curves(curves: dict[str, pd.DataFrame]) -> Evidence:
     )
 
 
-def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
+def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Estimate:
     """Return the throughput at which a curve, ordered by clients, exceeds `EQUAL_LATENCY_MS`.
 
     It is interpolated between the last run within that latency and the next run. Without a next
@@ -125,9 +125,9 @@ def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
         raise NotMeasuredError(f"No run of {protocol} has {latency_key} <= {EQUAL_LATENCY_MS:g}.")
     last_index = indexes_within[-1]
     if last_index + 1 == len(curve) or np.isnan(latencies_ms[last_index + 1]):
-        return Bounded(float(rates[last_index]), "at least")
+        return Estimate.single(float(rates[last_index]), "at least")
     last_and_next = slice(last_index, last_index + 2)
-    return Bounded(
+    return Estimate.single(
         float(np.interp(EQUAL_LATENCY_MS, latencies_ms[last_and_next], rates[last_and_next]))
     )
 
@@ -135,12 +135,12 @@ def _throughput_within(curve: pd.DataFrame, latency_key: str) -> Bounded:
 def _judge_different_workloads(points: Points) -> Finding:
     jpaxos = fastest(measured(points, "srds12_clients", "jpaxos", clients=1000))
     spaxos = fastest(measured(points, "srds12_clients", "spaxos", clients=1000))
-    times = Bounded.of(ratio(spaxos, jpaxos, THROUGHPUT))
+    times = times_of(spaxos, jpaxos, THROUGHPUT)
     series = []
     for protocol, label in COMPARED.items():
         rows = points["srds12_clients"]
         rates = rows[rows["protocol"] == protocol].groupby("clients")["throughput_rps"].max()
-        series.append(Series.of(label, protocol, rates.to_dict()))
+        series.append(series_of(label, protocol, rates.to_dict()))
     evidence = Evidence(
         x_title="Clients",
         y_title="Offered load (requests/s)",
@@ -148,7 +148,9 @@ def _judge_different_workloads(points: Points) -> Finding:
         mark=Mark("same client count", "x", 1000),
         is_x_log=True,
     )
-    jpaxos_text, spaxos_text = (format_rate(Bounded(each[THROUGHPUT])) for each in (jpaxos, spaxos))
+    jpaxos_text, spaxos_text = (
+        spelled_out_rate(Estimate.single(each[THROUGHPUT])) for each in (jpaxos, spaxos)
+    )
     return Finding(
         ours=f"{jpaxos_text} and {spaxos_text} from 1,000 clients",
         verdict=grade_minimum(times, reproduced_from=1.5, trend_from=1.1),
@@ -175,8 +177,8 @@ def _judge_network_load(points: Points) -> Finding:
         x_title="Hosts",
         y_title="Messages per request",
         series=(
-            Series.of("Multi-Paxos", "multipaxos", messages["multipaxos"]),
-            Series.of("S-Paxos", "spaxos", messages["spaxos"]),
+            series_of("Multi-Paxos", "multipaxos", messages["multipaxos"]),
+            series_of("S-Paxos", "spaxos", messages["spaxos"]),
         ),
         mark=Mark("compared here", "x", 3),
     )
@@ -222,7 +224,7 @@ def _judge_formulas(_: Points) -> Finding:
     series: list[Series] = []
     for (protocol, formula), by_hosts in percents.items():
         is_second_formula = any(earlier.protocol == protocol for earlier in series)
-        series.append(Series.of(formula, protocol, by_hosts, is_secondary=is_second_formula))
+        series.append(series_of(formula, protocol, by_hosts, is_secondary=is_second_formula))
     evidence = Evidence(
         x_title="Hosts",
         y_title="Messages (% of formula)",

@@ -14,9 +14,9 @@ import pandas as pd
 from msgspec.structs import replace
 
 from actors.notation.formatting import joined
-from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction import paper_rules as rules
-from experiments.reproduction.claim import Claim, CostFigure, Finding, format_rate, format_ratio
+from experiments.reproduction.claim import Claim, CostFigure, Finding, series_of
 from experiments.reproduction.groups import PAPER
 from experiments.reproduction.of_model import ratio_with_backend
 from experiments.reproduction.readings import (
@@ -26,7 +26,8 @@ from experiments.reproduction.readings import (
     peaks_by,
     ratios_by,
 )
-from experiments.storage.claim_evidence import Evidence, Series
+from experiments.storage.claim_evidence import Evidence
+from experiments.text.numbers import spelled_out_rate, spelled_out_times
 
 ASSUMED_SHARE = 0.1
 """The share of execution in the CPU time of a request, as the profile `srds12` has it."""
@@ -46,10 +47,12 @@ def _judge_spaxos_ratio(points: Points) -> Finding:
     finding = rules.judge_ratio(points, _REPLICAS)
     reason = finding.reason
     with suppress(NotMeasuredError):  # A quick reproduction has no runs on Ray.
-        reason += f" On Ray actors it is {format_ratio(ratio_with_backend(points, 'ray'))}."
+        reason += f" On Ray actors it is {spelled_out_times(ratio_with_backend(points, 'ray'))}."
     by_share = _ratios_by_share(points)
     extremes = _extremes(by_share, rules.judged_hosts(points, _REPLICAS))
-    dependence = _dependence_on_share([(share, format_ratio(ratio)) for share, ratio in extremes])
+    dependence = _dependence_on_share(
+        [(share, spelled_out_times(ratio)) for share, ratio in extremes]
+    )
     return finding._replace(
         reason=reason,
         evidence=_with_other_shares(finding, by_share),
@@ -61,7 +64,7 @@ def _judge_spaxos_peak(points: Points) -> Finding:
     finding = rules.judge_spaxos_peak(points, _REPLICAS)
     by_share = _peaks_by_share(points)
     hosts = rules.CLAIMED_TO_GROW_UP_TO
-    results = [(share, format_rate(rate)) for share, rate in _extremes(by_share, hosts)]
+    results = [(share, spelled_out_rate(rate)) for share, rate in _extremes(by_share, hosts)]
     return finding._replace(
         evidence=_with_other_shares(finding, by_share),
         caveat=joined(finding.caveat, _dependence_on_share(results, f"On {hosts} hosts, the peak")),
@@ -94,7 +97,7 @@ def _judge_jpaxos_followers(points: Points) -> Finding:
 
 # --- The assumed share of execution -------------------------------------------------------------
 
-ByShare = Mapping[float, Mapping[Any, Bounded]]
+ByShare = Mapping[float, Mapping[Any, Estimate]]
 """Results by the share of execution, and then by the number of replicas."""
 
 
@@ -127,7 +130,7 @@ def _ratios_by_share(points: Points) -> ByShare:
         return {}
 
 
-def _extremes(by_share: ByShare, hosts: int) -> list[tuple[float, Bounded]]:
+def _extremes(by_share: ByShare, hosts: int) -> list[tuple[float, Estimate]]:
     """Return the largest and the smallest share, each with its result on so many hosts."""
     shares = [share for share, results in by_share.items() if hosts in results]
     if len(shares) < 2:
@@ -158,7 +161,7 @@ def _with_other_shares(finding: Finding, by_share: ByShare) -> Evidence:
     lines = [replace(line, name=f"{ASSUMED_SHARE:.0%} execution")]
     if by_share:
         lines += [
-            Series.of(f"{share:.0%}", "spaxos", by_share[share], is_secondary=True)
+            series_of(f"{share:.0%}", "spaxos", by_share[share], is_secondary=True)
             for share in (min(by_share), max(by_share))
         ]
     return replace(finding.evidence, series=tuple(lines))

@@ -12,23 +12,17 @@ from actors.notation.formatting import joined
 from experiments.model.model_errors import CLOSE_SHARE
 from experiments.reproduction import of_paper
 from experiments.reproduction import paper_rules as rules
-from experiments.reproduction.claim import (
-    Claim,
-    Finding,
-    agreed,
-    format_percent,
-    grade,
-    possible_values,
-)
+from experiments.reproduction.claim import Claim, Finding, agreed, grade, possible_values, series_of
 from experiments.reproduction.groups import MODEL, REAL_HOSTS, is_testable
 from experiments.reproduction.readings import COMPARED, NotMeasuredError, Points, fastest, measured
 from experiments.reproduction.real_hosts import prediction
 from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS, Hardware
 from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.schema.bottleneck import Cause, cause_of
-from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.claim_evidence import Evidence, Mark
 from experiments.storage.reproduction_files import Score
 from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
+from experiments.text.numbers import spelled_out
 
 PREFIX = "real-"
 """Comes before the id that the same claim has on modelled hosts."""
@@ -144,14 +138,15 @@ def _judge_model(points: Points) -> Finding:
         x_title="Hosts",
         y_title="Model error (%)",
         series=tuple(
-            Series.of(label, protocol, {hosts: percents[protocol]})
+            series_of(label, protocol, {hosts: percents[protocol]})
             for protocol, label in COMPARED.items()
         ),
         mark=Mark("expected", "y", -close_percent, close_percent),
         kind="bars",
     )
     by_protocol = [
-        f"{format_percent(percents[name], '+.0f')} for {label}" for name, label in COMPARED.items()
+        f"{spelled_out(percents[name], '{:+.0f}%'.format)} for {label}"
+        for name, label in COMPARED.items()
     ]
     return Finding(
         ours=", ".join(by_protocol),

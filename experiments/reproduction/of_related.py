@@ -7,11 +7,12 @@ and returns our value, the verdict and the data of its figure.
 from functools import cache
 
 from experiments.extras.checking import message_counts
-from experiments.reproduction.claim import Claim, Finding, format_ratio, grade, grade_minimum
+from experiments.reproduction.claim import Claim, Finding, grade, grade_minimum, series_of
 from experiments.reproduction.groups import RELATED
 from experiments.reproduction.readings import Points, measured, ratios_by, why_bounded
 from experiments.storage import presentations
-from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.claim_evidence import Evidence, Mark
+from experiments.text.numbers import spelled_out_times
 
 _SUITE = "family"
 """The suite that measures the peak throughput of these protocols, by hosts and request size.
@@ -48,12 +49,12 @@ def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Find
     evidence = Evidence(
         x_title="Request size (bytes)",
         y_title="Speedup over JPaxos",
-        series=(Series.of(presentations.find(protocol).label, protocol, ratios),),
+        series=(series_of(presentations.find(protocol).label, protocol, ratios),),
         mark=Mark(f"claimed: {claimed:g} times", "y", claimed),
         is_x_log=True,
     )
     return Finding(
-        f"{format_ratio(ratios[size])} with {size:,}-byte requests",
+        f"{spelled_out_times(ratios[size])} with {size:,}-byte requests",
         grade_minimum(ratios[size], reproduced_from=claimed, trend_from=_TREND_RATIO_MIN),
         f"The best peak speedup on {hosts} identical hosts.",
         evidence,
@@ -79,8 +80,8 @@ def _judge_mandator_messages(_: Points) -> Finding:
         x_title="Hosts",
         y_title="Message growth factor",
         series=(
-            Series.of("Mandator", "mandator", {step: mandator}),
-            Series.of("S-Paxos", "spaxos", {step: spaxos}),
+            series_of("Mandator", "mandator", {step: mandator}),
+            series_of("S-Paxos", "spaxos", {step: spaxos}),
         ),
         mark=Mark("claimed: linear", "y", linear),
         kind="bars",

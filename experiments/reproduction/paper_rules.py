@@ -13,19 +13,17 @@ import numpy as np
 import pandas as pd
 
 from actors.notation.formatting import joined, round_significant
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import judge
-from experiments.analysis.estimates.intervals import interval, ratio
+from experiments.analysis.estimates import ratio
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.ratio import judge, times_of
 from experiments.reproduction.claim import (
     Finding,
     agreed,
-    format_percent,
-    format_rate,
-    format_ratio,
     grade,
     grade_minimum,
     if_exact,
     possible_values,
+    series_of,
 )
 from experiments.reproduction.readings import (
     NotMeasuredError,
@@ -43,8 +41,9 @@ from experiments.schema.bottleneck import Cause, Limit, Place, busiest_resource
 from experiments.schema.bottleneck_names import limit_in_words, short_name
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT, quotient
 from experiments.schema.rows import Point, cell, points_in
-from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.storage.claim_evidence import Evidence, Mark
 from experiments.storage.reproduction_files import Verdict
+from experiments.text.numbers import spelled_out, spelled_out_rate, spelled_out_times
 
 CLAIMED_RATIO = 5
 
@@ -77,7 +76,7 @@ _NO_DECLINE = (
 # --- S-Paxos ------------------------------------------------------------------------------------
 
 
-def ratios_by_hosts(points: Points, suite: str) -> dict[int, Bounded]:
+def ratios_by_hosts(points: Points, suite: str) -> dict[int, Estimate]:
     """Return the peak of S-Paxos relative to that of JPaxos, by the number of hosts."""
     jpaxos = measured(points, suite, "jpaxos")
     return ratios_by("replicas", measured(points, suite, "spaxos"), jpaxos)
@@ -98,12 +97,12 @@ def judge_ratio(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=_RATIO,
-        series=(Series.of("S-Paxos", "spaxos", ratios),),
+        series=(series_of("S-Paxos", "spaxos", ratios),),
         mark=Mark(f"claimed: {CLAIMED_RATIO} times", "y", CLAIMED_RATIO),
     )
     compared = measured(points, suite, "spaxos"), measured(points, suite, "jpaxos")
     return Finding(
-        ours=format_ratio(ratios[hosts]),
+        ours=spelled_out_times(ratios[hosts]),
         verdict=grade_minimum(ratios[hosts], reproduced_from=4.75, trend_from=2),
         reason=f"The ratio of peak throughputs on {hosts} hosts.",
         evidence=evidence,
@@ -123,13 +122,13 @@ def judge_growth(points: Points, suite: str) -> Finding:
     never_falls = rates == sorted(rates)
     if verdict == "reproduced" and not never_falls:
         verdict = "trend"
-    series = [Series.of("S-Paxos", "spaxos", peaks)]
+    series = [series_of("S-Paxos", "spaxos", peaks)]
     with suppress(NotMeasuredError):  # JPaxos is only drawn for comparison.
         jpaxos = measured(points, suite, "jpaxos")
-        series.append(Series.of("JPaxos", "jpaxos", peaks_by("replicas", jpaxos)))
+        series.append(series_of("JPaxos", "jpaxos", peaks_by("replicas", jpaxos)))
     mark = Mark("claimed: scales up to here", "x", 7, CLAIMED_TO_GROW_UP_TO)
     return Finding(
-        ours=f"{format_ratio(growth)} from {min(peaks)} to {most_hosts} hosts",
+        ours=f"{spelled_out_times(growth)} from {min(peaks)} to {most_hosts} hosts",
         verdict=verdict,
         reason=f"Peak throughput on {most_hosts} hosts relative to {min(peaks)} hosts.",
         evidence=Evidence(x_title=_HOSTS, y_title=_PEAK, series=tuple(series), mark=mark),
@@ -145,11 +144,11 @@ def judge_spaxos_peak(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=_PEAK,
-        series=(Series.of("S-Paxos", "spaxos", peaks_by("replicas", spaxos)),),
+        series=(series_of("S-Paxos", "spaxos", peaks_by("replicas", spaxos)),),
         mark=Mark("claimed: 500,000", "y", 500e3),
     )
     return Finding(
-        ours=format_rate(peak),
+        ours=spelled_out_rate(peak),
         verdict=grade_minimum(peak, reproduced_from=450e3, trend_from=200e3),
         reason=f"The highest peak on up to {claimed_points['replicas'].max()} hosts, reached on "
         f"{fastest(claimed_points)['replicas']}.",
@@ -172,7 +171,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
     jpaxos = _quickest_by_hosts(of_jpaxos)
     spaxos = _quickest_by_hosts(measured(points, suite, "spaxos"))
     percents = {
-        hosts: Bounded.of(ratio(spaxos[hosts], jpaxos[hosts], MEAN_LATENCY)).as_percent_more()
+        hosts: times_of(spaxos[hosts], jpaxos[hosts], MEAN_LATENCY).as_percent_more()
         for hosts in jpaxos
         if hosts in spaxos
     }
@@ -182,7 +181,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
     verdict = agreed(grade_latency([value / 100 for value in values]) for values in side_by_side)
     reason = "Mean unloaded latency, with one client per host."
     by_hosts = [
-        f"{format_percent(percent, '+.0f')} with {hosts} hosts"
+        f"{spelled_out(percent, '{:+.0f}%'.format)} with {hosts} hosts"
         for hosts, percent in percents.items()
     ]
     if lacking := sorted({*of_jpaxos["replicas"]} - percents.keys()):
@@ -191,12 +190,12 @@ def judge_latency(points: Points, suite: str) -> Finding:
     return Finding(", ".join(by_hosts), verdict, reason, latency_evidence(percents))
 
 
-def latency_evidence(percents: Mapping[int, Bounded] | Mapping[int, float]) -> Evidence:
+def latency_evidence(percents: Mapping[int, Estimate] | Mapping[int, float]) -> Evidence:
     """Return the figure of what S-Paxos adds to the latency, by the number of hosts."""
     return Evidence(
         x_title=_HOSTS,
         y_title="Latency increase over JPaxos (%)",
-        series=(Series.of("S-Paxos", "spaxos", percents),),
+        series=(series_of("S-Paxos", "spaxos", percents),),
         mark=Mark("claimed: +33%", "y", 33),
         kind="bars",
     )
@@ -232,7 +231,7 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title="Request size (bytes)" if varies_size else _HOSTS,
         y_title=_RATIO,
-        series=(Series.of("S-Paxos", "spaxos", ratios),),
+        series=(series_of("S-Paxos", "spaxos", ratios),),
         mark=Mark("claimed: more than JPaxos", "y", 1),
         is_x_log=varies_size,
     )
@@ -240,7 +239,7 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
     requests = f"{jpaxos_peak['request_bytes']:,}-byte requests"
     condition = requests if varies_size else f"{hosts} hosts"
     return Finding(
-        ours=f"{format_ratio(ratios[largest])} with {condition}",
+        ours=f"{spelled_out_times(ratios[largest])} with {condition}",
         verdict=verdict,
         reason=f"With {requests} and {hosts} hosts, JPaxos is limited by {_limit(jpaxos_peak)}.",
         evidence=evidence,
@@ -256,31 +255,30 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     rows = measured(points, suite, "jpaxos")
     at_peak = measured(points, suite_of_peaks, "jpaxos", replicas=rows["replicas"].iloc[0])
     by_clients = _fastest_by_clients(rows)
-    rates = {row["clients"]: interval(row, THROUGHPUT) for row in by_clients}
+    rates = {row["clients"]: Estimate.stored(row, THROUGHPUT) for row in by_clients}
     most_clients = max(rates)
     highest = fastest(rows)
-    highest_rate = interval(highest, THROUGHPUT)
-    remaining_share = ratio(by_clients[-1], highest, THROUGHPUT)
+    highest_rate = Estimate.stored(highest, THROUGHPUT)
+    remaining_share = times_of(by_clients[-1], highest, THROUGHPUT)
     peak = peak_of(at_peak)
     beyond = ""
     caveat = joined(why_bounded("replicas", at_peak), _NO_DECLINE)
-    if remaining_share.value < 1 and judge(remaining_share, 1 - SATURATED_SHARE) == "ahead":
+    if judge(remaining_share, 1 - SATURATED_SHARE) is ratio.Verdict.WORSE:
         # A curve that declines has passed its own peak, whatever other batches would reach.
         beyond = f"As in the source, throughput then declines: {most_clients:,} clients get "
         beyond += f"{remaining_share.value:.0%} of that peak."
         caveat = ""
         if highest_rate.value < SATURATED_SHARE * peak.value:
-            caveat = f"With other batch settings, JPaxos reaches {format_rate(peak)}."
-        peak = Bounded.of(highest_rate)
-    curve = {clients: Bounded.of(rate) for clients, rate in rates.items()}
+            caveat = f"With other batch settings, JPaxos reaches {spelled_out_rate(peak)}."
+        peak = highest_rate
     evidence = Evidence(
         x_title=_CLIENTS,
         y_title="Throughput (requests/s)",
-        series=(Series.of("JPaxos", "jpaxos", curve),),
+        series=(series_of("JPaxos", "jpaxos", rates),),
         mark=Mark("claimed: 1,000", "x", 1000),
         is_x_log=True,
     )
-    shares_of_peak = {clients: rate.over(peak.interval) for clients, rate in rates.items()}
+    shares_of_peak = {clients: rate.over(peak).interval for clients, rate in rates.items()}
     # The highest shares saturate with the fewest clients.
     clients, most, fewest = (
         _clients_at_saturation(pd.Series(shares, list(rates)))
@@ -288,7 +286,7 @@ def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding
     )
     verdict = agreed(
         grade(reproduced=500 <= count <= 2000, trend=100 <= count <= 4000)
-        for count in possible_values(Bounded(clients, ends=(fewest, most)))
+        for count in possible_values(Estimate(clients, fewest, most))
     )
     if clients == _NEVER:
         highest_share = highest_rate.value / peak.value
@@ -345,11 +343,11 @@ def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=f"Change from {fewest_hosts} hosts (%)",
-        series=(Series.of("JPaxos", "jpaxos", changes),),
+        series=(series_of("JPaxos", "jpaxos", changes),),
         mark=Mark("claimed: slightly lower", "y", -20, -RESOLUTION_PERCENT),
     )
     return Finding(
-        ours=f"{format_percent(change, '+.1f')} from {fewest_hosts} to {most_hosts} hosts",
+        ours=f"{spelled_out(change, '{:+.1f}%'.format)} from {fewest_hosts} to {most_hosts} hosts",
         verdict=if_exact(change, verdict),
         reason=reason,
         evidence=evidence,
@@ -371,7 +369,7 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title="CPU time, leader / follower",
-        series=(Series.of("JPaxos", "jpaxos", ratios),),
+        series=(series_of("JPaxos", "jpaxos", ratios),),
         mark=Mark("claimed: the leader is busier", "y", 1),
     )
     return Finding(
@@ -394,12 +392,12 @@ def judge_jpaxos_peak(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_HOSTS,
         y_title=_PEAK,
-        series=(Series.of("JPaxos", "jpaxos", peaks),),
+        series=(series_of("JPaxos", "jpaxos", peaks),),
         mark=Mark("claimed: 70,000", "y", 70e3),
         kind="bars",
     )
     return Finding(
-        ours=format_rate(peak),
+        ours=spelled_out_rate(peak),
         verdict=if_exact(peak, verdict),
         reason=f"Peak throughput on {min(peaks)} hosts.",
         evidence=evidence,
@@ -416,7 +414,7 @@ def judge_followers(points: Points, suite: str) -> Finding:
     evidence = Evidence(
         x_title=_CLIENTS,
         y_title="CPU relative to the leader (%)",
-        series=(Series.of("JPaxos follower", "jpaxos", percents),),
+        series=(series_of("JPaxos follower", "jpaxos", percents),),
         mark=Mark("claimed: lightly loaded", "y", 0, LIGHT_LOAD_PERCENT_MAX),
         is_x_log=True,
     )
@@ -425,7 +423,7 @@ def judge_followers(points: Points, suite: str) -> Finding:
         for value in possible_values(percent)
     )
     return Finding(
-        ours=f"{format_percent(percent, '.0f')} of the leader's CPU",
+        ours=f"{spelled_out(percent, '{:.0f}%'.format)} of the leader's CPU",
         verdict=verdict,
         reason=f"CPU time at the highest throughput, with {busiest['clients']:,} clients. The "
         f"leader uses {cell(busiest, 'cpu_cores_leader_host'):.2g} cores.",
@@ -433,10 +431,10 @@ def judge_followers(points: Points, suite: str) -> Finding:
     )
 
 
-def _follower_percent(point: Point) -> Bounded:
-    follower = interval(point, "cpu_cores_other_hosts")
-    share = follower.over(interval(point, "cpu_cores_leader_host"))
-    return Bounded.of(share).converted(lambda value: 100 * value)
+def _follower_percent(point: Point) -> Estimate:
+    follower = Estimate.stored(point, "cpu_cores_other_hosts")
+    share = follower.over(Estimate.stored(point, "cpu_cores_leader_host"))
+    return share.converted(lambda value: 100 * value)
 
 
 def _saturated(point: Point) -> Limit:

@@ -10,9 +10,9 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.estimates.speedups import Peak, best_of, gain_over
+from experiments.analysis.estimates.speedups import best_of, peak_cell, speedup
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import limit_in_words
 from experiments.schema.points import POINT
@@ -63,24 +63,22 @@ def fastest(rows: pd.DataFrame) -> Point:
     return max(by_hosts, key=lambda point: point["throughput_rps"])
 
 
-def peak_of(rows: pd.DataFrame) -> Bounded:
+def peak_of(rows: pd.DataFrame) -> Estimate:
     """Return the highest throughput of some points, as a bound unless it is a peak."""
-    peak = Peak.of(fastest(rows))
-    return Bounded.of(peak.throughput_rps, peak.bounded_rps.bound)
+    return peak_cell(fastest(rows)).estimate
 
 
-def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Bounded:
+def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Estimate:
     """Return the highest throughput of some points divided by that of a baseline."""
-    gain = gain_over(fastest(rows), fastest(baseline))
-    return Bounded.of(gain.times, gain.bound)
+    return speedup(fastest(rows), fastest(baseline)).times
 
 
-def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Bounded]:
+def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Estimate]:
     """Return the peak for each value of a setting, in ascending order of that value."""
     return {value: peak_of(part) for value, part in rows.groupby(key)}
 
 
-def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any, Bounded]:
+def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any, Estimate]:
     """Return the peak relative to that of a baseline, for each value of a setting.
 
     Raises NotMeasuredError unless both have the same values.
@@ -92,11 +90,11 @@ def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any,
     return {value: ratio_of_peaks(part, of_baseline[value]) for value, part in parts.items()}
 
 
-def growth_by(key: str, rows: pd.DataFrame) -> dict[Any, Bounded]:
+def growth_by(key: str, rows: pd.DataFrame) -> dict[Any, Estimate]:
     """Return the peak for each value of a setting, relative to that for its lowest value."""
     (lowest, baseline), *others = rows.groupby(key)
     ratios = {value: ratio_of_peaks(part, baseline) for value, part in others}
-    return {lowest: Bounded(1.0), **ratios}
+    return {lowest: Estimate.single(1.0), **ratios}
 
 
 def cpu_times_us(point: Point) -> tuple[float, ...]:

@@ -17,6 +17,10 @@ REAL_LIMITS = ("host_cores", "link_mbit_s")
 """The limits of a host that are not modelled, as far as its actors know them."""
 
 
+MEDIAN = "latency_ms_p50"
+P99 = "latency_ms_p99"
+
+
 class Measure(NamedTuple):
     """A number that each run measures."""
 

@@ -171,7 +171,7 @@ class Run(RunOrPoint):
 class Point(RunOrPoint):
     """One combination of settings, with the medians over the valid runs that repeat it.
 
-    `intervals.interval` reads the intervals of measures.
+    `Estimate.of` reads the intervals of measures.
     """
 
     repeats: int

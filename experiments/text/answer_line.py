@@ -5,9 +5,9 @@ from typing import Any, assert_never
 
 from actors.notation.formatting import format_three_digits, listed
 from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Gain, Lead
-from experiments.analysis.comparison_table.cells import TIE, Ratio
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
+from experiments.analysis.estimates.ratio import TIE, Ratio
 from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text

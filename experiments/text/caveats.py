@@ -11,7 +11,6 @@ from operator import attrgetter
 from typing import NamedTuple, assert_never
 
 from actors.notation.formatting import joined, listed
-from experiments.analysis.comparison_table.cells import Cell
 from experiments.analysis.comparison_table.marks import (
     BY_SERIOUSNESS,
     UNANSWERED,
@@ -21,7 +20,9 @@ from experiments.analysis.comparison_table.marks import (
     tagged_warnings,
 )
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.estimate import AT_LEAST, SAME_SHARE
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.estimate import AT_LEAST
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.sweep import Study
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.result_checks import RULES, RuleSummary, group_by_rule
@@ -195,7 +196,7 @@ def _of_basis(
             fix = Fix("Add repeats", {"repeats": repeats})
             caveat = Caveat("inconclusive", "The difference may be noise.", fix, ["few-repeats"])
         case Basis.TIE:
-            caveat = Caveat("tie", f"The difference is below {SAME_SHARE:.0%}.")
+            caveat = Caveat("tie", f"The difference is below {TIE_SHARE:.0%}.")
         case _:
             assert_never(basis)
     return caveat

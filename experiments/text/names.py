@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from experiments.analysis.comparison_table.cells import Ratio
 from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
 from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values
+from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.variation import is_quantity
 from experiments.schema import suite_order
 from experiments.schema.points import CHOSEN, FOLDER

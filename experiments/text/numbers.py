@@ -1,19 +1,26 @@
-"""Writes the numbers of the comparison table with their marks, and names its measures."""
+"""Writes estimates and ratios with their units, intervals and marks, and names the measures."""
 
 import math
 from collections.abc import Callable, Mapping
 
 from actors.notation.formatting import (
     MISSING_VALUE,
+    format_ratio,
     format_short_ratio,
+    format_significant,
     format_three_digits,
+    joined,
     round_decimals,
+    round_significant,
+    si_prefix,
 )
-from experiments.analysis.comparison_table.cells import TIE, Cell, Ratio
 from experiments.analysis.comparison_table.marks import most_serious
-from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, BOUND_MARKS, Estimate
+from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, compare
 from experiments.schema.bottleneck import Bound
-from experiments.schema.measures import MEASURES
+from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.rows import RunOrPoint
 
 TIMES = "\N{MULTIPLICATION SIGN}"
 OVERLOADED = "overloaded"
@@ -22,6 +29,18 @@ _BEFORE = (AT_LEAST, AT_MOST, TIE)
 """The marks that stand before a number. The others follow it."""
 
 _ROUNDINGS: Mapping[Bound, Callable[[float], int]] = {"at least": math.floor, "at most": math.ceil}
+
+_QUALIFIERS: Mapping[Bound, str] = {
+    "exact": "{}",
+    "at least": "at least {}",
+    "at most": "at most {}",
+    "unknown": "{} (not at the peaks)",
+}
+
+_SECONDS_MIN = 0.1
+"""Shorter times are written in ms."""
+
+_DASH = "\N{EN DASH}"
 
 _NAMES = {
     "latency_ms_p50": "median latency",
@@ -43,6 +62,97 @@ def measure_heading(measure: str) -> str:
     """Return the short name of a measure for a heading."""
     name = measure_name(measure)
     return name if name[1].isdigit() else name[0].upper() + name[1:]
+
+
+# --- In sentences, hover labels and the table of runs -------------------------------------------
+
+
+def format_ends(
+    low: float, high: float, format_number: Callable[[float], str], joint: str = " to "
+) -> str:
+    """Return the ends of an interval, or "" if they look alike."""
+    texts = format_number(low), format_number(high)
+    return "" if texts[0] == texts[1] else joint.join(texts)
+
+
+def ends_text(estimate: Estimate) -> str:
+    """Return the interval in parentheses. A lower bound has none."""
+    ends = format_ends(estimate.low, estimate.high, _format_end, _DASH)
+    return f"({ends})" if ends and not estimate.may_be_higher else ""
+
+
+def estimate_text(estimate: Estimate, unit: str = "", *, has_prefix: bool = False) -> str:
+    """Return the mark, the median, its unit and its interval, optionally with an SI prefix."""
+    if unit == "s" and 0 < estimate.value < _SECONDS_MIN:
+        return estimate_text(estimate.per(1e-3), "ms")
+    scale, prefix = si_prefix(estimate.value) if has_prefix else (1.0, "")
+    scaled = estimate.per(scale)
+    unit = "" if estimate.is_overloaded else unit
+    return joined(scaled.mark, format_significant(scaled.value), prefix, unit, ends_text(scaled))
+
+
+def measure_text(point: RunOrPoint, measure: str, unit: str = "") -> str:
+    """Return the `estimate_text` of a measure of a run or a point."""
+    return estimate_text(Estimate.of(point, measure), unit, has_prefix=measure == THROUGHPUT)
+
+
+def measure_with_unit(point: RunOrPoint, measure: str) -> str:
+    """Return one of `MEASURES` with its own unit, or "unbounded" for an overloaded latency."""
+    is_overloaded = Estimate.of(point, measure).is_overloaded
+    return "unbounded" if is_overloaded else measure_text(point, measure, MEASURES[measure].unit)
+
+
+def with_bound(number: str, bound: Bound) -> str:
+    """Prefix a number with the sign of its bound. An unknown ratio goes in parentheses."""
+    return f"({number})" if bound == "unknown" else BOUND_MARKS.get(bound, "") + number
+
+
+def spelled_out(estimate: Estimate, format_number: Callable[[float], str], unit: str = "") -> str:
+    """Return an estimate for a sentence, such as "at least 4.3 times (4.1 to 4.6)"."""
+    ends = format_ends(estimate.low, estimate.high, format_number)
+    number = _QUALIFIERS[estimate.bound].format(format_number(estimate.value) + unit)
+    return f"{number} ({ends})" if ends else number
+
+
+def spelled_out_rate(rate: Estimate, unit: str = " requests/s") -> str:
+    """Return a throughput for a sentence, with three significant digits."""
+    return spelled_out(rate, lambda rps: f"{round_significant(rps):,.0f}", unit)
+
+
+def spelled_out_times(times: Estimate, unit: str = " times") -> str:
+    """Return a ratio for a sentence, with one decimal."""
+    return spelled_out(times, "{:.1f}".format, unit)
+
+
+def cautious_times(times: Estimate) -> str:
+    """Return a ratio, such as "2.5 times", "2.51 times (2.44 to 2.58)" or "at least 2.4 times".
+
+    "At least" states the low end of the interval, rounded down, and "at most" the high end, rounded
+    up. Both have one decimal, or two if they are below 1 + `TIE_SHARE`.
+    """
+    end = times.low if times.bound == "at least" else times.high
+    if times.bound in _ROUNDINGS and math.isfinite(times.low) and math.isfinite(end):
+        scale = 10 if end >= 1 + TIE_SHARE else 100
+        text = f"{_ROUNDINGS[times.bound](scale * end) / scale:g} times"
+    elif ends := format_ends(times.low, times.high, _format_end):
+        text = f"{format_significant(times.value)} times ({ends})"
+    else:
+        text = f"{format_ratio(times.value)} times"
+    return _QUALIFIERS[times.bound].format(text)
+
+
+def relative_text(point: RunOrPoint, baseline: RunOrPoint, measure: str) -> str:
+    """Return the `cautious_times` of a measure, or a dash if the ratio says nothing."""
+    ratio = compare(point, baseline, measure)
+    is_known = ratio.cell.has_number and ratio.base.has_number and ratio.times.bound != "unknown"
+    return cautious_times(ratio.times) if is_known and ratio.has_number else MISSING_VALUE
+
+
+def _format_end(value: float) -> str:
+    return "\N{INFINITY}" if value == math.inf else format_significant(value)
+
+
+# --- In the comparison table --------------------------------------------------------------------
 
 
 def times_text(times: float, bound: Bound = "exact") -> str:
@@ -78,8 +188,7 @@ def cell_text(cell: Cell, mark: str | None = None) -> str:
 
 def interval_text(cell: Cell) -> str:
     """Return the interval of a number, or "" if it rounds to that number."""
-    value, low, high = map(format_three_digits, cell.shown[:3])
-    return "" if low == value == high else f"{low}\N{EN DASH}{high}"
+    return format_ends(cell.shown.low, cell.shown.high, format_three_digits, _DASH)
 
 
 def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
@@ -88,5 +197,5 @@ def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
         return ""
     if not ratio.has_number:
         return MISSING_VALUE
-    number = times_text(ratio.times.value, ratio.bound) + TIMES
+    number = times_text(ratio.times.value, ratio.times.bound) + TIMES
     return marked(number, most_serious(ratio.marks) if mark is None else mark)

@@ -8,7 +8,7 @@ import pandas as pd
 
 from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
-from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.regions import placement
 from experiments.analysis.sweep import Study
 from experiments.analysis.warnings.fixes import Fix
@@ -103,7 +103,7 @@ def _does_delay_matter(points: pd.DataFrame) -> bool:
     """Return whether `network_delay_ms` is noticeable beside the delays between regions."""
     keys = ["regions", "replicas", "network_delay_ms"]
     return any(
-        2 * delay_ms > SAME_SHARE * min(placement(regions, replicas, 0).round_trips_ms, default=0)
+        2 * delay_ms > TIE_SHARE * min(placement(regions, replicas, 0).round_trips_ms, default=0)
         for regions, replicas, delay_ms in points[keys].drop_duplicates().itertuples(index=False)
     )
 

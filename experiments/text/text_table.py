@@ -10,14 +10,13 @@ from typing import Literal, NamedTuple
 import pandas as pd
 
 from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
-from experiments.analysis.comparison_table.question import MEDIAN
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.guarantees import Loss, guarantees
 from experiments.analysis.sweep import Study
 from experiments.metrics.bottlenecks.detection import better_options
 from experiments.schema.bottleneck import Bound, Kind, busiest_resource, is_peak
 from experiments.schema.bottleneck_names import LOAD_CAUSES, NOT_SATURATED, short_name
-from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT, WAIT_PARTS
 from experiments.schema.peak_roles import BEST
 from experiments.schema.rows import Point
 from experiments.suite.definition import PERCENTILES
@@ -226,7 +225,7 @@ class _Columns:
 
         def write(row: Row) -> Text:
             ratio = ratio_of(row)
-            is_clear = ratio is not None and ratio.direction.is_clear
+            is_clear = ratio is not None and ratio.verdict.is_clear
             return Text(
                 numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)), is_clear=is_clear
             )

@@ -4,12 +4,12 @@ import re
 
 import pytest
 
-from experiments.reproduction.claim import format_ratio
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import shipped_measurement
 from experiments.schema.phases import PHASES
 from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
+from experiments.text.numbers import spelled_out_times
 from tests.docs.pages import read, rows, section
 
 SHIPPED = shipped_measurement()
@@ -39,4 +39,6 @@ def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
     most_hosts = SHIPPED.hardware.hosts_max
     ratios = (ratios_by_hosts(SHIPPED.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
     stated = re.findall(r"\d\.\d times", read(page))[:2]
-    assert stated == [format_ratio(ratio._replace(ends=None)) for ratio in ratios]
+    assert stated == [
+        spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios
+    ]

@@ -24,11 +24,11 @@ from dashboards.app.components import error_alert, figure_help, graph, note, til
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.figures.time_series.progress import fault_events, new_data, run_in_progress
-from experiments.analysis.estimates.estimate import measure_with_unit
 from experiments.schema.measures import MEASURES
 from experiments.schema.measures import USUAL as MAIN_MEASURES
 from experiments.schema.rows import as_run
 from experiments.storage.progress_file import CurrentRun, Progress, ProgressSample
+from experiments.text.numbers import measure_with_unit
 
 EVENTS_LISTED = 6
 """Number of events in the list. It holds the latest ones."""

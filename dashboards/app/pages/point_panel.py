@@ -26,14 +26,13 @@ from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.selection.illustrations import Illustration
 from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
 from dashboards.report import cards
-from experiments.analysis.comparison_table.cells import Cell
-from experiments.analysis.comparison_table.question import MEDIAN
+from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.sweep import Study
 from experiments.analysis.variation import LOADS
 from experiments.analysis.warnings.result_checks import at_percentile
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT
 from experiments.schema.rows import Point, cell, points_in, runs_in
 from experiments.suite.definition import PERCENTILES
 from experiments.text.numbers import cell_text, interval_text, measure_heading

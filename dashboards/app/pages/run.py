@@ -47,7 +47,6 @@ from dashboards.figures.style.setting_labels import point_name, repeat_name
 from dashboards.figures.time_series.events import events_in_window, has_faults
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.reproduction.provenance import backends
-from experiments.analysis.estimates.estimate import measure_with_unit
 from experiments.analysis.variation import matching
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
 from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
@@ -62,6 +61,7 @@ from experiments.storage.presentations import protocol_name
 from experiments.storage.store import ResultsError
 from experiments.suite.run_config import DECLARED, RunConfig
 from experiments.text import bottleneck_explanation
+from experiments.text.numbers import measure_with_unit
 
 _TABLES = ("timeline", "latency", "counters", "events")
 """The tables with the measurements of a run over time. `store` has a function to read each."""

@@ -55,7 +55,7 @@ def measured_bars(
     values = bars[measure]
     errors = theme.interval(bars, measure)
     attributes = marker_attributes(bars, hovers)
-    are_upper_bounds = [Estimate.of(point, measure).is_upper_bound for point in points_in(bars)]
+    are_upper_bounds = [Estimate.of(point, measure).may_be_lower for point in points_in(bars)]
     if any(are_upper_bounds):
         attributes["marker_pattern"] = theme.hatching(are_upper_bounds)
     if is_horizontal:

@@ -10,8 +10,9 @@ import plotly.graph_objects as go
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, legend_entry
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.cells import Cell, Ratio
 from experiments.analysis.comparison_table.table import is_latency, load_of
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.ratio import Ratio
 from experiments.metrics.measurement_window import Floats
 
 NAME = "crossover"
@@ -30,9 +31,9 @@ def marks(
     one: Mapping[float, Cell], other: Mapping[float, Cell], x_axis: Json, y_axis: Json
 ) -> Iterator[Json]:
     """Yield a cross between each two clear leads of different lines, given by their x."""
-    compared = ((x, Ratio.of(cell, other[x])) for x, cell in one.items() if x in other)
+    compared = ((x, Ratio.if_measured(cell, other[x])) for x, cell in one.items() if x in other)
     ratios = [(x, ratio) for x, ratio in compared if ratio and _is_comparable(ratio)]
-    leads = [(x, ratio.direction) for x, ratio in ratios if ratio.direction.is_clear]
+    leads = [(x, ratio.verdict) for x, ratio in ratios if ratio.verdict.is_clear]
     for (start, before), (end, after) in pairwise(leads):
         if before == after:
             continue

@@ -172,7 +172,7 @@ def bars(
     """
     cells = _cells(layout, measures, measures_in)
     bounds = sum(
-        Estimate.of(point, each.shown.y.column).is_lower_bound
+        Estimate.of(point, each.shown.y.column).may_be_higher
         for each in cells
         for curve in each.panel.curves
         for point in curve.records

@@ -8,12 +8,11 @@ import pandas as pd
 
 from dashboards.figures.drawing.curves import LATENCIES, Curve
 from dashboards.figures.style import setting_labels, theme
-from experiments.analysis.comparison_table.question import MEDIAN
-from experiments.analysis.estimates.estimate import measure_text, measure_with_unit
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.rows import Point, RunOrPoint
+from experiments.text.numbers import measure_text, measure_with_unit
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:

@@ -15,11 +15,10 @@ from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.question import MEDIAN
 from experiments.analysis.comparison_table.table import REGION
 from experiments.analysis.variation import LOADS
 from experiments.metrics.measurement_window import Floats
-from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
 from experiments.text import setting_names
 
 _HEADROOM = 1.12

@@ -22,12 +22,12 @@ import plotly.io
 from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
-from experiments.analysis.estimates.estimate import measure_text
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.variants import Variant
 from experiments.storage import presentations
 from experiments.storage.presentations import protocol_name
 from experiments.text.markup import figure_text, shorten
+from experiments.text.numbers import measure_text
 
 P = ParamSpec("P")
 

@@ -15,8 +15,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import Event, events_in_window, worst_repeats
 from dashboards.figures.time_series.faults import FAULT_LABEL, window_bins
 from dashboards.figures.time_series.panels import line_with_gaps
-from experiments.analysis.comparison_table.question import P99
-from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.measures import MEASURES, P99, THROUGHPUT
 from experiments.schema.rows import runs_in
 from experiments.suite.run_config import BIN_S
 from experiments.text.fault_names import fault_names

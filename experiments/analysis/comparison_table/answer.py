@@ -12,13 +12,13 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from experiments.analysis.comparison_table.cells import Cell, Direction, Ratio, falls_short_of_peak
-from experiments.analysis.comparison_table.question import MEDIAN
 from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values, is_latency
-from experiments.analysis.estimates.estimate import contrast, ranked
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.ratio import Ratio, Verdict, compare, ranked
+from experiments.analysis.estimates.speedups import falls_short_of_peak
 from experiments.analysis.variation import is_quantity
 from experiments.schema.bottleneck import Kind, Limit, is_unsustainable
-from experiments.schema.measures import THROUGHPUT
+from experiments.schema.measures import MEDIAN, THROUGHPUT
 
 _PROTOCOLS_IN_COST_MAX = 3
 
@@ -38,7 +38,7 @@ class Gain(NamedTuple):
     @property
     def gist(self) -> Hashable:
         """What another section must have in common with this answer."""
-        return tuple((each.row.contender, each.ratio.direction) for each in self.ends)
+        return tuple((each.row.contender, each.ratio.verdict) for each in self.ends)
 
 
 class Lead(NamedTuple):
@@ -76,7 +76,7 @@ class Cost(NamedTuple):
     def gist(self) -> Hashable:
         """What another section must have in common with this answer."""
         return tuple(
-            (row.contender, ratio.cell.measure, ratio.direction) for row, ratio in self.changes
+            (row.contender, ratio.cell.measure, ratio.verdict) for row, ratio in self.changes
         )
 
 
@@ -145,13 +145,13 @@ def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
 def _skips_clear_ratio(section: _Section) -> bool:
     """Return whether an unsustainable point has a clear ratio, which could contradict a range."""
     ratios = (row.ratio(row.baseline, section.measure) for curve in section.curves for row in curve)
-    return any(each and each.direction.is_clear and not _is_sustainable(each) for each in ratios)
+    return any(each and each.verdict.is_clear and not _is_sustainable(each) for each in ratios)
 
 
 def _gain(section: _Section) -> Gain | None:
     """Of the protocols that clearly differ from the first, compare the one that ends best."""
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
-    differing = [each for each in others if any(c.ratio.direction.is_clear for c in each)]
+    differing = [each for each in others if any(c.ratio.verdict.is_clear for c in each)]
     return _at_ends(differing, section.measure)
 
 
@@ -160,7 +160,7 @@ def _tie(section: _Section) -> Gain | None:
     if _skips_clear_ratio(section):
         return None
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
-    if any(compared.ratio.direction.is_clear for each in others for compared in each):
+    if any(compared.ratio.verdict.is_clear for each in others for compared in each):
         return None
     return _at_ends([each for each in others if each], section.measure)
 
@@ -174,9 +174,9 @@ def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Gain | None:
     # The latency of an overloaded system has no ratio, so the subject ends before it.
     numbers = [each for each in compared if each.ratio.has_number]
     ends = [numbers[0], numbers[-1]] if len(numbers) > 1 else numbers
-    known = [each for each in ends if each.ratio.direction != Direction.OPEN]
-    stated = {each.ratio.direction for each in known}
-    clear = {each.ratio.direction for each in compared if each.ratio.direction.is_clear}
+    known = [each for each in ends if each.ratio.verdict != Verdict.INCONCLUSIVE]
+    stated = {each.ratio.verdict for each in known}
+    clear = {each.ratio.verdict for each in compared if each.ratio.verdict.is_clear}
     return Gain(known) if known and clear <= stated else None
 
 
@@ -185,28 +185,28 @@ def _lead(section: _Section) -> Lead | None:
     if len(section.curves) != 2 or _skips_clear_ratio(section):
         return None
     compared = _against_baseline(section.curves[1], section.measure)
-    directions = [each.ratio.direction for each in compared]
-    if len(compared) < 3 or Direction.OPEN in (directions[0], directions[-1]):
+    verdicts = [each.ratio.verdict for each in compared]
+    if len(compared) < 3 or Verdict.INCONCLUSIVE in (verdicts[0], verdicts[-1]):
         return None
-    if directions[0] == directions[-1]:
+    if verdicts[0] == verdicts[-1]:
         return None
-    head = _length_of_first_run(directions)
-    tail = len(directions) - _length_of_first_run(directions[::-1])
-    if any(direction.is_clear for direction in directions[head:tail]):
+    head = _length_of_first_run(verdicts)
+    tail = len(verdicts) - _length_of_first_run(verdicts[::-1])
+    if any(verdict.is_clear for verdict in verdicts[head:tail]):
         return None
-    until = _leader(compared[head - 1])
-    since = _leader(compared[tail])
+    until = _better_row(compared[head - 1])
+    since = _better_row(compared[tail])
     return Lead(until, since or compared[tail].row, has_leader_since=since is not None)
 
 
-def _length_of_first_run(directions: Sequence[Direction]) -> int:
+def _length_of_first_run(verdicts: Sequence[Verdict]) -> int:
     """Return the place of the first direction that differs from the first one."""
-    return next(index for index, each in enumerate(directions) if each != directions[0])
+    return next(index for index, each in enumerate(verdicts) if each != verdicts[0])
 
 
-def _leader(compared: Compared) -> Row | None:
-    leaders = {Direction.BETTER: compared.row, Direction.WORSE: compared.row.baseline}
-    return leaders.get(compared.ratio.direction)
+def _better_row(compared: Compared) -> Row | None:
+    leaders = {Verdict.BETTER: compared.row, Verdict.WORSE: compared.row.baseline}
+    return leaders.get(compared.ratio.verdict)
 
 
 def _enough(section: _Section) -> Enough | None:
@@ -216,14 +216,14 @@ def _enough(section: _Section) -> Enough | None:
     (curve,) = section.curves
     cells = [row.cell(section.measure) for row in curve]
     best = ranked([each.point for each in cells], section.measure)[0]
-    verdicts = [contrast(each.point, best, section.measure).verdict for each in cells]
-    ties = [verdict == "equal" for verdict in verdicts]
+    verdicts = [compare(each.point, best, section.measure).as_measured for each in cells]
+    ties = [verdict is Verdict.TIE for verdict in verdicts]
     if not any(ties):
         return None
     first = ties.index(True)
-    is_plateau = 0 < first < len(curve) - 1 and all(ties[first:]) and verdicts[first - 1] == "ahead"
+    is_plateau = 0 < first < len(curve) - 1 and all(ties[first:]) and verdicts[first - 1].is_clear
     may_move = any(
-        each.estimate.is_lower_bound or is_unsustainable(each.point) for each in cells[first:]
+        each.estimate.may_be_higher or is_unsustainable(each.point) for each in cells[first:]
     )
     may_move |= section.measure == THROUGHPUT and falls_short_of_peak(cells[-1].point)
     return Enough(curve[first]) if is_plateau and not may_move else None
@@ -237,7 +237,7 @@ def _cost(section: _Section) -> Cost | None:
         clear = [
             changes
             for changes in _changes_by_value(section, measure)
-            if any(each.ratio.direction.is_clear for each in changes)
+            if any(each.ratio.verdict.is_clear for each in changes)
         ]
         if clear:
             largest = max(clear, key=lambda each: sum(abs(c.ratio.difference) for c in each))
@@ -264,7 +264,7 @@ def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared
 def _is_telling(ratio: Ratio, main_measure: str) -> bool:
     if ratio.cell.measure != main_measure and any(map(_is_queueing, (ratio.cell, ratio.base))):
         return False
-    return ratio.has_number and ratio.bound != "unknown"
+    return ratio.has_number and ratio.times.bound != "unknown"
 
 
 def _is_queueing(latency: Cell) -> bool:
@@ -278,5 +278,5 @@ def _may_be_outdone(changes: Sequence[Compared], section: _Section) -> bool:
     """Return whether a value looks like the best, while another has not shown what it can do."""
     named = [each.row for each in changes]
     others = (row for curve in section.curves for row in curve if row not in named)
-    is_gain = any(each.ratio.direction is Direction.BETTER for each in changes)
+    is_gain = any(each.ratio.verdict is Verdict.BETTER for each in changes)
     return is_gain and any(row.is_below_peak and row.origin for row in others)

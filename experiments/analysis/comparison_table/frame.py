@@ -6,11 +6,11 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.analysis.comparison_table.cells import Cell, Ratio
-from experiments.analysis.comparison_table.question import MEDIAN, P99
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.intervals import ENDS
-from experiments.schema.measures import MEASURES, USUAL
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.estimate import ENDS
+from experiments.analysis.estimates.ratio import Ratio, Verdict
+from experiments.schema.measures import MEASURES, MEDIAN, P99, USUAL
 from experiments.schema.rows import cell
 
 
@@ -53,14 +53,16 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
 
 
 def _cell_columns(number: Cell) -> dict[str, Any]:
-    return _number_columns(number.measure, number.estimate[: len(ENDS)], number.marks)
+    return _number_columns(number.measure, number.estimate.interval, number.marks)
 
 
 def _ratio_columns(name: str, ratio: Ratio | None) -> dict[str, Any]:
     if ratio is None:
         return _number_columns(name, [math.nan] * len(ENDS), "") | {f"{name}_direction": ""}
-    direction = ratio.direction.name.lower()
-    return _number_columns(name, ratio.times, ratio.marks) | {f"{name}_direction": direction}
+    direction = "open" if ratio.verdict is Verdict.INCONCLUSIVE else ratio.verdict.name.lower()
+    return _number_columns(name, ratio.times.interval, ratio.marks) | {
+        f"{name}_direction": direction
+    }
 
 
 def _number_columns(name: str, interval: Sequence[float], marks: str) -> dict[str, Any]:

@@ -10,22 +10,14 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
-from experiments.analysis.comparison_table.cells import (
-    OPEN,
-    TIE,
-    WARNED,
-    WARNINGS,
-    Cell,
-    Direction,
-    Ratio,
-)
-from experiments.analysis.comparison_table.question import MEDIAN
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
+from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE, Ratio, Verdict
 from experiments.analysis.warnings.rules import ABOUT_LAG
-from experiments.schema.measures import THROUGHPUT
+from experiments.schema.measures import MEDIAN, THROUGHPUT
 
-BY_SERIOUSNESS = (OPEN, AT_MOST, AT_LEAST, WARNED, TIE)
+BY_SERIOUSNESS = (INCONCLUSIVE, AT_MOST, AT_LEAST, WARNED, TIE)
 """All marks, the most serious first."""
 
 UNANSWERED = "unanswered-requests"
@@ -143,27 +135,29 @@ def _reasons(number: Number | None) -> Iterator[Reason]:
 
 
 def _bound(cell: Cell) -> Iterator[Reason]:
-    if cell.estimate.is_upper_bound:
+    if cell.estimate.may_be_lower:
         yield Reason(AT_MOST, Basis.UNSUSTAINABLE)
-    elif cell.estimate.is_lower_bound:
+    elif cell.estimate.may_be_higher:
         yield Reason(AT_LEAST, Basis.BELOW_PEAK if cell.measure == THROUGHPUT else Basis.CUT_SHORT)
 
 
 def _warnings(cell: Cell) -> Iterator[Reason]:
     """Yield the warnings about a cell, except those that a bound already states."""
     for name in cell.warnings:
-        if name != UNANSWERED and not (name in ABOUT_LAG and cell.estimate.is_upper_bound):
+        if name != UNANSWERED and not (name in ABOUT_LAG and cell.estimate.may_be_lower):
             yield Reason(WARNED, name)
 
 
 def _verdicts(ratio: Ratio) -> Iterator[Reason]:
-    if ratio.bound == "unknown":
-        yield Reason(OPEN, Basis.BOTH_BOUNDED)
-    elif ratio.may_be_noise:
-        yield Reason(OPEN, Basis.NOISE)
-    elif ratio.direction is Direction.TIE:
+    if ratio.times.bound == "unknown":
+        yield Reason(INCONCLUSIVE, Basis.BOTH_BOUNDED)
+    elif ratio.as_measured is Verdict.INCONCLUSIVE:
+        yield Reason(INCONCLUSIVE, Basis.NOISE)
+    elif ratio.verdict is Verdict.TIE:
         yield Reason(TIE, Basis.TIE)
     elif ratio.cell.estimate.bound != "exact":
         yield from _bound(ratio.cell)
-    elif ratio.bound != "exact":
-        yield Reason(AT_LEAST if ratio.bound == "at least" else AT_MOST, Basis.BOUNDED_BASELINE)
+    elif ratio.times.bound != "exact":
+        yield Reason(
+            AT_LEAST if ratio.times.bound == "at least" else AT_MOST, Basis.BOUNDED_BASELINE
+        )

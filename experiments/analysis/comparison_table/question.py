@@ -9,16 +9,13 @@ from experiments.analysis.comparison_table.dimensions import Dimension, find_dim
 from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
 from experiments.schema import suite_order
-from experiments.schema.measures import THROUGHPUT, WAIT
+from experiments.schema.measures import MEDIAN, P99, THROUGHPUT, WAIT
 from experiments.schema.peak_roles import BEST, as_asked, without_lower_loads
 from experiments.schema.points import CHOSEN
 from experiments.schema.variants import with_variants
 from experiments.suite import AUTO
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import one_of
-
-MEDIAN = "latency_ms_p50"
-P99 = "latency_ms_p99"
 
 _OF_SEARCHES = ("tuned", "peak_role")
 

@@ -13,9 +13,10 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from experiments.analysis.comparison_table.cells import Cell, Ratio, falls_short_of_peak
 from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.estimates.speedups import best_of
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.ratio import Ratio
+from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Limit
@@ -81,7 +82,7 @@ class Row:
         is_folded = bool(self.loads or other.loads)
         if is_folded and is_latency(measure) and load_of(own.point) != load_of(base.point):
             return None
-        return Ratio.of(own, base)
+        return Ratio.if_measured(own, base)
 
 
 def is_latency(measure: str) -> bool:

@@ -11,7 +11,7 @@ import numpy as np
 import pandas as pd
 
 from experiments.analysis.estimates import duets, noise, precision
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.schema import measures
 from experiments.schema.measures import REAL_LIMITS
 from experiments.schema.points import FOLDER, POINT, varying

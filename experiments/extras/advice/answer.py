@@ -142,7 +142,7 @@ class Advice(msgspec.Struct, frozen=True):
             "total_order": design.total_order,
             "excluded": self.why_excluded(design),
             "is_recommended": design is recommended,
-            "gain_bound": "unknown" if gain is None else gain.bound,
+            "gain_bound": "unknown" if gain is None else gain.times.bound,
             "leader_wait_is_lower_bound": design.wait_s("leader_wait_s").may_be_higher,
             "follower_wait_is_lower_bound": design.wait_s("follower_wait_s").may_be_higher,
             "needs_building": design.needs_building and design is not self.designs[0],

@@ -3,7 +3,7 @@
 from enum import Enum, auto
 from typing import NamedTuple
 
-from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.extras.advice.assessment import Assessment
 from experiments.extras.advice.design import Design
 from experiments.extras.advice.what_if import Outcome
@@ -31,7 +31,7 @@ class Recommended(NamedTuple):
     """The lesser change with the highest peak."""
     latency_rival: Design
     """The lesser change with the lowest latency."""
-    longest_wait_s: Bounded | None
+    longest_wait_s: Estimate | None
     """How long clients wait for a silent host, if that matters for the need."""
     baseline_safe_rps: float
     """The load that the baseline serves with a reserve."""

@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from actors.notation.formatting import round_significant
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.extras.advice import need, recommendation
 from experiments.extras.advice.accuracy import Accuracy, accuracy
 from experiments.extras.advice.assessment import Assessment, assess
@@ -171,11 +171,11 @@ def _aim(question: Question, chosen: Design, baseline: Design) -> Aim:
 def _quickest(designs: Sequence[Design]) -> Design:
     """Return the design with the lowest latency, unless the first is about as quick."""
     quickest = min(designs, key=lambda design: design.latency_ms)
-    is_about_equal = quickest.latency_ms > (1 - SAME_SHARE) * designs[0].latency_ms
+    is_about_equal = quickest.latency_ms > (1 - TIE_SHARE) * designs[0].latency_ms
     return designs[0] if is_about_equal else quickest
 
 
-def _longest_wait_s(question: Question, chosen: Assessment) -> Bounded | None:
+def _longest_wait_s(question: Question, chosen: Assessment) -> Estimate | None:
     """Return the longer of the two waits, if one matters.
 
     Every design waits for a silent leader. So that wait matters only for a needed latency.
@@ -185,7 +185,9 @@ def _longest_wait_s(question: Question, chosen: Assessment) -> Bounded | None:
         return None
     waits_s = [chosen.design.wait_s(name) for name in both]
     is_cut_short = any(wait_s.may_be_higher for wait_s in waits_s)
-    return Bounded(max(wait_s.value for wait_s in waits_s), "at least" if is_cut_short else "exact")
+    return Estimate.single(
+        max(wait_s.value for wait_s in waits_s), "at least" if is_cut_short else "exact"
+    )
 
 
 # --- If none is enough ----------------------------------------------------------------------------

@@ -10,16 +10,18 @@ import msgspec
 
 from actors.notation.formatting import format_rounded
 from actors.protocols.registry import PROTOCOLS
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import with_bound
+from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.guarantees import Guarantees, Loss
-from experiments.analysis.estimates.intervals import Interval
-from experiments.analysis.estimates.speedups import Gain, Peak, compare_peaks
+from experiments.analysis.estimates.ratio import Ratio
 from experiments.extras.advice.question import Settings
 from experiments.model import model_errors
 from experiments.schema.bottleneck import Cause, Limit
 from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.rows import as_point
 from experiments.schema.variants import Variant
+from experiments.text.numbers import with_bound
 
 COMPUTED = "\N{ALMOST EQUAL TO}"
 """Marks a number that is computed from the limits of the hosts, and not simulated."""
@@ -144,7 +146,7 @@ class Design(msgspec.Struct, frozen=True):
     def peak(self) -> str:
         """The peak with three digits, marked if it is computed or a lower bound."""
         if self.simulated_rps:
-            bound = self._simulated_peak.bounded_rps.bound
+            bound = self._simulated_peak.estimate.bound
             return with_bound(format_rounded(self.simulated_rps), bound)
         if self.computed_rps:
             return COMPUTED + format_rounded(self.computed_rps)
@@ -209,20 +211,22 @@ class Design(msgspec.Struct, frozen=True):
         """Return `sustained_rps`, scaled by what the computed peak gains or loses in a state."""
         return self.sustained_rps * state.computed_rps / self.computed_rps
 
-    def wait_s(self, name: str) -> Bounded:
+    def wait_s(self, name: str) -> Estimate:
         """Return `leader_wait_s` or `follower_wait_s`, as a lower bound if it was cut short."""
-        return Bounded(getattr(self, name), "at least" if name in self.cut_short else "exact")
+        return Estimate.single(
+            getattr(self, name), "at least" if name in self.cut_short else "exact"
+        )
 
     def is_simulated_like(self, baseline: "Design") -> bool:
         """Return whether the peaks of this design and of a baseline are both simulated."""
         return bool(self.simulated_rps and baseline.simulated_rps)
 
-    def gain_over(self, baseline: "Design") -> Gain | None:
+    def gain_over(self, baseline: "Design") -> Ratio | None:
         """Compare the simulated peaks if both have one, or else the computed ones, if known."""
         if self.is_simulated_like(baseline):
-            return compare_peaks(self._simulated_peak, baseline._simulated_peak)
+            return Ratio.of(self._simulated_peak, baseline._simulated_peak)
         if self.computed_rps and baseline.computed_rps:
-            return compare_peaks(self._computed_peak, baseline._computed_peak)
+            return Ratio.of(self._computed_peak, baseline._computed_peak)
         return None
 
     def loss_against(self, baseline: "Design") -> Loss:
@@ -230,13 +234,15 @@ class Design(msgspec.Struct, frozen=True):
         return Loss(self.guarantees, baseline.guarantees)
 
     @property
-    def _simulated_peak(self) -> Peak:
-        return self._peak(self.simulated_rps, self.simulated_limit or self.computed_limit)
+    def _simulated_peak(self) -> Cell:
+        return _peak(self.simulated_rps, self.simulated_limit or self.computed_limit)
 
     @property
-    def _computed_peak(self) -> Peak:
-        return self._peak(self.computed_rps, self.computed_limit)
+    def _computed_peak(self) -> Cell:
+        return _peak(self.computed_rps, self.computed_limit)
 
-    def _peak(self, rate_rps: float, limit_name: str) -> Peak:
-        without_interval = Interval(rate_rps, rate_rps, rate_rps)
-        return Peak(without_interval, Limit.named(limit_name), self.guarantees)
+
+def _peak(rate_rps: float, limit_name: str) -> Cell:
+    """Return a peak throughput without noise."""
+    point = as_point({THROUGHPUT: rate_rps, "noise_share": 0.0})
+    return Cell(point, THROUGHPUT, Estimate.single(rate_rps, Limit.named(limit_name).bound))

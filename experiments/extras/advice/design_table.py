@@ -15,7 +15,7 @@ from actors.notation.formatting import (
     format_significant,
     listed,
 )
-from experiments.analysis.estimates.estimate import AT_LEAST, with_bound
+from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.extras.advice.assessment import Assessment, Reservation, Standing
 from experiments.extras.advice.decision import Decision
 from experiments.extras.advice.design import COMPUTED, Design, UnderLoad
@@ -23,6 +23,7 @@ from experiments.extras.advice.need import Verdict
 from experiments.extras.advice.plan import Purpose
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.words import describe_load
+from experiments.text.numbers import with_bound
 
 HEADINGS = (
     "design", "peak req/s", "gain", "limited by", "latency ms", "leader wait s",
@@ -151,7 +152,7 @@ def _gain_cell(design: Design, baseline: Design) -> str:
     gain = design.gain_over(baseline)
     if gain is None:
         return ""
-    text = with_bound(f"{format_ratio(gain.times.value)}x", gain.bound)
+    text = with_bound(f"{format_ratio(gain.times.value)}x", gain.times.bound)
     return text if design.is_simulated_like(baseline) else COMPUTED + text
 
 

@@ -11,7 +11,7 @@ there is one. Otherwise it is the first whose peak throughput is about as high a
 
 from collections.abc import Sequence
 
-from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.extras.advice import need
 from experiments.extras.advice.candidates import ROTATING_OWNERS
 from experiments.extras.advice.design import Design
@@ -66,7 +66,7 @@ def best_cheap_design(question: Question, designs: Sequence[Design]) -> Design:
 def _first_with_highest_peak(question: Question, designs: Sequence[Design]) -> Design:
     """Return the first design whose peak is about the highest, less the error of the model."""
     safe_rps = [design.decisive_rps / (1 + peak_error_max(question, design)) for design in designs]
-    enough_rps = (1 - SAME_SHARE) * max(safe_rps)
+    enough_rps = (1 - TIE_SHARE) * max(safe_rps)
     return next(design for design, rps in zip(designs, safe_rps, strict=True) if rps >= enough_rps)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from actors.notation.formatting import counted, format_rounded, format_significant, listed
-from experiments.analysis.estimates.estimate import SAME_SHARE
+from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.extras.advice.assessment import Assessment
 from experiments.extras.advice.conclusions import (
     Aim,
@@ -31,6 +31,7 @@ from experiments.extras.advice.words import (
 )
 from experiments.schema.bottleneck import Cause, Limit
 from experiments.schema.bottleneck_names import short_name
+from experiments.text.numbers import cautious_times
 
 _USES = {
     Use.CLIENTS: "serving clients",
@@ -127,13 +128,14 @@ def _how_it_meets_need(question: Question, chosen: Assessment) -> str:
 def _compare_peaks(chosen: Design, rival: Design, baseline: Design) -> str:
     peak = f"{chosen.peak} requests/s"
     gain = chosen.gain_over(rival)
-    if gain is None or gain.bound == "unknown":
+    if gain is None or gain.times.bound == "unknown":
         return peak
+    times = cautious_times(gain.times)
     if rival is not baseline:
-        return f"{peak}, or {gain.in_words} the peak with the best setting, {rival.name}"
+        return f"{peak}, or {times} the peak with the best setting, {rival.name}"
     limit = baseline.peak_limit
     whose_limit = f", whose {limit.cause} is the bottleneck" if limit.is_peak else ""
-    return f"{peak}, or {gain.in_words} the peak of one leader{whose_limit}"
+    return f"{peak}, or {times} the peak of one leader{whose_limit}"
 
 
 def _peak_and_capacity(design: Design) -> str:
@@ -337,7 +339,7 @@ def _describe_alternatives(decision: Decision) -> Iterator[str]:
 def _describe_peaks(assessment: Assessment) -> str:
     """Return the peak of a design, and that while hosts are down if it is lower."""
     design = assessment.design
-    is_lower = assessment.lowest_peak_rps < (1 - SAME_SHARE) * design.sustained_rps
+    is_lower = assessment.lowest_peak_rps < (1 - TIE_SHARE) * design.sustained_rps
     return _both_peaks(design) if is_lower else f"{design.peak} requests/s"
 
 
@@ -356,7 +358,7 @@ def _describe_p99(assessment: Assessment) -> str:
     at_least = "" if assessment.is_simulated else "at least "
     text = f"{at_least}{format_significant(highest_ms)} ms"
     healthy_ms = design.healthy.p99_ms if design.healthy else 0.0
-    if design.degraded and 0 < healthy_ms < (1 - SAME_SHARE) * highest_ms:
+    if design.degraded and 0 < healthy_ms < (1 - TIE_SHARE) * highest_ms:
         hosts_down = describe_hosts_down(design.degraded.hosts_down)
         text += f" while {hosts_down}, and {format_significant(healthy_ms)} ms otherwise"
     return text

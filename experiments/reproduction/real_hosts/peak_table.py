@@ -3,7 +3,6 @@
 import pandas as pd
 
 from actors.notation.formatting import format_significant
-from experiments.reproduction.claim import format_rate, format_ratio
 from experiments.reproduction.readings import (
     COMPARED,
     Points,
@@ -16,6 +15,7 @@ from experiments.reproduction.readings import (
 from experiments.schema.bottleneck import Limit
 from experiments.schema.bottleneck_names import short_name
 from experiments.suite.measured_suites import LINKS, REPLICAS
+from experiments.text.numbers import spelled_out_rate, spelled_out_times
 
 PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "speedup", "bottleneck")
 HEADINGS = (*PEAK_HEADINGS, "leader CPU (µs/request)", "follower CPU (µs/request)")
@@ -42,8 +42,8 @@ def _row(of_point: pd.DataFrame, baseline: pd.DataFrame) -> list[str]:
         f"{point['request_bytes']:,}",
         str(point["replicas"]),
         COMPARED[point["protocol"]],
-        format_rate(peak_of(of_point), unit=""),
-        format_ratio(ratio_of_peaks(of_point, baseline), unit="") if has_gain else "",
+        spelled_out_rate(peak_of(of_point), unit=""),
+        spelled_out_times(ratio_of_peaks(of_point, baseline), unit="") if has_gain else "",
         short_name(Limit.of(point)),
         *map(format_significant, cpu_times_us(point)),
     ]

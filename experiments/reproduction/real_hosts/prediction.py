@@ -2,7 +2,7 @@
 
 from statistics import fmean
 
-from experiments.analysis.estimates.bounds import Bounded
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.extras.calibration.fit import Usage
 from experiments.extras.calibration.prediction import config_with
 from experiments.model.capacity import capacity
@@ -55,14 +55,16 @@ def study(points: Points) -> Source:
     )
 
 
-def error_percents(points: Points) -> dict[str, Bounded]:
+def error_percents(points: Points) -> dict[str, Estimate]:
     """Return by how much the computed capacity exceeds the measured peak, by protocol."""
     model = fitted_settings(study(points))
     percents = {}
     for protocol in COMPARED:
         config = config_with(model | {"protocol": protocol, "replicas": PREDICTED_HOSTS})
         peak = peak_of(measured(points, REPLICAS, protocol, replicas=PREDICTED_HOSTS))
-        percents[protocol] = Bounded(capacity(config).throughput_rps).over(peak).as_percent_more()
+        percents[protocol] = (
+            Estimate.single(capacity(config).throughput_rps).over(peak).as_percent_more()
+        )
     return percents
 
 

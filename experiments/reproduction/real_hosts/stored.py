@@ -10,7 +10,7 @@ import msgspec
 import pandas as pd
 
 from experiments.analysis.estimates import duets
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.metrics.network_cost import NETWORK_COSTS
 from experiments.reproduction.readings import Points, points_of
 from experiments.reproduction.real_hosts.hardware import Hardware

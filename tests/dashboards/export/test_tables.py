@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from dashboards.export.tables import result_table, to_latex, to_markdown
-from experiments.analysis.estimates.intervals import Interval
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.sweep import Study
 from experiments.schema import suite_order
 from tests.support.results.result_set import failed, results_with_faults, runs_of
@@ -17,7 +17,7 @@ TABLE = pd.DataFrame(
     {
         "Protocol": ["JPaxos", "S-Paxos", "own"],
         "Clients": [3, 8000, 10],
-        "Latency (ms)": [Interval(0.5234, 0.51, 0.53), Interval(1200, 1200, 1200), math.nan],
+        "Latency (ms)": [Estimate(0.5234, 0.51, 0.53), Estimate(1200, 1200, 1200), math.nan],
     }
 )
 

@@ -15,7 +15,7 @@ from dashboards.figures.tuning import (
     reads_and_writes,
     throughput_by_batch_and_window,
 )
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.schema.peak_roles import AT, BELOW
 from experiments.suite import load_suite

@@ -3,7 +3,8 @@
 import pytest
 
 from dashboards.reproduction.claim_evidence import draw_evidence
-from experiments.storage.claim_evidence import Evidence, Mark, Series
+from experiments.reproduction.claim import series_of
+from experiments.storage.claim_evidence import Evidence, Mark
 
 
 @pytest.mark.parametrize(
@@ -18,6 +19,6 @@ from experiments.storage.claim_evidence import Evidence, Mark, Series
 def test_each_value_has_a_tick_only_if_their_labels_fit(
     values: tuple[int, ...], labelled: tuple[int, ...] | None
 ) -> None:
-    series = Series.of("JPaxos", "jpaxos", dict.fromkeys(values, 1.0))
+    series = series_of("JPaxos", "jpaxos", dict.fromkeys(values, 1.0))
     evidence = Evidence(x_title="x", y_title="y", series=(series,), mark=Mark("claim", "y", 1))
     assert draw_evidence(evidence).layout.xaxis.tickvals == labelled

@@ -5,8 +5,8 @@ import math
 import pandas as pd
 import pytest
 
-from experiments.analysis.estimates.intervals import ratio
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.ratio import times_of
 from experiments.analysis.regressions import VERDICTS, changes, compare
 from experiments.schema.rows import points_in
 from tests.support.results.result_set import failed, runs_of
@@ -115,7 +115,9 @@ def test_a_change_and_its_interval_are_the_ratio_of_the_comparison_table(columns
     (before,), (after,) = (points_in(aggregate_repeats(runs)) for runs in (a, b))
     row = point_of(a, b)
     found = [row[f"throughput_rps_change{end}"] for end in ("", "_low", "_high")]
-    assert found == pytest.approx([times - 1 for times in ratio(after, before, "throughput_rps")])
+    assert found == pytest.approx(
+        [times - 1 for times in times_of(after, before, "throughput_rps").interval]
+    )
 
 
 @pytest.mark.parametrize(("after", "verdict"), [(94.0, "worse"), (95.0, "within")])

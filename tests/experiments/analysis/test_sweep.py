@@ -68,7 +68,7 @@ def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) ->
     write_results(tmp_path, runs, **tables)
     table = Study(runs, tmp_path).table()
     ratios = {row.settings["region"]: table.against_protocol(row) for row in table.rows}
-    assert [(name, each.direction.name) for name, each in ratios.items()] == [
+    assert [(name, each.verdict.name) for name, each in ratios.items()] == [
         ("paris", "WORSE"),
         ("tokyo", "BETTER"),
     ]

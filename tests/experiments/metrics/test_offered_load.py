@@ -9,8 +9,8 @@ import pytest
 import paxoscope
 from actors.notation.formatting import MISSING_VALUE
 from dashboards.figures.open_loop import open_loop_points
-from experiments.analysis.estimates.estimate import measure_text
 from experiments.metrics.offered_load import overload_sign
+from experiments.text.numbers import measure_text
 
 RUN = {"arrival_rate_rps": 6250.0, "throughput_rps": 6150.0, "duration_s": 5.0}
 

@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from experiments.analysis.estimates.estimate import measure_text
 from experiments.analysis.estimates.precision import exactness
 from experiments.metrics.latency_tables import percentiles
 from experiments.metrics.measurement_window import in_window
@@ -13,6 +12,7 @@ from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.window_latency import is_lower_bound
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
+from experiments.text.numbers import measure_text
 
 pytestmark = pytest.mark.system
 

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from experiments.analysis.estimates.intervals import ratio
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.ratio import times_of
 from experiments.cli.run import print_outcome
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
@@ -94,7 +94,7 @@ def test_a_point_runs_until_it_is_as_exact_as_asked(sweeps: Sweeps) -> None:
     assert Counter(ran) == {"jpaxos": 3, "spaxos": 5}
     points = aggregate_repeats(store.runs(sweeps.folder))
     for point in points.to_dict("records"):
-        low, high = ratio(point, point, "throughput_rps")[1:]
+        low, high = times_of(point, point, "throughput_rps").interval[1:]
         assert 0.9 < low <= high < 1.1
 
 

@@ -5,7 +5,7 @@ from typing import get_type_hints
 
 import pandas as pd
 
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.schema.measures import MEASURES
 from experiments.schema.rows import Point, Run

@@ -10,9 +10,9 @@ import pytest
 from dashboards.export import captions
 from dashboards.export.tables import latex_with_notes
 from dashboards.report import suite_report
-from experiments.analysis.comparison_table.cells import WARNED
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import BY_SERIOUSNESS
+from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.sweep import Study
 from experiments.cli.result_table import unstated_warnings

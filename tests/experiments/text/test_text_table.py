@@ -6,8 +6,9 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.comparison_table.cells import OPEN, TIE, WARNED
+from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
+from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
 from tests.support.facts import numbers
 from tests.support.results.table_texts import texts_of
 from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
@@ -26,7 +27,7 @@ def remarks_on_protocols(runs: pd.DataFrame) -> list[str]:
     [
         (BY_HOSTS.query("replicas == 3"), ""),
         (BY_HOSTS, TIE),
-        (missed_peaks(BY_HOSTS, "protocol == 'jpaxos'"), OPEN + AT_MOST + AT_LEAST + TIE),
+        (missed_peaks(BY_HOSTS, "protocol == 'jpaxos'"), INCONCLUSIVE + AT_MOST + AT_LEAST + TIE),
         (BY_HOSTS.query("replicas == 3").assign(loading_share=[0.5, 0.0]), WARNED),
     ],
 )
@@ -35,7 +36,7 @@ def test_each_mark_that_is_shown_has_one_footnote(runs: pd.DataFrame, marks: str
     shown = "".join(cell.text for row in texts.rows for cell in row.cells)
     shown += "".join(column.heading.text for column in texts.columns)
     assert "".join(note.mark for note in texts.footnotes) == marks
-    assert {AT_LEAST, AT_MOST, TIE, OPEN, WARNED} & set(shown) == set(marks)
+    assert {AT_LEAST, AT_MOST, TIE, INCONCLUSIVE, WARNED} & set(shown) == set(marks)
 
 
 def test_the_search_that_a_footnote_offers_keeps_the_setting_that_was_varied() -> None:
@@ -47,7 +48,7 @@ def test_the_search_that_a_footnote_offers_keeps_the_setting_that_was_varied() -
 
 def test_a_difference_that_may_be_noise_asks_for_repeats() -> None:
     (note,) = texts_of(sweep_of().assign(throughput_rps=[1000.0, 1200.0], duration_s=5.0)).footnotes
-    assert (note.mark, note.fix.change) == (OPEN, {"repeats": 3})
+    assert (note.mark, note.fix.change) == (INCONCLUSIVE, {"repeats": 3})
 
 
 def test_bars_are_proportional_and_further_rows_are_counted() -> None:

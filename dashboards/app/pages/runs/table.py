@@ -24,8 +24,7 @@ from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex
-from experiments.analysis.estimates.estimate import measure_text, ratio_in_words
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.variation import KEYS, changed_between_folders, swept_settings
 from experiments.metrics.health import failure_reason
 from experiments.schema.bottleneck import Limit, is_unsustainable
@@ -35,6 +34,7 @@ from experiments.schema.rows import RunOrPoint, as_run, cell, points_in, runs_in
 from experiments.schema.validity import is_valid
 from experiments.storage.presentations import protocol_name
 from experiments.suite.definition import PERCENTILES
+from experiments.text.numbers import measure_text, relative_text
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
 """The measures in a row: those that declare a heading for tables.
@@ -259,7 +259,7 @@ def as_text(
     if THROUGHPUT in estimates and any(are_upper_bounds):
         frame[f"{THROUGHPUT}_is_upper_bound"] = are_upper_bounds
         pairs = zip(estimates[THROUGHPUT], are_upper_bounds, strict=True)
-        marked = [each._replace(is_upper_bound=is_bound) for each, is_bound in pairs]
+        marked = [each._replace(bound="at most") if is_bound else each for each, is_bound in pairs]
         estimates[THROUGHPUT] = pd.Series(marked, dtype=object)
     if kind == "tex":
         # Notes are sentences, too wide for a paper.
@@ -267,7 +267,7 @@ def as_text(
         with_intervals = frame.assign(**estimates)
         return to_latex(with_intervals[shown_keys].rename(columns=titles))
     for measure, column in estimates.items():
-        are_bounds = [estimate.is_lower_bound for estimate in column]
+        are_bounds = [estimate.may_be_higher for estimate in column]
         if any(are_bounds):
             frame[f"{measure}_is_lower_bound"] = are_bounds
     if numbers["overloaded"].any():  # Otherwise their latencies would just be empty.
@@ -296,7 +296,7 @@ def compare(one: RunOrPoint, other: RunOrPoint) -> list[tuple[str, str, str, str
             measure.heading,
             measure_text(one, measure.column),
             measure_text(other, measure.column),
-            ratio_in_words(other, one, measure.column),
+            relative_text(other, one, measure.column),
         )
         for measure in in_tables(pd.DataFrame([one, other]))
     ]

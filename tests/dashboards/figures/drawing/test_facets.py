@@ -9,7 +9,7 @@ from dashboards.figures.latency import latency_by_throughput
 from dashboards.figures.scatter import custom
 from dashboards.figures.style import theme
 from dashboards.figures.throughput import throughput_by_clients
-from experiments.analysis.estimates.intervals import ENDS
+from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
 from tests.support.results.result_set import runs_of
 

@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 from actors.notation.formatting import MISSING_VALUE, format_si, format_significant
 from dashboards.figures.style import theme
 from dashboards.figures.style.theme import padded_log_axis
-from experiments.analysis.estimates.estimate import Estimate, measure_text
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.text.numbers import estimate_text, measure_text
 
 
 @pytest.mark.parametrize(
@@ -60,7 +61,7 @@ def test_si_numbers_have_a_prefix_and_a_unit(value: float, text: str) -> None:
 def test_a_median_has_its_interval_if_it_is_visible(
     found: tuple[float, float, float], text: str
 ) -> None:
-    shown = Estimate(*found).text("s")
+    shown = estimate_text(Estimate(*found), "s")
     assert shown == text.replace("-", "\N{EN DASH}")
 
 

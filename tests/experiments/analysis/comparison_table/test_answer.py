@@ -131,7 +131,7 @@ def test_no_value_is_named_for_its_gain_while_another_is_below_its_peak() -> Non
 def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
     form = form_of(Study(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
     assert isinstance(form, Cost)
-    assert [ratio.direction.name for _, ratio in form.changes] == ["OPEN", "WORSE"]
+    assert [ratio.verdict.name for _, ratio in form.changes] == ["OPEN", "WORSE"]
 
 
 @pytest.mark.parametrize(("spread", "is_enough"), [(0.0, True), (80.0, False)])

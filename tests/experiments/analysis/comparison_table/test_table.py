@@ -7,9 +7,10 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.comparison_table.cells import OPEN, TIE, WARNED
 from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
+from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
 from experiments.analysis.sweep import Study
 from experiments.schema import suite_order
 from experiments.storage import store
@@ -74,7 +75,7 @@ def test_a_folded_row_has_the_highest_throughput_and_the_latency_at_the_lowest_l
     [
         ("protocol == 'spaxos'", AT_LEAST, "better"),
         ("protocol == 'jpaxos'", AT_MOST, "open"),
-        ("clients > 0", OPEN, "open"),
+        ("clients > 0", INCONCLUSIVE, "open"),
     ],
 )
 def test_a_throughput_that_is_no_peak_makes_its_ratio_a_bound(

@@ -2,7 +2,7 @@ import pandas as pd
 import pytest
 
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.estimates.speedups import gain_over
+from experiments.analysis.estimates.speedups import speedup
 from experiments.runner.sweep import row_of
 from experiments.schema.rows import points_in
 from experiments.suite import Suite, expand
@@ -33,13 +33,13 @@ def points_of(runs: pd.DataFrame) -> list:
 
 
 def test_the_speed_of_the_machine_cancels_within_a_duet() -> None:
-    times = gain_over(*points_of(runs_of("duet"))).times
+    times = speedup(*points_of(runs_of("duet"))).times
     assert times.value == pytest.approx(3.0)
     assert 2.5 < times.low < times.high < 3.6
 
 
 def test_runs_in_turn_keep_the_ratio_of_their_medians_and_its_wide_interval() -> None:
-    times = gain_over(*points_of(runs_of("in_turn"))).times
+    times = speedup(*points_of(runs_of("in_turn"))).times
     assert times.value == pytest.approx(2.8)
     assert times.low < 1.5
 
@@ -47,10 +47,10 @@ def test_runs_in_turn_keep_the_ratio_of_their_medians_and_its_wide_interval() ->
 def test_duets_of_another_day_are_no_partners() -> None:
     spaxos, _ = points_of(runs_of("duet"))
     _, jpaxos = points_of(runs_of("duet", day=2))
-    assert gain_over(spaxos, jpaxos).times.low < 1.5
+    assert speedup(spaxos, jpaxos).times.low < 1.5
 
 
 def test_a_run_that_has_lost_its_partner_is_compared_as_one_in_turn() -> None:
     runs = runs_of("duet")
     is_lost = (runs["protocol"] == "jpaxos") & (runs["repeat"] == 2)
-    assert gain_over(*points_of(runs[~is_lost])).times.value == pytest.approx(5600 / 1500)
+    assert speedup(*points_of(runs[~is_lost])).times.value == pytest.approx(5600 / 1500)

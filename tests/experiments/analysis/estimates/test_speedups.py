@@ -5,12 +5,14 @@ from math import nan
 import pandas as pd
 import pytest
 
-from experiments.analysis.estimates.bounds import Bounded
-from experiments.analysis.estimates.estimate import contrast
-from experiments.analysis.estimates.speedups import Peak, best_of, exceeds_capacity, gain_over
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.guarantees import Loss, guarantees
+from experiments.analysis.estimates.ratio import Verdict, compare
+from experiments.analysis.estimates.speedups import best_of, exceeds_capacity, speedup
 from experiments.metrics.offered_load import overload_sign
 from experiments.schema.bottleneck import RESOURCES, Cause, Limit, Place, is_peak
 from experiments.schema.bottleneck_names import limit_in_words, short_name
+from experiments.text.numbers import cautious_times
 from tests.support.simulated import point
 
 
@@ -40,28 +42,30 @@ def _point(throughput_rps: float, cause: Cause, **more: object) -> dict[str, obj
 def test_a_gain_is_exact_only_between_two_peaks(
     of_design: Cause, of_baseline: Cause, bound: str, words: str
 ) -> None:
-    gain = gain_over(_point(248.0, of_design), _point(100.0, of_baseline))
-    assert gain.ratio == Bounded(2.48, bound)
-    assert gain.in_words == words
-    assert gain.is_ahead
-    assert not gain.loss
+    gain = speedup(_point(248.0, of_design), _point(100.0, of_baseline))
+    assert gain.times == Estimate.single(2.48, bound)
+    assert cautious_times(gain.times) == words
+    assert gain.as_measured is Verdict.BETTER
+    assert (gain.verdict is Verdict.BETTER) == (bound in ("exact", "at least"))
 
 
 def test_a_slower_design_is_not_ahead() -> None:
-    gain = gain_over(_point(50.0, Cause.CPU), _point(100.0, Cause.CPU))
-    assert (gain.verdict, gain.is_ahead) == ("ahead", False)
+    gain = speedup(_point(50.0, Cause.CPU), _point(100.0, Cause.CPU))
+    assert gain.verdict is Verdict.WORSE
 
 
 def test_groups_of_three_give_up_a_crash_and_the_total_order() -> None:
     groups = _point(300.0, Cause.CPU, groups=0, group_replicas=3)
-    loss = gain_over(groups, _point(100.0, Cause.CPU)).loss
+    plain = guarantees(_point(100.0, Cause.CPU))
+    assert not Loss(plain, plain)
+    loss = Loss(guarantees(groups), plain)
     assert (loss.tolerates_fewer_crashes, loss.loses_total_order) == (True, True)
 
 
 def test_a_ratio_with_a_wait_until_the_end_of_the_run_is_a_bound() -> None:
     ended = {"unavailability_s": 1.0}
     endless = {"unavailability_s": 3.0, "unrecovered": 1.0}
-    assert contrast(ended, endless, "unavailability_s").bound == "at least"
+    assert compare(endless, ended, "unavailability_s").times.bound == "at least"
 
 
 @pytest.mark.parametrize("cause", Cause)
@@ -83,7 +87,7 @@ def test_a_saturated_link_is_named_although_more_clients_would_get_more(cause: C
     row = _point(980.0, cause, capacity_rps=1239.0, **link)
     limit = Limit.of(row)
     assert limit == Limit(Cause.DOWNLINK, Place.EVERY_HOST, is_untuned=True)
-    assert limit == Peak.of(row).limit == Limit.named(limit.name)
+    assert limit == Limit.named(limit.name)
     assert not is_peak(row)
     assert short_name(limit) != short_name(limit.once_tuned)
 

@@ -7,9 +7,9 @@ import pytest
 
 from dashboards.figures import headline
 from experiments.analysis.comparison_table.answer import answer
-from experiments.analysis.comparison_table.cells import Direction
 from experiments.analysis.estimates.estimate import AT_MOST
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.estimates.ratio import Verdict
 from experiments.analysis.estimates.speedups import best_of
 from experiments.analysis.sweep import Study
 from experiments.analysis.warnings.result_checks import check_results
@@ -88,9 +88,9 @@ def study() -> Study:
 def test_an_upper_bound_proves_a_loss_but_no_gain(study: Study) -> None:
     table = study.table()
     ratios = [table.against_first(row) for row in table.rows if row.origin]
-    assert [(ratio.bound, ratio.direction) for ratio in ratios] == [
-        ("at most", Direction.OPEN),
-        ("at most", Direction.WORSE),
+    assert [(ratio.times.bound, ratio.verdict) for ratio in ratios] == [
+        ("at most", Verdict.INCONCLUSIVE),
+        ("at most", Verdict.WORSE),
     ]
 
 

@@ -12,8 +12,9 @@ from numpy.typing import NDArray
 from actors.faults import schedule
 from actors.protocols.clients import latency_histogram
 from experiments.analysis import released_statistics
-from experiments.analysis.estimates.intervals import interval, ratio
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import METRICS, aggregate_repeats, medians
+from experiments.analysis.estimates.ratio import times_of
 from experiments.analysis.regions import latency_by_region
 from experiments.metrics import failover
 from experiments.metrics.failover import leaderless_s
@@ -653,7 +654,7 @@ def test_few_repeats_have_a_median_and_a_range() -> None:
     waits = [("jpaxos", 0, 0.29), ("jpaxos", 1, 1.11), ("jpaxos", 2, 0.29)]
     (point,) = aggregate_repeats(_runs(*waits)).to_dict("records")
     assert point["repeats"] == 3
-    assert interval(point, "leaderless_s") == (0.29, 0.29, 1.11)
+    assert Estimate.stored(point, "leaderless_s").interval == (0.29, 0.29, 1.11)
 
 
 def test_each_point_has_its_own_median() -> None:
@@ -706,9 +707,9 @@ def test_an_interval_contains_the_median_with_a_probability_of_95_percent(repeat
 def test_the_interval_of_a_ratio_includes_1_if_the_ranges_overlap() -> None:
     point = {"x": 10.0, "x_low": 9.0, "x_high": 12.0, "repeats": 3}
     other = {"x": 8.0, "x_low": 5.0, "x_high": 9.0, "repeats": 3}
-    times = ratio(point, other, "x")
+    times = times_of(point, other, "x")
     assert times.low < 1 < times.value == 1.25 < times.high
-    assert ratio(point, other | {"x_low": 0.0}, "x").high == math.inf
+    assert times_of(point, other | {"x_low": 0.0}, "x").high == math.inf
 
 
 def test_a_measure_that_one_repeat_lacks_has_no_median() -> None:

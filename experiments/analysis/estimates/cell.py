@@ -1,0 +1,78 @@
+"""A `Cell`: one measure of one point, with the warnings that concern it."""
+
+import math
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Self
+
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.metrics.p99_interval import P99_INTERVAL_SHARE_MAX
+from experiments.schema.measures import P99, THROUGHPUT
+from experiments.schema.rows import Point
+
+WARNED = "\N{DAGGER}"
+
+WARNINGS = "warnings"
+"""An extra column of points: for each measure, the names of the warnings that concern it."""
+
+
+class Cell(NamedTuple):
+    """A measure of a point."""
+
+    point: Point
+    measure: str
+    estimate: Estimate
+    warnings: Sequence[str] = ()
+
+    @classmethod
+    def of(cls, point: Point, measure: str, *, is_below_peak: bool = False) -> Self:
+        """Return a measure of a point. A throughput that `is_below_peak` is a lower bound."""
+        estimate = Estimate.of(point, measure)
+        if math.isnan(estimate.value) and not estimate.is_overloaded:
+            return cls(point, measure, estimate)
+        if is_below_peak and measure == THROUGHPUT:
+            estimate = estimate._replace(bound="at least")
+        columns: Mapping[str, object] = point
+        by_measure = columns.get(WARNINGS)
+        warnings = by_measure.get(measure, ()) if isinstance(by_measure, Mapping) else ()
+        return cls(point, measure, estimate, warnings)
+
+    @property
+    def has_wide_run_interval(self) -> bool:
+        """Whether it is a p99 that a single run of automatic length has left imprecise."""
+        point = self.point
+        if self.measure != P99 or point.get("run_length", "fixed") == "fixed":
+            return False
+        if point["repeats"] != 1 or not self.has_number:
+            return False
+        value, factor = self.estimate.value, 1 + P99_INTERVAL_SHARE_MAX
+        low, high = self._run_interval_ms()
+        return low < value / factor or high > value * factor
+
+    @property
+    def shown(self) -> Estimate:
+        """The estimate with the interval that tables show: over the repeats, or within one run."""
+        if not self.has_wide_run_interval:
+            return self.estimate
+        low, high = self._run_interval_ms()
+        return self.estimate._replace(low=low, high=high)
+
+    def _run_interval_ms(self) -> tuple[float, float]:
+        point, value = self.point, self.estimate.value
+        if math.isnan(point.get("p99_interval_low_ms", math.nan)):
+            # Older runs and single regions have only the half-width.
+            factor = 1 + point["p99_interval_share"]
+            low, high = max(value / factor, point["latency_ms_p50"]), value * factor
+        else:
+            low, high = point["p99_interval_low_ms"], point["p99_interval_high_ms"]
+        # Unanswered requests count towards the p99, but are in no block.
+        return min(low, value), max(high, value)
+
+    @property
+    def has_number(self) -> bool:
+        """Whether the measure has a value."""
+        return not math.isnan(self.estimate.value)
+
+    @property
+    def marks(self) -> str:
+        """The signs for its bound and its warnings, if it has any."""
+        return self.estimate.mark + (WARNED if self.warnings else "")
