@@ -37,6 +37,7 @@ from experiments.storage.notes import read_notes
 from experiments.storage.store import ResultsError
 from experiments.suite.profile_file import Profile, is_own
 from experiments.text.commands import rerun_command
+from experiments.text.differences import pair_text
 from experiments.text.headline import Headline, headline
 from experiments.text.markup import plain_text, shorten
 from experiments.text.methods.paragraph import methods
@@ -93,7 +94,11 @@ def render_pair(pair: SweepPair) -> str:
         rerun_command(study.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
         for name, study in (pair.baseline, pair.current)
     ]
-    values = sweep_page(pair.study) | {"commands": commands, "compared": pair}
+    values = sweep_page(pair.study) | {
+        "commands": commands,
+        "compared": pair,
+        "changes": pair_text(pair),
+    }
     return html.render("suite.html", **values)
 
 

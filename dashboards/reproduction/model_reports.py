@@ -27,13 +27,13 @@ from experiments.model.model_errors import (
     Validation,
 )
 from experiments.storage import presentations
-from experiments.storage.side_files import read
+from experiments.storage.side_files import read_json
 from experiments.text.numbers import format_ends
 
 
 def render_validation(folder: Path) -> str:
     """Return the report of a folder with `VALIDATION_FILE`. Raise ResultsError."""
-    validation = read(folder / VALIDATION_FILE, Validation)
+    validation = read_json(folder / VALIDATION_FILE, Validation)
     points_by_study = {study.name: study.points for study in validation.studies}
     latencies_by_study = {study.name: study.latencies for study in validation.studies}
     # The results of earlier releases have no latencies.
@@ -55,7 +55,7 @@ def render_validation(folder: Path) -> str:
 
 def render_calibration(folder: Path) -> str:
     """Return the report of a folder with `CALIBRATION_FILE`. Raise ResultsError."""
-    calibration = read(folder / CALIBRATION_FILE, Calibration)
+    calibration = read_json(folder / CALIBRATION_FILE, Calibration)
     cost_rows = [
         [
             setting,

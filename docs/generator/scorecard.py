@@ -15,12 +15,12 @@ from dashboards.reproduction.model_figures import (
 )
 from docs.generator import image_files
 from experiments.model.model_errors import SHIPPED_FILE, VALIDATION_FILE, Statistic, Validation
-from experiments.storage.side_files import read
+from experiments.storage.side_files import read_json
 
 
 def store(folder: Path) -> None:
     """Replace the shipped scorecard, and the two figures of the manual."""
-    validation = read(folder / VALIDATION_FILE, Validation)
+    validation = read_json(folder / VALIDATION_FILE, Validation)
     without_folder = msgspec.json.encode(replace(validation, folder=""))
     SHIPPED_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")
     peaks = {

@@ -5,7 +5,6 @@ without a ratio.
 """
 
 import os
-from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -13,7 +12,6 @@ from typing import NamedTuple, Self
 
 import pandas as pd
 
-from actors.notation.formatting import counted
 from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Study
@@ -24,7 +22,6 @@ from experiments.schema import suite_order
 from experiments.schema.points import FOLDER, POINT, varying
 from experiments.schema.validity import is_valid
 from experiments.storage.joined_runs import BASELINE_PATH, with_baseline_ids
-from experiments.text.differences import Difference, differences
 
 
 class Side(NamedTuple):
@@ -52,16 +49,10 @@ class SweepPair:
             names = [path.relative_to(os.path.commonpath(paths)).as_posix() for path in paths]
         return cls(Side(names[0], baseline), Side(names[1], current))
 
-    @cached_property
-    def differences(self) -> Sequence[Difference]:
-        """The changes from the baseline: settings first, then code, versions and hardware."""
-        return differences(self.baseline.study.runs, self.current.study.runs)
-
     @property
     def is_comparable(self) -> bool:
         """Whether some point has valid runs in both sweeps, under the same latency bound."""
-        matched, _ = self._point_counts
-        return matched > 0 and self._has_one_bound
+        return not self.obstacle
 
     @property
     def runs_to_judge(self) -> tuple[pd.DataFrame, pd.DataFrame]:
@@ -81,18 +72,13 @@ class SweepPair:
         return shown if is_hidden and self.is_comparable else stored
 
     @property
-    def remark(self) -> str:
-        """What a reader must know beside the `differences`, or ""."""
-        matched, total = self._point_counts
-        if not matched:
+    def obstacle(self) -> str:
+        """Why the sweeps cannot be compared, or ""."""
+        if not self.point_counts[0]:
             return "No points match, so the baseline is not shown."
         if not self._has_one_bound:
             return "The sweeps have different p99 bounds, so the baseline is not shown."
-        if matched < total:
-            return f"The sweeps share {matched:,} of {counted(total, 'point')}."
-        if not self.differences:
-            return "Settings, code, versions and machine are the same."
-        return "" if self.differences[0].is_setting else "The settings are the same."
+        return ""
 
     @cached_property
     def study(self) -> Study:
@@ -100,7 +86,7 @@ class SweepPair:
         baseline, current = self.baseline, self.current
         if not self.is_comparable:
             raise InputError(
-                f"{baseline.name} and {current.name} cannot be compared. {self.remark}"
+                f"{baseline.name} and {current.name} cannot be compared. {self.obstacle}"
             )
         # The suite's name is part of a point's identity, so equal settings are never pooled.
         before, after = (
@@ -124,7 +110,7 @@ class SweepPair:
         return self.baseline.study.p99_ms_max == self.current.study.p99_ms_max
 
     @cached_property
-    def _point_counts(self) -> tuple[int, int]:
+    def point_counts(self) -> tuple[int, int]:
         """The number of points with valid runs in both sweeps, and the number of all points."""
         points = regressions.compare(self.baseline.study.runs, self.current.study.runs)
         return int(((points["repeats_a"] > 0) & (points["repeats_b"] > 0)).sum()), len(points)

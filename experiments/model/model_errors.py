@@ -22,7 +22,6 @@ import msgspec
 
 from actors.notation.formatting import format_percent
 from experiments.schema.bottleneck import Cause, Limit
-from experiments.storage.side_files import read
 
 VALIDATION_FILE = "validation.json"
 
@@ -385,4 +384,4 @@ def shipped_validation() -> Validation:
 
     It is what `paxoscope reproduce validation` computes. `make scorecard` stores it anew.
     """
-    return read(SHIPPED_FILE, Validation)
+    return msgspec.json.decode(SHIPPED_FILE.read_bytes(), type=Validation)

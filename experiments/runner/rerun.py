@@ -21,7 +21,7 @@ from experiments.storage.notes import update_notes
 from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
-from experiments.text.commands import _command_on
+from experiments.text.commands import command_on
 
 
 class HardwareChange(NamedTuple):
@@ -65,7 +65,7 @@ class HardwareChange(NamedTuple):
         ]
         if self.before.kind == "machine" and self.now.kind != "machine":
             arguments = [*arguments, "--address", LOCAL]
-        return _command_on(self.before, self.hosts, arguments)
+        return command_on(self.before, self.hosts, arguments)
 
 
 def hardware_change(

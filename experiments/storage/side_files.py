@@ -1,4 +1,4 @@
-"""Reads the optional JSON files beside a sweep's results. No run depends on them."""
+"""Reads the JSON files beside results. No run depends on them."""
 
 import os
 from contextlib import suppress
@@ -12,9 +12,6 @@ from experiments.storage.table_files import reading
 T = TypeVar("T")
 
 
-Stored = TypeVar("Stored", bound=msgspec.Struct)
-
-
 def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
     """Return a decoded file, or None if it is missing, damaged or a symbolic link."""
     path = os.path.join(folder, name)
@@ -24,7 +21,7 @@ def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
     return None
 
 
-def read(path: Path, kind: type[Stored]) -> Stored:
+def read_json(path: Path, kind: type[T]) -> T:
     """Return what a JSON file stores. Raise ResultsError."""
     with reading(path):
         return msgspec.json.decode(path.read_bytes(), type=kind)

@@ -7,19 +7,18 @@ import pandas as pd
 
 from experiments.analysis.real_hardware import RealHardware
 from experiments.errors import SUDO_PAXOSCOPE
-from experiments.runner.on_ray.ray_address import AUTO
 
 
 def rerun_command(runs: pd.DataFrame, arguments: Sequence[str]) -> str:
     """Return `paxoscope` with these arguments, on the test bed or cluster of some runs."""
-    return _command_on(RealHardware.of(runs), int(runs["replicas"].max()), arguments)
+    return command_on(RealHardware.of(runs), int(runs["replicas"].max()), arguments)
 
 
-def _command_on(hardware: RealHardware | None, hosts: int, arguments: Sequence[str]) -> str:
+def command_on(hardware: RealHardware | None, hosts: int, arguments: Sequence[str]) -> str:
     command = shlex.join(["paxoscope", *arguments])
     if hardware is None or hardware.kind == "machine":
         return command
     if hardware.kind == "cluster":
-        return f"{command} --address {AUTO}"
+        return f"{command} --address auto"
     limits = f"--rate-mbit-s {hardware.link_mbit_s:g} --cores {hardware.quota_cores:g}"
     return f"{SUDO_PAXOSCOPE} testbed run --hosts {hosts} {limits} -- {command}"

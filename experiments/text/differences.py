@@ -6,7 +6,9 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.notation.formatting import counted
 from experiments.analysis import regressions
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.variation import without_implied
 from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
@@ -39,6 +41,30 @@ class Difference(NamedTuple):
     def text(self) -> str:
         """The change in one line."""
         return f"{self.name}: {self.before} \N{RIGHTWARDS ARROW} {self.after}"
+
+
+class PairText(NamedTuple):
+    """What a page says about a sweep and its baseline."""
+
+    differences: Sequence[Difference]
+    """The changes from the baseline: settings first, then code, versions and hardware."""
+    remark: str
+    """What else a reader must know, or ""."""
+
+
+def pair_text(pair: SweepPair) -> PairText:
+    """Describe how a sweep differs from its baseline."""
+    found = differences(pair.baseline.study.runs, pair.current.study.runs)
+    matched, total = pair.point_counts
+    if pair.obstacle:
+        remark = pair.obstacle
+    elif matched < total:
+        remark = f"The sweeps share {matched:,} of {counted(total, 'point')}."
+    elif not found:
+        remark = "Settings, code, versions and machine are the same."
+    else:
+        remark = "" if found[0].is_setting else "The settings are the same."
+    return PairText(found, remark)
 
 
 def differences(baseline: pd.DataFrame, current: pd.DataFrame) -> list[Difference]:

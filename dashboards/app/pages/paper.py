@@ -26,7 +26,7 @@ from dashboards.app.components import (
     select,
 )
 from dashboards.app.figure_code import figure_code
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.template_components import TemplateComponents
 from dashboards.figures.failures import Failure

@@ -18,7 +18,7 @@ from dashboards.app.components import link, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.distribution import latency_cdf

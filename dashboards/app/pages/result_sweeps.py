@@ -13,7 +13,7 @@ from dashboards.app import activity, prefix
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.storage.notes import read_notes
-from experiments.text.differences import Difference
+from experiments.text.differences import Difference, pair_text
 
 _DIFFERENCES_MAX = 4
 
@@ -47,6 +47,7 @@ def baseline_bar(pair: SweepPair) -> Any:
     """Return the line that names the baseline, and what has changed since."""
     name, baseline = pair.current.name, pair.baseline.name
     title, _ = pair.baseline.study.description
+    differences, remark = pair_text(pair)
     label: Any = {"aria-label": "Comparison"}
     links = [
         prefix.link("Swap", _address(baseline, name)),
@@ -55,9 +56,9 @@ def baseline_bar(pair: SweepPair) -> Any:
     parts = [
         html.Span("Baseline", className="role"),
         prefix.link(baseline, _address(baseline, ""), title=title, className="name"),
-        *map(_difference, pair.differences[:_DIFFERENCES_MAX]),
-        *_folded(pair.differences[_DIFFERENCES_MAX:]),
-        html.Span(pair.remark, className="remark" if pair.is_comparable else "tag warning"),
+        *map(_difference, differences[:_DIFFERENCES_MAX]),
+        *_folded(differences[_DIFFERENCES_MAX:]),
+        html.Span(remark, className="remark" if pair.is_comparable else "tag warning"),
         html.Span(links, className="ends"),
     ]
     return html.Section(parts, className="baseline", **label)

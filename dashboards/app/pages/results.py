@@ -34,7 +34,7 @@ from dashboards.app.pages import (
 from dashboards.app.pages.design_answer import number_components
 from dashboards.app.pages.result_choices import SHOWN_SWEEP, Choices
 from dashboards.app.pages.result_screen import Screen
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.illustrations import Illustration

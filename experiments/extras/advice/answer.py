@@ -24,7 +24,7 @@ from experiments.extras.advice.recommendation import missed_needs
 from experiments.extras.advice.results import with_peak_and_costs
 from experiments.extras.advice.what_if import Outcome, Quantity
 from experiments.extras.advice.words import describe_missed
-from experiments.storage.side_files import read
+from experiments.storage.side_files import read_json
 from experiments.storage.store import ResultsError
 
 ADVICE_FILE = "advice.json"
@@ -73,7 +73,7 @@ class Advice(msgspec.Struct, frozen=True):
         """Return the answer in a result folder, if it has one. Raise ResultsError."""
         if folder is None or not (folder / ADVICE_FILE).is_file():
             return None
-        return read(folder / ADVICE_FILE, Advice)
+        return read_json(folder / ADVICE_FILE, Advice)
 
     @property
     def decision(self) -> Decision:

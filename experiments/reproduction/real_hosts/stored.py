@@ -17,7 +17,7 @@ from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.schema.bottleneck import DELAYS, WINDOWS, Cause
 from experiments.schema.phases import PHASE_COLUMNS
 from experiments.storage import reproduction_files as files
-from experiments.storage.side_files import read
+from experiments.storage.side_files import read_json
 from experiments.storage.store import RUNS_FILE
 from experiments.storage.table_files import ResultsError
 from experiments.suite.measured_suites import NAMES
@@ -54,7 +54,7 @@ class StoredMeasurement(msgspec.Struct, frozen=True):
 @cache
 def shipped_measurement() -> StoredMeasurement:
     """Return the measurement that comes with Paxoscope. `make measurement` stores it anew."""
-    return read(SHIPPED_FILE, StoredMeasurement)
+    return read_json(SHIPPED_FILE, StoredMeasurement)
 
 
 def hardware_of(folder: Path) -> Hardware | None:

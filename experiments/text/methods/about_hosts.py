@@ -16,11 +16,11 @@ from actors.notation.formatting import (
     format_values,
     listed,
 )
-from dashboards.figures.style import theme
 from experiments.analysis.regions import placement
 from experiments.metrics.bottlenecks.host_resources import are_real
 from experiments.metrics.host_usage import has_single_leader
 from experiments.schema.rows import runs_in
+from experiments.storage import presentations
 from experiments.suite.defaults import defaults
 from experiments.suite.run_config import DECLARED, Trait, settings_with
 from experiments.text.fault_descriptions import describe_faults
@@ -108,7 +108,7 @@ def _regions_clause(runs: pd.DataFrame) -> str:
     if smaller_sizes := set(runs["replicas"]) - {replicas_max}:
         hosts += f" (smaller systems used the first {format_values(smaller_sizes)})"
     # In Paxoscope's own protocols, host 0 leads at first. In a user's protocol, another host may.
-    are_shipped_protocols = runs["protocol"].isin(theme.PROTOCOLS).all()
+    are_shipped_protocols = runs["protocol"].isin(presentations.shipped()).all()
     if are_shipped_protocols and have_single_leader(runs).all() and replicas_max > 1:
         hosts += f", with the initial leader in {place_name(places.hosts[0])}"
     clause = f"the hosts were in {hosts}; the clients were {regions_of_clients(places)}"

@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 from dashboards.app.pages.runs.plot_catalog import select_plot
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.figures.offloading import GAIN, gains, has_relief, relief
 from dashboards.figures.selection.questions import of_report
 from experiments.analysis.estimates.points import aggregate_repeats

@@ -8,6 +8,7 @@ from experiments.analysis import regressions
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.errors import InputError
 from experiments.suite.run_config import IMPLIED
+from experiments.text.differences import pair_text
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
 
 
@@ -26,13 +27,15 @@ def test_the_table_has_the_ratios_that_compare_reports(change: dict[str, Any]) -
     assert table.loc[table["folder"] == "old", "vs_first"].isna().all()
     assert regressions.compare(old, new)["throughput_rps_change"].tolist() == [-0.5] * 4
     assert pair.study.runs["run_id"].is_unique
-    assert [each.is_setting for each in pair.differences] == [key != "commit" for key in change]
+    assert [each.is_setting for each in pair_text(pair).differences] == [
+        key != "commit" for key in change
+    ]
 
 
 @pytest.mark.system
 def test_a_changed_setting_is_named_with_one_unit_and_has_a_column() -> None:
     pair = pair_of(sweep(network_delay_ms=[0.1]), sweep(network_delay_ms=[5.0]))
-    assert [(each.before, each.after) for each in pair.differences] == [("0.1", "5 ms")]
+    assert [(each.before, each.after) for each in pair_text(pair).differences] == [("0.1", "5 ms")]
     assert as_frame(pair.study.table())["network_delay_ms"].tolist() == [0.1, 0.1, 5, 5]
 
 
@@ -41,8 +44,8 @@ def test_a_changed_profile_hides_its_own_settings_but_not_an_override() -> None:
         sweep().assign(profile=name, **IMPLIED["profile"][name])
         for name in ("ethernet-10mbit", "ethernet-100mbit")
     )
-    assert len(pair_of(old, new).differences) == 1
-    assert len(pair_of(old, new.assign(network_delay_ms=7.0)).differences) == 2
+    assert len(pair_text(pair_of(old, new)).differences) == 1
+    assert len(pair_text(pair_of(old, new.assign(network_delay_ms=7.0))).differences) == 2
 
 
 @pytest.mark.system
@@ -63,13 +66,13 @@ def test_unmatched_points_stay_in_the_table_without_a_ratio() -> None:
     pair = pair_of(sweep(replicas=[3, 5]), sweep(replicas=[3, 5, 7]))
     new = as_frame(pair.study.table()).query("folder == 'new'")
     assert new.loc[new["vs_first"].isna(), "replicas"].tolist() == [7, 7]
-    assert "4 of 6" in pair.remark
+    assert "4 of 6" in pair_text(pair).remark
 
 
 def test_sweeps_without_a_common_point_are_not_joined() -> None:
     pair = pair_of(sweep(clients=[1, 2]), sweep(clients=[3, 4]))
     assert not pair.is_comparable
-    assert [(each.before, each.after) for each in pair.differences] == [("1, 2", "3, 4")]
+    assert [(each.before, each.after) for each in pair_text(pair).differences] == [("1, 2", "3, 4")]
     with pytest.raises(InputError):
         pair.study.table()
 

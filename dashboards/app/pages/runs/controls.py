@@ -17,7 +17,6 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 from dashboards.app import prefix
 from dashboards.app.components import report_address, report_link, select
 from dashboards.app.pages.runs.filters import filter_text
-from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
 from dashboards.app.pages.runs.plot_catalog import (
     CUSTOM,
     Selection,
@@ -26,7 +25,7 @@ from dashboards.app.pages.runs.plot_catalog import (
     swept_points,
     takes_percentile,
 )
-from dashboards.app.pages.runs.url_state import LINEAR, LOGARITHMIC, RunsState
+from dashboards.app.pages.runs_state import LINEAR, LOGARITHMIC, METRICS, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.curves import LATENCIES

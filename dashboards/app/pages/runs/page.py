@@ -47,7 +47,7 @@ from dashboards.app.components import (
 from dashboards.app.pages import current_run, live, run, sweeps
 from dashboards.app.pages.runs import controls, for_paper, selection_view, table, updates
 from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.schema.validity import is_valid
 

@@ -17,8 +17,7 @@ from numpy.typing import NDArray
 
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages.runs.filters import SweptValues, Where
-from dashboards.app.pages.runs.metrics import METRICS
-from dashboards.app.pages.runs.url_state import LOGARITHMIC, RunsState
+from dashboards.app.pages.runs_state import LOGARITHMIC, METRICS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.recipe import Recipe, folder_names
 from dashboards.figures.catalogue import CATALOGUE, current_name

@@ -19,8 +19,7 @@ import pandas as pd
 
 from dashboards.app.figure_table import to_csv
 from dashboards.app.pages.current_run import describe
-from dashboards.app.pages.runs.metrics import SETTINGS
-from dashboards.app.pages.runs.url_state import PROTOCOL, RunsState
+from dashboards.app.pages.runs_state import PROTOCOL, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex

@@ -16,7 +16,7 @@ from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs import controls, selection_view, table
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs.plot_catalog import Selection
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.cli import compare
 from experiments.storage import store, trash

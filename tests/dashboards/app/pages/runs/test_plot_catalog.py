@@ -21,7 +21,7 @@ from dashboards.app.pages.runs.plot_catalog import (
     recipe,
     select_plot,
 )
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export import images
 from dashboards.figures.catalogue import CATALOGUE

@@ -8,7 +8,7 @@ from dash import no_update
 from dash.exceptions import PreventUpdate
 
 from dashboards.app.pages.runs import controls, updates
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import runs_of

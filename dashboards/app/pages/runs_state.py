@@ -1,4 +1,4 @@
-"""Stores the choices on the page of runs in its address, so that a link shows the same page."""
+"""The choices on the page "Runs". Its address stores them, so that a link shows the same page."""
 
 import json
 from collections.abc import Collection, Mapping
@@ -6,9 +6,11 @@ from dataclasses import asdict, dataclass
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
-from dashboards.app.pages.runs.metrics import METRICS, SETTINGS
+from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import LATENCIES
+from dashboards.figures.scatter import LATENCY, NUMBERS
 from experiments.analysis.variation import KEYS
+from experiments.schema.measures import MEASURES
 from experiments.suite.overrides import as_list
 
 PROTOCOL = "protocol"
@@ -85,3 +87,21 @@ class RunsState:
         except ValueError:
             return {}
         return model if isinstance(model, dict) else {}
+
+
+def _metric_axes() -> dict[str, Axis]:
+    axes = {}
+    for column in MEASURES:
+        if column in LATENCIES.values():
+            axes[LATENCY] = Axis(LATENCY, "Latency (ms)")
+        else:
+            axes[column] = Axis.of(column)
+    return axes
+
+
+METRICS: Mapping[str, Axis] = _metric_axes()
+"""The axes of the measures. `LATENCY` stands for all percentiles, which another control chooses."""
+
+
+SETTINGS: Mapping[str, Axis] = {key: Axis.of(key) for key in NUMBERS}
+"""The axes of the settings that are numbers."""

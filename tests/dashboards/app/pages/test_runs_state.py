@@ -4,8 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboards.app.pages.runs.metrics import METRICS
-from dashboards.app.pages.runs.url_state import RunsState
+from dashboards.app.pages.runs_state import METRICS, RunsState
 
 names = st.lists(st.text(min_size=1), max_size=3, unique=True).map(tuple)
 STATES = st.builds(
