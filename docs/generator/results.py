@@ -1,16 +1,19 @@
-"""The pages of columns and of warnings."""
+"""The pages of columns, bottlenecks and warnings."""
 
 import inspect
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import get_args
 
 from docs.generator.markdown import code, facts, fence, prose, sentence, table
 from experiments.analysis.warnings.rule import Rule, Severity
 from experiments.analysis.warnings.rules import RULES
-from experiments.schema.columns import described_tables
+from experiments.schema.columns import CAUSES, described_tables
 from experiments.storage import store
 from experiments.text.tags import rule_name
+
+BOTTLENECKS_PATH = Path(__file__).parents[1] / "explanations" / "limits.md"
 
 _COLUMNS = """\
 `paxoscope list columns` prints these descriptions. A name ends in its unit: `_s`, `_ms`, `_us`,
@@ -49,6 +52,13 @@ def columns_page() -> Iterator[str]:
             for names, column in each.columns.items()
         )
         yield table(("column", "unit", "meaning", "only for"), rows)
+
+
+def bottlenecks_page() -> str:
+    """Return the handwritten page on bottlenecks, with an up-to-date table of their causes."""
+    causes = table(("`limited_by`", "meaning", "what to do"), (row[:3] for row in CAUSES))
+    page = BOTTLENECKS_PATH.read_text(encoding="utf-8")
+    return re.sub(r"(?m)^\| `limited_by` .*(\n\|.*)+", causes, page)
 
 
 def warnings_page() -> Iterator[str]:

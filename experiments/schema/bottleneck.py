@@ -8,7 +8,8 @@ this module reads and writes these texts. `limit_detection` finds the limit of a
 other settings would not get clearly more out of that resource. `Limit.bound` is the one rule for
 which side of the peak any other throughput is on.
 
-To add a cause, add a member to `Cause`. mypy then names each `match` that has to handle it.
+To add a cause, add it to `Cause`, and describe it in columns.toml. mypy then names each `match`
+that has to handle it.
 """
 
 import math

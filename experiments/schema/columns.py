@@ -10,6 +10,11 @@ import msgspec
 
 from experiments.schema.measures import MEASURES
 
+_TABLES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
+
+CAUSES = [(f"`{key.replace(', ', '`, `')}`", *row) for key, row in _TABLES.pop("causes").items()]
+"""The values of `limited_by` as Markdown, each with its meaning, its fix and its condition."""
+
 
 class Column(msgspec.Struct, array_like=True):
     """What a column means, and which actors have it; by default all."""
@@ -28,11 +33,12 @@ class Table(msgspec.Struct):
 
 def described_tables() -> dict[str, Table]:
     """Return all tables by name. The settings, which are columns of `runs`, are left out."""
-    text = Path(__file__).with_suffix(".toml").read_text(encoding="utf-8")
-    tables = msgspec.convert(tomllib.loads(text), dict[str, Table])
+    tables = msgspec.convert(_TABLES, dict[str, Table])
     measures = {
         key: Column(measure.unit, f"{measure.name}: {measure.meaning}")
         for key, measure in MEASURES.items()
     }
     tables["runs"].columns = measures | tables["runs"].columns
+    conditions = (f"\n- {names}: {condition}" for names, _, _, condition in CAUSES)
+    tables["runs"].columns["limited_by"].meaning += "\n" + "".join(conditions)
     return tables

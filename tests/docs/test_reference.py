@@ -1,6 +1,6 @@
 """The committed reference is the one that the declarations in the code give."""
 
-from docs.generator import setting_columns
+from docs.generator import results, setting_columns
 from docs.generator.pages import FOLDER, pages
 
 BY_HAND = {
@@ -19,6 +19,12 @@ def test_the_reference_is_up_to_date() -> None:
     written = pages()
     stale = [name for name in committed | written if committed.get(name) != written.get(name)]
     assert set(stale) == BY_HAND, "run `make reference`"
+
+
+def test_the_table_of_bottlenecks_is_up_to_date() -> None:
+    assert results.BOTTLENECKS_PATH.read_text() == results.bottlenecks_page(), (
+        "run `make reference`"
+    )
 
 
 def test_the_types_of_the_columns_of_settings_are_up_to_date() -> None:

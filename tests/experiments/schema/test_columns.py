@@ -12,7 +12,8 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.runtime import host_meter
 from experiments.runner.sweep import run_all
-from experiments.schema.columns import described_tables
+from experiments.schema.bottleneck import Cause
+from experiments.schema.columns import CAUSES, described_tables
 from experiments.schema.measures import MEASURES
 from experiments.schema.tables import COUNTERS_COLUMNS, TABLES
 from experiments.storage.store import Row
@@ -116,3 +117,8 @@ def test_every_column_of_the_counters_is_described(
 
 def test_a_phase_with_a_compound_in_its_label_gets_no_second_hyphen() -> None:
     assert "in-order execution latency" in MEASURES["phase_ms_execution"]
+
+
+def test_every_cause_of_a_bottleneck_is_described_once() -> None:
+    described = [name.strip("`") for names, *_ in CAUSES for name in names.split(", ")]
+    assert sorted([*described, Cause.UNKNOWN]) == sorted(Cause)
