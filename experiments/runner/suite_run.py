@@ -27,10 +27,11 @@ from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.open_backends import OpenBackends
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.precision_plan import PrecisionPlan
+from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
-from experiments.runner.progress.time_estimate import Corrections
+from experiments.runner.progress.time_estimate import Pace
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
@@ -159,7 +160,7 @@ class Command:
         """The missing runs of the suites that have not begun, by folder."""
         self._progress = CommandProgress(
             at_once=simulations_at_once(parallel, address),
-            corrections=Corrections.of_this_machine(time_factor),
+            pace=Pace(slowness(), time_factor),
         )
         self._display = ProgressDisplay(console, name, self._progress, lists_runs=not is_tuning)
         self._monitor = ProgressWriter(folder, name, self._progress)

@@ -15,6 +15,7 @@ def rerun_command(runs: pd.DataFrame, arguments: Sequence[str]) -> str:
 
 
 def command_on(hardware: RealHardware | None, hosts: int, arguments: Sequence[str]) -> str:
+    """Return `paxoscope` with these arguments, on some hardware with this many hosts."""
     command = shlex.join(["paxoscope", *arguments])
     if hardware is None or hardware.kind == "machine":
         return command

@@ -1,11 +1,12 @@
-"""Estimates the CPU time of a simulated run from its settings.
+"""The nominal CPU time of a simulated run, computed from its settings.
+
+It is part of the method: it decides whether pilots run, how long trials last, and when a run that
+never converges ends. So results depend on `CPU_S` and on these formulas, and changing either needs
+a new `REVISION`. The progress bar multiplies it by the observed `Pace`, on which nothing depends.
 
 The simulator's time depends on the number of events, and little on the requests in them. So the
-estimate derives from the expected throughput how many batches and frames there are in a second of
-virtual time. Each kind of work has a fitted cost, and their sum is multiplied by the virtual time
-of the run.
-
-`python -m tests.benchmarks.time_estimate` compares the estimates with measurements.
+expected throughput gives the batches and frames per second of virtual time. Each kind of work has a
+cost, and their sum is multiplied by the virtual time of the run.
 """
 
 from functools import lru_cache
@@ -58,7 +59,7 @@ CPU_S = Work(
     stored_requests=4e-6,
     copied_bytes=1.4e-9,
 )
-"""The CPU time of one unit of each work, fitted to the shipped suites on a cloud machine."""
+"""The CPU time per unit of work on the reference machine. It is pinned to the `REVISION`."""
 
 FIXED_S = 0.05
 """CPU time to set up a run and to make its tables."""

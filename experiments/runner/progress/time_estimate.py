@@ -1,9 +1,9 @@
-"""Counts the runs of a plan's forecast, and estimates the remaining time.
+"""Counts the runs of a plan's forecast, and estimates the remaining time from the observed pace.
 
-The settings of a run give a *first guess* of its time (`run_s`). `Corrections` compares the guesses
-with what runs really take, and scales the guesses for all runs of the same `Kind`. A simulation
-reports its progress, so it corrects the guesses even before it ends. `SweepProgress` keeps the sum
-of the guesses for each kind, so an update takes the same time however many runs are left.
+The settings of a run give its *nominal time* (`run_s`). `Pace` compares that with what runs of the
+same `Kind` really take. A simulation reports its progress, so it sets the pace even before it ends.
+`SweepProgress` sums the nominal times per kind, so an update costs the same however many runs are
+left. No result depends on this module.
 
 In the simulator, several runs share the cores. On Ray, a run takes place in real time.
 """
@@ -41,7 +41,7 @@ on its limit follow it.
 
 
 class Kind(NamedTuple):
-    """A class of runs whose times differ from their first guess by about the same factor.
+    """A class of runs whose times differ from their nominal time by about the same factor.
 
     With only `is_simulated` given, it stands for all runs of that backend.
     """
@@ -54,40 +54,32 @@ class Kind(NamedTuple):
     """The setting for the number of consensus groups (shards)."""
 
 
-class Corrections:
-    """By which factors runs have taken longer than their first guess.
+class Pace:
+    """The observed time of runs, as a multiple of their nominal time.
 
-    `assumed_factor` holds for a backend until one of its runs has been timed. For simulations, it
-    is multiplied by `simulation_factor`. Processes take `start_factor` times as long to start.
+    Until a backend has been timed, its pace is `assumed`. Simulations and process starts are also
+    `slowness` times slower than on the reference machine.
     """
 
-    def __init__(
-        self, assumed_factor: float = 1.0, simulation_factor: float = 1.0, start_factor: float = 1.0
-    ) -> None:
-        self.start_factor = start_factor
-        self._simulation_factor = simulation_factor
-        self._assumed_factor = assumed_factor
-        self._guessed_s: defaultdict[Kind, float] = defaultdict(float)
+    def __init__(self, slowness: float = 1.0, assumed: float = 1.0) -> None:
+        self.slowness = slowness
+        self._assumed = {False: assumed, True: assumed * SIMULATION_FACTOR * slowness}
+        self._nominal_s: defaultdict[Kind, float] = defaultdict(float)
         self._taken_s: defaultdict[Kind, float] = defaultdict(float)
 
-    @classmethod
-    def of_this_machine(cls, assumed_factor: float = 1.0) -> Self:
-        """Return the corrections that the speed of this machine suggests, before any run."""
-        return cls(assumed_factor, SIMULATION_FACTOR * slowness(), slowness())
-
-    def add(self, kind: Kind, guessed_s: float, taken_s: float) -> None:
+    def add(self, kind: Kind, nominal_s: float, taken_s: float) -> None:
         """Take into account a run, or a part of one."""
         whole_backend = Kind(kind.is_simulated)
         for key in (kind, whole_backend):
-            self._guessed_s[key] += guessed_s
+            self._nominal_s[key] += nominal_s
             self._taken_s[key] += taken_s
 
     def factor(self, kind: Kind) -> float:
         """Return the factor of a kind; that of its backend if none of this kind has begun."""
-        measured_kind = kind if self._guessed_s.get(kind) else Kind(kind.is_simulated)
-        if not self._guessed_s[measured_kind]:
-            return self._assumed_factor * (self._simulation_factor if kind.is_simulated else 1.0)
-        return self._taken_s[measured_kind] / self._guessed_s[measured_kind]
+        measured_kind = kind if self._nominal_s.get(kind) else Kind(kind.is_simulated)
+        if not self._nominal_s[measured_kind]:
+            return self._assumed[kind.is_simulated]
+        return self._taken_s[measured_kind] / self._nominal_s[measured_kind]
 
 
 def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
@@ -98,7 +90,7 @@ def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
 def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> "SweepProgress":
     """Return a progress on this machine whose clock stands still, so that all its time remains."""
     at_once = at_once or available_cores()
-    progress = SweepProgress(lambda: 0.0, at_once, Corrections.of_this_machine())
+    progress = SweepProgress(lambda: 0.0, at_once, Pace(slowness()))
     progress.expect(forecast)
     return progress
 
@@ -108,10 +100,10 @@ class _PendingRun:
     """A run that has not ended."""
 
     kind: Kind
-    guessed_s: float
-    """The first guess of its time."""
+    nominal_s: float
+    """Its nominal time."""
     weight: float = 1.0
-    """The multiple of `guessed_s` that is expected: less in a duet, and more for a trial."""
+    """The multiple of `nominal_s` that is expected: less in a duet, and more for a trial."""
     done_share: float = 0.0
     """The share of the run that is simulated already."""
     started_at_s: float | None = None
@@ -121,15 +113,15 @@ class _PendingRun:
 
     @classmethod
     def of(cls, config: RunConfig) -> Self:
-        """Return the first guess for a run."""
+        """Return a run that has not started."""
         kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
         overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
         return cls(kind, run_s(config) + overhead_s)
 
     @property
     def left_s(self) -> float:
-        """The first guess of the time that its work still takes."""
-        return (self.weight - self.done_share) * self.guessed_s
+        """The nominal time of its remaining work."""
+        return (self.weight - self.done_share) * self.nominal_s
 
 
 @dataclass
@@ -149,7 +141,7 @@ class SweepProgress(SweepObserver):
         self,
         clock_s: Callable[[], float] = time.monotonic,
         at_once: int = 1,
-        corrections: Corrections | None = None,
+        pace: Pace | None = None,
     ) -> None:
         self.runs = 0
         """The number of runs that have ended or are expected."""
@@ -159,12 +151,12 @@ class SweepProgress(SweepObserver):
         self.under_way: dict[str, RunSpec] = {}  # By run_id, in the order in which they started.
         self.clock_s = clock_s
         self._at_once = at_once
-        self._corrections = corrections or Corrections()
+        self._pace = pace or Pace()
         self._pending: dict[str, _PendingRun] = {}
         self._left_s: defaultdict[Kind, float] = defaultdict(float)
-        """The sum of the first guesses of all work that is left, by kind."""
-        self._simulator = _BackendState(self._corrections.start_factor * START_S)
-        self._ray = _BackendState(self._corrections.start_factor * RAY_START_S)
+        """The sum of the nominal times of all work that is left, by kind."""
+        self._simulator = _BackendState(self._pace.slowness * START_S)
+        self._ray = _BackendState(self._pace.slowness * RAY_START_S)
         self._update_estimate()
 
     def expect(self, forecast: Iterable[Forecast]) -> None:
@@ -207,12 +199,12 @@ class SweepProgress(SweepObserver):
         # So at least a tenth of what it has simulated is assumed to be left.
         total_virtual_s = max(simulation_cost.virtual_s(run.config), 1.1 * simulated_s)
         share = simulated_s / total_virtual_s
-        # The first guess for the part of the run since its last report.
-        guessed_s = (share - pending.done_share) * pending.guessed_s
+        # The nominal time for the part of the run since its last report.
+        nominal_s = (share - pending.done_share) * pending.nominal_s
         # The time until the first report is not used, since it may include the start of a process.
         if pending.reported_at_s is not None:
-            self._corrections.add(pending.kind, guessed_s, now_s - pending.reported_at_s)
-        self._left_s[pending.kind] -= guessed_s
+            self._pace.add(pending.kind, nominal_s, now_s - pending.reported_at_s)
+        self._left_s[pending.kind] -= nominal_s
         pending.done_share = share
         pending.reported_at_s = now_s
         self._simulator.has_started = True
@@ -226,7 +218,7 @@ class SweepProgress(SweepObserver):
         self.ended += 1
         # The time of the first run on Ray is not used, since it includes the start of the actors.
         if pending.kind.is_simulated or self._ray.has_started:
-            self._corrections.add(pending.kind, pending.guessed_s, pending.wasted_s + row["wall_s"])
+            self._pace.add(pending.kind, pending.nominal_s, pending.wasted_s + row["wall_s"])
         self._backend_of(pending.kind).has_started = True
         self._update_estimate()
 
@@ -260,7 +252,7 @@ class SweepProgress(SweepObserver):
         """Return the time that the pending runs of a backend still take."""
         if not backend.pending_runs:
             return 0.0
-        factor = self._corrections.factor
+        factor = self._pace.factor
         kinds = [kind for kind in self._left_s if self._backend_of(kind) is backend]
         work_s = sum(factor(kind) * self._left_s[kind] for kind in kinds)
         if backend is self._simulator:

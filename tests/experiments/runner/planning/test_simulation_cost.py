@@ -6,7 +6,8 @@ from typing import Any
 import pytest
 
 from actors.protocols.registry import PROTOCOLS
-from experiments.runner.planning.simulation_cost import FIXED_S, cpu_s
+from experiments.runner.planning.simulation_cost import FIXED_S, cpu_s, longest_s
+from experiments.runner.planning.windows import with_planned_windows
 from experiments.suite import load_suite, parse
 
 
@@ -14,6 +15,26 @@ def estimate_s(**settings: Any) -> float:
     base = {"backend": "simulation", "profile": "ethernet-10mbit", **settings}
     (point,) = parse({"name": "cost", "base": base}).points()
     return cpu_s(point)
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({"protocol": "jpaxos", "clients": 100}, (0.43624001555, 11.7)),
+        ({"protocol": "spaxos", "replicas": 5, "request_bytes": 4096}, (2.464721026, 327.4)),
+        ({"service": "kv", "arrival_rate_rps": 300}, (15.059144917, 75.4)),
+        ({"protocol": "raft", "groups": 3}, (0.84322851242, 15.2)),
+    ],
+)
+def test_the_costs_that_results_depend_on_change_only_with_the_revision(
+    settings: dict, expected: tuple[float, float]
+) -> None:
+    """A new revision may add its own values. Suites of earlier ones must keep these."""
+    base = {"backend": "simulation", "profile": "ethernet-10mbit", **settings}
+    (point,) = parse({"name": "cost", "revision": 4, "base": base}).points()
+    assert (cpu_s(point), longest_s(with_planned_windows(point))) == pytest.approx(
+        expected, rel=1e-9
+    )
 
 
 def test_a_slow_network_takes_seconds_although_its_round_trip_is_short() -> None:

@@ -10,7 +10,7 @@ from experiments.runner.progress.time_estimate import (
     OVERHEAD_S,
     RAY_START_S,
     START_S,
-    Corrections,
+    Pace,
     SweepProgress,
     expected_s,
 )
@@ -37,10 +37,8 @@ class Clock:
         return self.now_s
 
 
-def tracking(
-    runs: list[RunSpec], clock: Clock, corrections: Corrections | None = None
-) -> SweepProgress:
-    progress = SweepProgress(clock, corrections=corrections)
+def tracking(runs: list[RunSpec], clock: Clock, pace: Pace | None = None) -> SweepProgress:
+    progress = SweepProgress(clock, pace=pace)
     progress.expect(map(Forecast, runs))
     return progress
 
@@ -194,9 +192,9 @@ def test_each_protocol_is_corrected_by_its_own_runs() -> None:
 
 
 def test_a_later_sweep_begins_with_what_an_earlier_one_has_learned() -> None:
-    clock, runs, corrections = Clock(), simulated(2), Corrections()
-    simulate_at(20, runs[0], tracking(runs[:1], clock, corrections=corrections), clock)
-    later = tracking(runs[1:], clock, corrections=corrections)
+    clock, runs, pace = Clock(), simulated(2), Pace()
+    simulate_at(20, runs[0], tracking(runs[:1], clock, pace=pace), clock)
+    later = tracking(runs[1:], clock, pace=pace)
     assert later.remaining_s() == pytest.approx(START_S + 10 * 20, rel=0.01)
 
 
