@@ -8,18 +8,18 @@ import pandas as pd
 
 from actors.notation.formatting import counted_values
 from dashboards.figures import headline as figures
-from dashboards.figures.compared_pair import Comparison, largest_gain
+from dashboards.figures.compared_pair import ProtocolPair, largest_speedup
 from dashboards.figures.designs import designs
-from dashboards.figures.selection.illustrations import first_figures
+from dashboards.figures.selection.choices import first_figures
 from dashboards.figures.style import theme
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import leading
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.extras.advice.answer import stored_advice
 from experiments.metrics.health import failure_reason
 from experiments.schema.bottleneck import is_unsustainable
-from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.measures import MEASURES, THROUGHPUT
 from experiments.schema.rows import Point, runs_in
 from experiments.schema.validity import is_valid
@@ -51,11 +51,11 @@ class Findings(NamedTuple):
     """The cause of the main finding, such as a saturated resource. May be empty."""
     facts: Sequence[Fact] = ()
     """Further results."""
-    plot: theme.Plot[...] | None = None
+    plot: theme.FigureType[...] | None = None
     """The function that draws the figure of `sentence`. None selects the throughput figure."""
     conditions: str = ""
     """A description of the run conditions."""
-    comparison: Comparison | None = None
+    comparison: ProtocolPair | None = None
     """The protocol comparison in `sentence`. If there are several, the one with the most gain."""
     regions: pd.DataFrame | None = None
     """The latency in each region, if `sentence` is about regions."""
@@ -73,42 +73,42 @@ class Findings(NamedTuple):
 
 
 def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
-    """Return the findings of the `Study` of one suite. `points` are those of the runs."""
-    return findings_of(Study(runs, folder, points))
+    """Return the findings of the `Sweep` of one suite. `points` are those of the runs."""
+    return findings_of(Sweep(runs, folder, points))
 
 
-def findings_of(study: Study) -> Findings:
+def findings_of(sweep: Sweep) -> Findings:
     """Return the findings of a study, or the answer that `paxoscope advise` has stored for it."""
-    if advice := stored_advice(study.folder):
-        plot = designs if designs.suits(aggregate_repeats(study.all_runs)) else None
+    if advice := stored_advice(sweep.folder):
+        plot = designs if designs.applies_to(aggregate_repeats(sweep.all_runs)) else None
         details = " ".join([*advice.reasons, advice.model_errors]).strip()
         return Findings(advice.sentence, details, plot=plot, conditions=f"On {advice.hosts}.")
-    if study.points.empty:
-        return _without_points(study)
-    table = study.table()
-    head = headline(study, table)
+    if sweep.points.empty:
+        return _without_points(sweep)
+    table = sweep.table()
+    head = headline(sweep, table)
     names = Names(table)
-    main, *_ = first_figures(study, table.question)
+    main, *_ = first_figures(sweep, table.question)
     facts = [_fact(table, names, row) for row in table.rows]
-    comparison = largest_gain(table)
+    comparison = largest_speedup(table)
     return Findings(
         head.answer or _best_row(table, facts),
-        " ".join(filter(None, [*_outages(study), _limits(names, comparison)])),
+        " ".join(filter(None, [*_outages(sweep), _bottlenecks(names, comparison)])),
         facts,
         plot=None if main.plot is figures.throughput else main.plot,
         conditions=head.conditions,
         comparison=comparison,
-        regions=study.regions,
-        runs=None if study.runs is study.all_runs else study.runs,
+        regions=sweep.regions,
+        runs=None if sweep.runs is sweep.all_runs else sweep.runs,
         points=[row.cell(table.question.measure).point for row in table.rows],
         varied=[key for key in table.keys if key != REGION],
     )
 
 
-def _without_points(study: Study) -> Findings:
-    if is_valid(study.runs).any():
-        return Findings(f"No configuration meets the p99 target of {study.p99_ms_max:g} ms.")
-    reasons = dict.fromkeys(map(failure_reason, runs_in(study.runs)))
+def _without_points(sweep: Sweep) -> Findings:
+    if is_valid(sweep.runs).any():
+        return Findings(f"No configuration meets the p99 target of {sweep.p99_ms_max:g} ms.")
+    reasons = dict.fromkeys(map(failure_reason, runs_in(sweep.runs)))
     return Findings("No run is valid, so there is nothing to compare.", "\n".join(reasons))
 
 
@@ -143,15 +143,15 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     )
 
 
-def _outages(study: Study) -> list[str]:
-    causes = dict.fromkeys(filter(None, study.runs["outage"]))
+def _outages(sweep: Sweep) -> list[str]:
+    causes = dict.fromkeys(filter(None, sweep.runs["outage"]))
     return [f"The service was down: {cause}." for cause in causes]
 
 
-def _limits(names: Names, comparison: Comparison | None) -> str:
+def _bottlenecks(names: Names, comparison: ProtocolPair | None) -> str:
     points = (comparison.slower, comparison.faster) if comparison else ()
     return " ".join(
-        f"{names.phrase('protocol', point['protocol'])} was limited by {limit}."
+        f"{names.phrase('protocol', point['protocol'])} was limited by {bottleneck}."
         for point in points
-        if (limit := limit_in_words(point))
+        if (bottleneck := describe_bottleneck(point))
     )

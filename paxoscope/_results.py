@@ -19,7 +19,7 @@ from dashboards.summary import Findings, findings_of
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.errors import InputError
@@ -92,7 +92,7 @@ class Results:
     @cached_property
     def findings(self) -> Findings:
         """The main finding: its `sentence`, its `reason`, its `conditions`, and further `facts`."""
-        return findings_of(self._study)
+        return findings_of(self._sweep)
 
     def table(self, subject: str = "", measure: str = "", *, by_load: bool = False) -> pd.DataFrame:
         """Return the comparison table, which the dashboard, the report and the terminal show.
@@ -127,7 +127,7 @@ class Results:
             >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
             [['jpaxos', ''], ['spaxos', 'better']]
         """
-        return as_frame(self._study.table(subject, measure), by_load=by_load)
+        return as_frame(self._sweep.table(subject, measure), by_load=by_load)
 
     def with_baseline(self, baseline: "Results") -> "Results":
         """Return these results and a baseline as one sweep, which also varies the `folder`.
@@ -145,15 +145,15 @@ class Results:
             >>> many.with_baseline(few).table()["folder"].tolist()
             ['few', 'few', 'many', 'many']
         """
-        study = SweepPair.of(baseline._study, self._study).study
+        sweep = SweepPair.of(baseline._sweep, self._sweep).sweep
         is_complete = self.is_complete and baseline.is_complete
-        both = Results(self.folder, study.runs, is_complete=is_complete)
-        both._study = study
+        both = Results(self.folder, sweep.runs, is_complete=is_complete)
+        both._sweep = sweep
         return both
 
     @cached_property
-    def _study(self) -> Study:
-        return Study(self.runs, self.folder)
+    def _sweep(self) -> Sweep:
+        return Sweep(self.runs, self.folder)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -161,7 +161,7 @@ class Results:
 
         The column `severity` says how serious a warning is, and `words` holds its text.
         """
-        return self._study.shown(self._study.all_warnings)
+        return self._sweep.shown(self._sweep.all_warnings)
 
     @property
     def figures(self) -> list[str]:
@@ -199,8 +199,8 @@ class Results:
 
     def latex_table(self) -> str:
         """Return `table(by_load=True)` for LaTeX, which needs the packages booktabs and siunitx."""
-        study = self._study if len(self._study.points) else Study(self._runs_to_describe())
-        return latex_with_notes(study, study.table())
+        sweep = self._sweep if len(self._sweep.points) else Sweep(self._runs_to_describe())
+        return latex_with_notes(sweep, sweep.table())
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
@@ -232,12 +232,12 @@ class Results:
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
-        table = None if self._study.points.empty else self._study.table()
-        texts = table and text_table(self._study, table, ROWS_MAX)
+        table = None if self._sweep.points.empty else self._sweep.table()
+        texts = table and text_table(self._sweep, table, ROWS_MAX)
         warnings = group_by_rule(
             texts.unstated(self.warnings) if texts else self.warnings, self.runs
         )
-        head = headline(self._study, table)
+        head = headline(self._sweep, table)
         text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.

@@ -6,7 +6,7 @@ from os import PathLike, fspath
 
 from actors.operating_system import expand_home
 from experiments.analysis.regressions import THRESHOLD_PERCENT, Comparison
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import ArgumentError
 from experiments.runner.rerun import warn_of_other_hardware
@@ -151,6 +151,6 @@ def compare(
     """
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
-    baseline, current = (Study(each.runs, each.folder) for each in (before, after))
+    baseline, current = (Sweep(each.runs, each.folder) for each in (before, after))
     unfinished = [name for name, each in (("A", before), ("B", after)) if not each.is_complete]
     return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold, unfinished)

@@ -45,7 +45,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the flags of the fixture `golden`, of `make test-long` and of property-based tests."""
     parser.addoption("--long", action="store_true", help="run long tests and all variants, too")
     parser.addoption(
-        "--laws", type=seeds.parse, metavar="FIRST..LAST", help="seeds of property-based tests"
+        "--seeds", type=seeds.parse, metavar="FIRST..LAST", help="seeds of property-based tests"
     )
     parser.addoption("--rewrite", action="store_true", help="store new texts in the golden files")
 

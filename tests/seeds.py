@@ -18,7 +18,7 @@ _SEEDS = pytest.StashKey[range]()
 
 
 def parse(text: str) -> range:
-    """Return the seeds of `--laws`."""
+    """Return the seeds of `--seeds`."""
     match = re.fullmatch(r"(\d+)(?:\.\.(\d+))?", text)
     if match and (seeds := range(int(match[1]), int(match[2] or match[1]) + 1)):
         return seeds
@@ -35,7 +35,7 @@ def of_run(config: pytest.Config) -> range:
 def _choose(config: pytest.Config) -> range:
     if hasattr(config, "workerinput"):
         return parse(config.workerinput["seeds"])
-    if given := config.getoption("--laws"):
+    if given := config.getoption("--seeds"):
         return given
     if not config.getoption("--long"):
         return FIXED
@@ -54,13 +54,13 @@ def pytest_sessionstart(session: pytest.Session) -> None:
     if config.getoption("--long") and (
         terminal := config.pluginmanager.get_plugin("terminalreporter")
     ):
-        terminal.write_line(f"Seeds: --laws {_as_option(config)}")
+        terminal.write_line(f"Seeds: --seeds {_as_option(config)}")
 
 
 def pytest_terminal_summary(terminalreporter: Any, config: pytest.Config) -> None:
     """Say how to replay a long run."""
     if config.getoption("--long"):
-        command = f"pytest --long --laws {_as_option(config)} TEST"
+        command = f"pytest --long --seeds {_as_option(config)} TEST"
         terminalreporter.write_line(f"Replay a test with this run's seeds: {command}")
 
 

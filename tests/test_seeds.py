@@ -32,7 +32,7 @@ def test_a_short_run_has_fixed_seeds_and_a_long_run_fresh_ones(pytester: pytest.
 
     assert chosen() == seeds.FIXED
     assert len({chosen("--long") for _ in range(3)}) > 1
-    assert chosen("--long", "--laws=7..9") == range(7, 10)
+    assert chosen("--long", "--seeds=7..9") == range(7, 10)
 
 
 @pytest.mark.long
@@ -52,7 +52,7 @@ def test_the_printed_command_replays_what_the_workers_drew(
     output, first = run("--long", "--numprocesses=2")
     (options,) = re.findall(r"pytest (--long .*) TEST", output)
     assert run(*options.split())[1] == first
-    assert run("--long", "--laws=1000000..1000001")[1][1::2] != first[1::2]
+    assert run("--long", "--seeds=1000000..1000001")[1][1::2] != first[1::2]
 
 
 @pytest.mark.parametrize("text", ["", "x", "3..1", "1..", "-1"])

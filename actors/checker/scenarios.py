@@ -50,7 +50,7 @@ _SHARED_WITH_SWARM = frozenset(
 def extra_scenarios(protocol: str) -> list[str]:
     """Return the scenarios that the last seed of each rotation runs in addition to its own."""
     declaration = PROTOCOLS.find(protocol)
-    return [name for name, scenario in EXTRA.items() if scenario.suits(declaration)]
+    return [name for name, scenario in EXTRA.items() if scenario.applies_to(declaration)]
 
 
 def sizes_in_turn(seed: int, protocol: str) -> tuple[int, int]:

@@ -142,7 +142,7 @@ class ActorLifecycle:
     async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
         """Return the arguments of the constructor of an actor."""
         directory = None
-        needs_directory = self._config.is_limited or self._config.crash_model != "crash_stop"
+        needs_directory = self._config.is_modelled or self._config.crash_model != "crash_stop"
         if needs_directory and address.role != "client_actor":
             directory = await self._agents.call(ray_node, "run_directory", self._run_id)
         return address.number, self._config, self._secret, directory, self._run_id

@@ -350,7 +350,7 @@ class Cluster:
         while True:
             with suppress(Exception):  # Only a display needs this, so no error may fail the run.
                 live.record(actor, *await self._group.call(actor, "latest_metrics"))
-            await asyncio.sleep(live.interval_s(actor, is_modelled=self._config.is_limited))
+            await asyncio.sleep(live.interval_s(actor, is_modelled=self._config.is_modelled))
 
     async def _collect(self, addresses: Iterable[NodeId]) -> None:
         """Collect the measurements of actors, so that a later pause or kill cannot lose them."""

@@ -104,7 +104,7 @@ class NodeActor(RunActor):
             lambda delay_s, act: self._clock.call_at(self._clock.now() + delay_s, act),
         )
         arguments = self._me, self._node, self._connect, self._journal, self._clock
-        if self._config.is_limited and self._me.role != "client_actor":
+        if self._config.is_modelled and self._me.role != "client_actor":
             limits = self._create_limits()
             self._runner = LimitedNodeRunner(*arguments, limits=limits)
             self._tracer = SamplingTracer(
@@ -154,7 +154,7 @@ class NodeActor(RunActor):
         """Connect to the peers with an endpoint; raise TimeoutError, which names those missing."""
         if self._me in endpoints and self._runner.host_meter is None:
             self._runner.host_meter = _host_meter_of(
-                self._me, endpoints, is_modelled=self._config.is_limited
+                self._me, endpoints, is_modelled=self._config.is_modelled
             )
         dialled, dialling = peers_of(self._me, self._config)
         self._runner.transport.dial(

@@ -70,7 +70,7 @@ class PlacementConfig(NamedTuple):
             clients=self.client_selector,
             client_actors=config.client_actors * runs,
             is_strict=self.spread == "strict_spread" or runs > 1,
-            is_modelled=config.is_limited,
+            is_modelled=config.is_modelled,
             is_pinned=bool(config.cores_per_host),
         )
 

@@ -229,6 +229,6 @@ class LoadActor(RunActor):
 @cache  # Only once in a process, because frozen objects are never freed.
 def _freeze_imports() -> None:
     """Exempt imported modules from garbage collections, which would pause the node."""
-    PROTOCOLS.shipped()
+    PROTOCOLS.built_in()
     gc.collect()
     gc.freeze()

@@ -30,7 +30,7 @@ class SlowHosts:
         self.speeds: HostSpeeds = {}
         self.usual = config.host_speeds(lifecycle.leader)
         """The speeds that the settings give, without faults."""
-        self._is_modelled = config.is_limited
+        self._is_modelled = config.is_modelled
         self._group = lifecycle.group
         self._has_changed = False
         self._set_nodes = set_nodes

@@ -21,7 +21,7 @@ class Number(NamedTuple):
     """Why 0 is refused, or what to do instead."""
 
     @property
-    def in_words(self) -> str:
+    def text(self) -> str:
         """The range, such as "a number from 0.1 to 1,000,000 Mbit/s"."""
         words = ["a whole number" if self.is_whole else "a number"]
         for word, end in (("from", self.lowest), ("to", self.highest)):
@@ -37,11 +37,11 @@ class Number(NamedTuple):
         if isinstance(written, str) and is_number(written):
             number = parse_number(written, self.unit_key)
         if isinstance(number, bool) or not isinstance(number, int | float):
-            raise ValueError(f"must be {self.in_words}")
+            raise ValueError(f"must be {self.text}")
         if number == 0 and self.if_zero:
             raise ValueError(f"must be more than 0; {self.if_zero}")
         # A float below 1,000 is no whole number, because 5.000 may mean five thousand.
         is_whole = isinstance(number, int) or (number.is_integer() and abs(number) >= 1000)
         if not self.lowest <= number <= self.highest or (self.is_whole and not is_whole):
-            raise ValueError(f"must be {self.in_words}")
+            raise ValueError(f"must be {self.text}")
         return int(number) if self.is_whole else float(number)

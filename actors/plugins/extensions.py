@@ -51,14 +51,14 @@ class Extensions(Generic[Kind]):
         self._loaded: dict[str, Kind] = {}
         """The user's extensions that `load` has made from source texts."""
 
-    def shipped(self) -> dict[str, Kind]:
+    def built_in(self) -> dict[str, Kind]:
         """Return the shipped extensions by name, in alphabetical order."""
         package = self._package
-        return _import_shipped(package.__name__, tuple(package.__path__), self._attribute)
+        return _import_built_in(package.__name__, tuple(package.__path__), self._attribute)
 
     def known(self) -> dict[str, Kind]:
         """Return the shipped extensions, and the user's that this process has found before."""
-        return {**self.shipped(), **self._imported, **self._loaded}
+        return {**self.built_in(), **self._imported, **self._loaded}
 
     def in_current_folder(self) -> list[str]:
         """Return the names of the files in the current folder that define an extension."""
@@ -66,7 +66,7 @@ class Extensions(Generic[Kind]):
 
     def names(self) -> list[str]:
         """Return the names of the extensions in the current folder, and of the shipped ones."""
-        return [*self.in_current_folder(), *self.shipped()]
+        return [*self.in_current_folder(), *self.built_in()]
 
     def has(self, name: str) -> bool:
         """Return whether a name means an extension of this kind. It imports no user's file."""
@@ -85,18 +85,18 @@ class Extensions(Generic[Kind]):
         path = os.path.expanduser(label)
         if label.endswith(".py") and os.path.isfile(path):
             return self._name_of_file(path) or label
-        shipped = self.shipped()
-        is_name_already = label in shipped or ":" in label or Path(f"{label}.py").is_file()
+        built_in = self.built_in()
+        is_name_already = label in built_in or ":" in label or Path(f"{label}.py").is_file()
         if is_name_already:
             return label
-        return find_name(label, [*shipped, *self.in_current_folder()])
+        return find_name(label, [*built_in, *self.in_current_folder()])
 
     def _name_of_file(self, path: str) -> str:
         """Return the name that selects a file, or "" if it is outside of the current folder."""
         *packages, module = Path(os.path.relpath(path)).with_suffix("").parts
         if ".." in packages:
             return ""
-        if packages or module in self.shipped():  # Its plain name would not find it.
+        if packages or module in self.built_in():  # Its plain name would not find it.
             return ".".join([*packages, f"{module}:{self._attribute}"])
         return module
 
@@ -105,9 +105,9 @@ class Extensions(Generic[Kind]):
 
         Raise LookupError, which lists the existing names and `other_names`, if there is none.
         """
-        shipped = self.shipped()
-        if name in shipped:
-            return shipped[name]
+        built_in = self.built_in()
+        if name in built_in:
+            return built_in[name]
         if name in self._loaded:
             return self._loaded[name]
         if ":" in name:
@@ -140,7 +140,7 @@ class Extensions(Generic[Kind]):
 
     def digest(self, name: str) -> str:
         """Return a digest of the user's code behind a name; empty for a shipped extension."""
-        if name in self.shipped():
+        if name in self.built_in():
             return ""
         path = "" if ":" in name else os.path.abspath(f"{name}.py")
         return digest_module(name.partition(":")[0], path)
@@ -188,7 +188,7 @@ def _import_file(name: str) -> ModuleType:
 
 
 @cache
-def _import_shipped(package: str, path: tuple[str, ...], attribute: str) -> dict[str, Any]:
+def _import_built_in(package: str, path: tuple[str, ...], attribute: str) -> dict[str, Any]:
     """Import all modules below a package that define an attribute; return its values by name."""
     modules = pkgutil.walk_packages(path, f"{package}.")
     names = [module.name for module in modules if _defines(_read_source(module.name), attribute)]

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds, speeds_of_hosts
-from actors.protocols.traits import InWords, Label, Trait, settings_with
+from actors.protocols.traits import Label, MethodsPhrase, Trait, settings_with
 
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
@@ -78,77 +78,77 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Label("Packet header size"),
         Meta(ge=0, le=1000, description="header size per packet; 66 for Ethernet, IP and TCP"),
         Trait.OVERHEAD,
-        InWords("{} bytes of headers per packet"),
+        MethodsPhrase("{} bytes of headers per packet"),
     ] = 0.0
     overhead_bytes_per_message: Annotated[
         float,
         Label("Overhead per message"),
         Meta(ge=0, le=1e6, description="extra bytes per message between hosts"),
         Trait.OVERHEAD,
-        InWords("{} bytes per message between hosts"),
+        MethodsPhrase("{} bytes per message between hosts"),
     ] = 0.0
     overhead_bytes_per_client_request: Annotated[
         float,
         Label("Overhead per client request"),
         Meta(ge=0, le=1e6, description="extra bytes per client request"),
         Trait.OVERHEAD,
-        InWords("{} bytes per client request"),
+        MethodsPhrase("{} bytes per client request"),
     ] = 0.0
     overhead_bytes_per_reply: Annotated[
         float,
         Label("Overhead per reply"),
         Meta(ge=0, le=1e6, description="extra bytes per reply"),
         Trait.OVERHEAD,
-        InWords("{} bytes per reply"),
+        MethodsPhrase("{} bytes per reply"),
     ] = 0.0
     overhead_bytes_per_replicated_request: Annotated[
         float,
         Label("Overhead per replicated request"),
         Meta(ge=0, le=1e6, description="extra bytes per request sent to another host"),
         Trait.OVERHEAD,
-        InWords("{} bytes per request sent to another host"),
+        MethodsPhrase("{} bytes per request sent to another host"),
     ] = 0.0
     ack_bytes_per_replicated_request: Annotated[
         float,
         Label("Ack size per replicated request"),
         Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts"),
         Trait.OVERHEAD,
-        InWords("{} bytes to acknowledge a request from another host"),
+        MethodsPhrase("{} bytes to acknowledge a request from another host"),
     ] = 0.0
     cpu_us_per_client_request: Annotated[
         float,
         Label("CPU per client request"),
         Meta(ge=0, le=1e6, description="CPU time to receive a request and to reply"),
         Trait.CPU_COST,
-        InWords("{} µs to receive a request and reply"),
+        MethodsPhrase("{} µs to receive a request and reply"),
     ] = 0.0
     cpu_us_per_executed_request: Annotated[
         float,
         Label("Execution time", "{value} of execution"),
         Meta(ge=0, le=1e6, description="CPU time to execute a request"),
         Trait.CPU_COST,
-        InWords("{} µs to execute a request"),
+        MethodsPhrase("{} µs to execute a request"),
     ] = 0.0
     cpu_us_per_replicated_request: Annotated[
         float,
         Label("CPU per replicated request"),
         Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts"),
         Trait.CPU_COST | Trait.OVERHEAD,
-        InWords("{} µs per request sent to or received from another host"),
+        MethodsPhrase("{} µs per request sent to or received from another host"),
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
         Label("CPU per message"),
         Meta(ge=0, le=1e6, description="CPU time to send or receive a message between hosts"),
         Trait.CPU_COST,
-        InWords("{} µs to send or receive a message between hosts"),
+        MethodsPhrase("{} µs to send or receive a message between hosts"),
     ] = 0.0
     cpu_ns_per_byte: Annotated[
         float,
         Label("CPU per byte"),
         Meta(ge=0, le=1e6, description="CPU time per byte sent or received"),
         Trait.CPU_COST,
-        InWords("{} ns per byte sent or received"),
+        MethodsPhrase("{} ns per byte sent or received"),
     ] = 0.0
     modelled_cores: Annotated[
         int,
@@ -186,7 +186,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ] = 0
 
     @property
-    def is_limited(self) -> bool:
+    def is_modelled(self) -> bool:
         """Whether the host has any limit."""
         return bool(self.network_delay_ms) or self.has_costs
 
@@ -570,12 +570,12 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     @property
     def requests_per_piece(self) -> int:
         """How many requests pass a modelled host together (`actors.host_limits.client_pieces`)."""
-        return max(1, self.clients // self.client_groups) if self.is_limited else self.clients
+        return max(1, self.clients // self.client_groups) if self.is_modelled else self.clients
 
     @property
     def requests_per_frame(self) -> int:
         """How many requests, or replies, share a frame at most; 0 = all that are ready."""
-        if not self.is_limited:
+        if not self.is_modelled:
             return self.requests_per_frame_max
         return min(self.requests_per_frame_max or self.clients, self.requests_per_piece)
 

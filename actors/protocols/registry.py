@@ -337,4 +337,4 @@ def protocol_of(config: Config) -> Protocol | None:
 
 def replicated_protocols() -> list[str]:
     """Return the names of the protocols that tolerate crashes."""
-    return [name for name, protocol in PROTOCOLS.shipped().items() if protocol.is_replicated]
+    return [name for name, protocol in PROTOCOLS.built_in().items() if protocol.is_replicated]

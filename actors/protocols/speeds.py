@@ -81,7 +81,7 @@ class SlowHost(NamedTuple):
         return f"{self.who} {self.slowdown.resource} {self.slowdown.share}"
 
     @property
-    def in_words(self) -> str:
+    def text(self) -> str:
         """Such as "leader's CPU at 50%"."""
         owner = f"host {self.who}" if isinstance(self.who, int) else self.who
         return f"{owner}'s {self.slowdown.resource_name} at {self.slowdown.share}"

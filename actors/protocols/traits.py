@@ -44,7 +44,7 @@ class Label(NamedTuple):
     """Names a value where there is no heading. `{s}` is the plural ending, `{item}` as above."""
 
 
-class InWords(NamedTuple):
+class MethodsPhrase(NamedTuple):
     """How the methods paragraph states a setting. `{}` stands for its value."""
 
     template: str
@@ -57,7 +57,7 @@ class Declared(NamedTuple):
     label: Label
     description: str
     words: str
-    """The template of `InWords`, or empty."""
+    """The template of `MethodsPhrase`, or empty."""
 
 
 @cache
@@ -66,7 +66,7 @@ def declared(settings: type) -> dict[str, Declared]:
     declarations = {}
     for key, annotation in get_type_hints(settings, include_extras=True).items():
         marks = {type(mark): mark for mark in annotation.__metadata__}
-        words = marks.get(InWords, InWords("")).template
+        words = marks.get(MethodsPhrase, MethodsPhrase("")).template
         meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
         declarations[key] = Declared(traits, marks[Label], meta.description, words)
     return declarations

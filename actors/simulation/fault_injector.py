@@ -140,8 +140,8 @@ class FaultInjector(Injector[bool]):
             if self._world.process(address).is_paused:
                 self._system.resume(address)
                 self._record_event("resume", str(address), LOAD_HAS_ENDED)
-        is_limited = self._world.speeds != self._system.config.host_speeds()
-        if network.cut or network.slowed_s or is_limited:
+        is_modelled = self._world.speeds != self._system.config.host_speeds()
+        if network.cut or network.slowed_s or is_modelled:
             self._heal()
             self._record_event("heal", detail=LOAD_HAS_ENDED)
 

@@ -4,11 +4,11 @@ from pathlib import Path
 
 from dashboards.advice.need_curves import has_need_curves, need_curves
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.illustrations import Illustration
+from dashboards.figures.selection.choices import FigureChoice
 from dashboards.report import cards, html, suite_report
 from dashboards.report.cards import Card, Face
 from dashboards.summary import findings_of
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.extras.advice.answer import ADVICE_FILE, Advice
 from experiments.storage import store
 from experiments.storage.store import ResultsError
@@ -26,21 +26,21 @@ def render(folder: Path) -> str:
 
     Raises ResultsError if the runs cannot be read.
     """
-    study = Study(store.runs(folder), folder)
+    sweep = Sweep(store.runs(folder), folder)
     try:
         advice = Advice.stored(folder)
     except ResultsError as error:
-        return html.render("suite.html", **suite_report.sweep_page(study) | {"unread": str(error)})
+        return html.render("suite.html", **suite_report.sweep_page(sweep) | {"unread": str(error)})
     assert advice is not None, folder
     head = Headline(advice.sentence, [Tag(advice.hosts)], (), "")
-    page = suite_report.page(study, suite_report.without_table(head, _figures(study, advice)))
+    page = suite_report.page(sweep, suite_report.without_table(head, _figures(sweep, advice)))
     return html.render("advice.html", **page, advice=advice)
 
 
-def _figures(study: Study, advice: Advice) -> list[Card | Failure]:
+def _figures(sweep: Sweep, advice: Advice) -> list[Card | Failure]:
     """Return the recommendation's figure. Others would mix runs of different loads and purposes."""
     if has_need_curves(advice):
-        return [Card(need_curves, {"": Face(Illustration(need_curves), need_curves(advice))})]
-    if plot := findings_of(study).plot:
-        return [cards.draw(Illustration(plot), study)]
+        return [Card(need_curves, {"": Face(FigureChoice(need_curves), need_curves(advice))})]
+    if plot := findings_of(sweep).plot:
+        return [cards.draw(FigureChoice(plot), sweep)]
     return []

@@ -16,7 +16,7 @@ from flask import request
 from actors.notation.formatting import format_duration
 from dashboards.app import activity, following, tasks
 from dashboards.app.activity import RunningCommand
-from dashboards.app.background import Failure
+from dashboards.app.background import FailedCommand
 from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
@@ -140,7 +140,7 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
     }
 
 
-def _failure_row(failure: Failure) -> dict[str, Any]:
+def _failure_row(failure: FailedCommand) -> dict[str, Any]:
     return {
         "folder": failure.task.folder,
         "title": failure.task.title,

@@ -40,7 +40,7 @@ class Task(NamedTuple):
     """Whether the name of its folder is enough to start it again."""
 
 
-class Failure(NamedTuple):
+class FailedCommand(NamedTuple):
     """A command that has ended with an error."""
 
     task: Task
@@ -71,7 +71,7 @@ class BackgroundCommand:
         self._root = root
         self._lock = RLock()  # Requests are served by several threads.
         self._started: _Started | None = None
-        self._failure: Failure | None = None
+        self._failure: FailedCommand | None = None
 
     @property
     def running(self) -> Task | None:
@@ -81,7 +81,7 @@ class BackgroundCommand:
             return self._started.task if self._started else None
 
     @property
-    def failure(self) -> Failure | None:
+    def failure(self) -> FailedCommand | None:
         """Why the last command has failed, until it is dismissed or another one starts."""
         with self._lock:
             self._reap_if_exited()
@@ -189,7 +189,7 @@ class BackgroundCommand:
             with suppress(OSError):
                 (self._root / RESUME_FILE).unlink()
         if code != 0 and not started.is_stopped_by_user:
-            self._failure = Failure(task, _failure_reason(code, error_lines))
+            self._failure = FailedCommand(task, _failure_reason(code, error_lines))
 
 
 def _failure_reason(code: int, error_lines: list[str]) -> str:

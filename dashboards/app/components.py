@@ -61,14 +61,16 @@ def bare_graph(name: str, figure: go.Figure | None, code: str) -> list[Any]:
     ]
 
 
-def explained_graph(name: str, plot: theme.Plot[...], drawn: go.Figure | Failure, code: str) -> Any:
+def explained_graph(
+    name: str, plot: theme.FigureType[...], drawn: go.Figure | Failure, code: str
+) -> Any:
     """Return a `graph` with the help of its plot, or an alert if it could not be drawn."""
     if isinstance(drawn, Failure):
         return error_alert(drawn.heading, drawn.reason)
     return graph(name, drawn, code, tools=[figure_help(plot, drawn)])
 
 
-def figure_help(plot: theme.Plot[...], figure: go.Figure | None = None) -> Any:
+def figure_help(plot: theme.FigureType[...], figure: go.Figure | None = None) -> Any:
     """Return a help button that explains how to read a figure and, once drawn, its marks."""
     text = plot.description if figure is None else plot.describe(figure)
     return help_button(f"the figure {plot.title}", text)
@@ -263,7 +265,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
     items = [
         dmc.ListItem(
             [
-                f"{summary.words}. {summary.affected}".strip(),
+                f"{summary.message}. {summary.affected}".strip(),
                 dmc.Text(summary.advice, inherit=True, fw=600),
                 *form_links.advice_links(summary, warnings),
             ]
@@ -297,7 +299,7 @@ def severity_colour(warnings: pd.DataFrame) -> str:
 def warning_badge(warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield a badge whose tooltip lists the warnings, if there are any."""
     if len(warnings):
-        words = " ".join(f"{summary.words}." for summary in group_by_rule(warnings))
+        words = " ".join(f"{summary.message}." for summary in group_by_rule(warnings))
         badge = dmc.Badge("!", color=severity_colour(warnings), circle=True, size="sm")
         focusable = dmc.Box(badge, tabIndex=0, **{"aria-label": f"Warnings: {words}"})
         yield dmc.Tooltip(

@@ -3,8 +3,8 @@
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from dashboards.figures.selection.illustrations import Illustration
-from experiments.analysis.sweep import Study
+from dashboards.figures.selection.choices import FigureChoice
+from experiments.analysis.sweep import Sweep
 from experiments.storage.joined_runs import BASELINE_PATH
 
 
@@ -37,18 +37,18 @@ def figure_code(
     return _program(lines, name, options)
 
 
-def illustration_code(study: Study, illustration: Illustration, *, names_runs: bool = False) -> str:
+def choice_code(sweep: Sweep, choice: FigureChoice, *, names_runs: bool = False) -> str:
     """Return the program for a study's figure. Set `names_runs` if its folder has further runs."""
-    assert study.folder is not None
-    is_subset = names_runs or study.runs is not study.all_runs
-    run_ids = study.runs["run_id"].tolist() if is_subset else []
-    name = illustration.plot.__name__
-    if BASELINE_PATH in study.runs:
-        baseline = Path(study.runs[BASELINE_PATH].iloc[0])
+    assert sweep.folder is not None
+    is_subset = names_runs or sweep.runs is not sweep.all_runs
+    run_ids = sweep.runs["run_id"].tolist() if is_subset else []
+    name = choice.plot.__name__
+    if BASELINE_PATH in sweep.runs:
+        baseline = Path(sweep.runs[BASELINE_PATH].iloc[0])
         lines = ["import paxoscope", "", f"baseline = {_load(baseline)}"]
-        lines.append(f"results = {_load(study.folder)}.with_baseline(baseline)")
-        return _program(lines, name, illustration.options)
-    return figure_code({study.folder: ""}, name, run_ids, **illustration.options)
+        lines.append(f"results = {_load(sweep.folder)}.with_baseline(baseline)")
+        return _program(lines, name, choice.options)
+    return figure_code({sweep.folder: ""}, name, run_ids, **choice.options)
 
 
 def _load(folder: Path) -> str:

@@ -84,7 +84,7 @@ class FormQuery(NamedTuple):
         """Return the suite to start from, without the `changes`. Raise InputError."""
         if self.folder:
             return origins.stored(results.path(self.folder), self.folder)
-        return origins.shipped(self.suite) if self.suite else origins.EXAMPLE
+        return origins.built_in(self.suite) if self.suite else origins.EXAMPLE
 
     def origin(self, results: ResultIndex) -> Origin:
         """Return the suite to start from. Raise InputError."""

@@ -39,14 +39,14 @@ def connect(app: Dash, results: ResultIndex) -> None:
         name = request.args.get("folder", "")
         try:
             choices = request.args.get("subject", ""), request.args.get("measure", "")
-            study = results.study(name, request.args.get("baseline", ""))
-            table = study.table(*choices)
+            sweep = results.sweep(name, request.args.get("baseline", ""))
+            table = sweep.table(*choices)
         except InputError as error:
             return Response(f"{error}\n", status=404, mimetype="text/plain")
         if ending == "csv":
             return _download(to_csv(as_frame(table)), name, ending)
         percentile = request.args.get("percentile", "")
-        return _download(latex_with_notes(study, table, percentile), name, ending)
+        return _download(latex_with_notes(sweep, table, percentile), name, ending)
 
     app.server.add_url_rule("/table.<any(csv, tex):ending>", view_func=send_table)
     app.server.add_url_rule("/report/<path:name>", view_func=send_report)

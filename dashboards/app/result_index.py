@@ -21,7 +21,7 @@ from flask import g, has_app_context, has_request_context
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import Side, SweepPair
 from experiments.analysis.variation import rows_of
 from experiments.analysis.warnings.result_checks import (
@@ -83,9 +83,9 @@ class _CachedFolder:
         return points.set_axis(ids).astype(as_python_strings).copy()
 
     @cached_property
-    def study(self) -> Study:
+    def sweep(self) -> Sweep:
         points = self.points.assign(point=self.points.index)  # Table rows keep only the columns.
-        return Study(self.runs, self._folder, points, self.warnings)
+        return Sweep(self.runs, self._folder, points, self.warnings)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -175,15 +175,15 @@ class ResultIndex:
         """
         return _concat(folder.points for folder in self._read_all(names))
 
-    def study(self, name: str, baseline: str = "") -> Study:
+    def sweep(self, name: str, baseline: str = "") -> Sweep:
         """Return the study of a folder, joined with a baseline's if given. Raises InputError."""
-        return self.pair(name, baseline).study if baseline else self._read(name).study
+        return self.pair(name, baseline).sweep if baseline else self._read(name).sweep
 
     def pair(self, name: str, baseline: str) -> SweepPair:
         """Return a folder with its baseline. Raises ResultsError."""
         if name == baseline:
             raise ResultsError(f"{name}: cannot be its own baseline")
-        before, after = (Side(each, self.study(each)) for each in (baseline, name))
+        before, after = (Side(each, self.sweep(each)) for each in (baseline, name))
         return self.cached("pair", [name, baseline], lambda: SweepPair(before, after))
 
     def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
@@ -236,8 +236,8 @@ class ResultIndex:
             raise ResultsError(f"{name}: no reproduction of that name")
         folder = self.root / name
         if not self._follows_links and (link := link_out(folder, self.root)):
-            remedy = "to allow that, start the dashboard with --follow-links"
-            raise ResultsError(f"{link}: cannot be read: leads out of {self.root}; {remedy}")
+            manual_fix = "to allow that, start the dashboard with --follow-links"
+            raise ResultsError(f"{link}: cannot be read: leads out of {self.root}; {manual_fix}")
         return folder
 
     def sweeps(self) -> list[str]:

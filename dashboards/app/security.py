@@ -42,10 +42,10 @@ def protect(app: Dash, access: Access, inline_scripts: Sequence[str] = ()) -> No
         # Flask's TRUSTED_HOSTS does not support IPv6 addresses.
         name = host_name(request.host)
         if not access.allows(name):
-            remedy = (
+            manual_fix = (
                 f"If that is your proxy, start the dashboard with --allow-host {name or 'NAME'}"
             )
-            _refuse(400, f"The dashboard does not answer for the host name '{name}'. {remedy}")
+            _refuse(400, f"The dashboard does not answer for the host name '{name}'. {manual_fix}")
 
     def refuse_compressed_bodies() -> None:
         # Dash would inflate them, but all limits count the bytes that arrive.

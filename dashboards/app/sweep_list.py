@@ -17,7 +17,7 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links
 from dashboards.app.result_index import ResultIndex, printable
-from experiments.analysis.sweep import Study, suite_description
+from experiments.analysis.sweep import Sweep, suite_description
 from experiments.errors import InputError
 from experiments.extras.advice.answer import stored_advice
 from experiments.storage import store
@@ -89,7 +89,7 @@ class SweepList:
         stamp = stamp_of(folder)
         try:
             # This bypasses the index, which would keep every folder's tables in memory.
-            summary = summarize(Study(store.runs(self._results.path(name)), folder), stamp)
+            summary = summarize(Sweep(store.runs(self._results.path(name)), folder), stamp)
             if advice := stored_advice(folder):
                 summary = replace(summary, answer=advice.sentence)
         except Exception as error:  # One bad folder must not hide the others.

@@ -24,7 +24,7 @@ from experiments.errors import InputError
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.storage import progress_file, store
 from experiments.storage.reproduction_files import OPTIONS_FILE
-from experiments.suite import Suite, evaluations, load_suite, shipped_suites
+from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 
 DEMO = "intro"
 REPRODUCTION = "reproduction-quick"
@@ -39,7 +39,7 @@ _QUICK_OPTIONS = {"quick": True, "backend": None}
 @cache
 def all_tasks() -> dict[str, Task]:
     """Return the tasks by name."""
-    arguments = {name: ("run", name) for name in shipped_suites()}
+    arguments = {name: ("run", name) for name in built_in_suites()}
     arguments[REPRODUCTION] = ("reproduce", "--quick")
     return {name: Task(name, name, words, is_resumable=True) for name, words in arguments.items()}
 
@@ -88,7 +88,7 @@ def conflict(task: Task, root: Path) -> str:
     if task.folder == REPRODUCTION:
         holds_other_results = has_suite or (has_options and not _has_quick_options(folder))
     else:
-        holds_other_results = has_options or (has_suite and not _has_shipped_suite(folder))
+        holds_other_results = has_options or (has_suite and not _has_built_in_suite(folder))
     if holds_other_results:
         return f"{folder} holds results with other settings; rename that folder to start over"
     return ""
@@ -101,30 +101,30 @@ def _has_quick_options(folder: Path) -> bool:
         return False
 
 
-def _has_shipped_suite(folder: Path) -> bool:
+def _has_built_in_suite(folder: Path) -> bool:
     """Return whether the suite that ran last in a folder is the shipped one of the same name."""
     try:
         stored = msgspec.convert(store.read_suite(folder), Suite)
     except (store.ResultsError, msgspec.ValidationError):
         return False
-    shipped = load_suite(folder.name)
-    return replace(stored, description=shipped.description) == shipped
+    built_in = load_suite(folder.name)
+    return replace(stored, description=built_in.description) == built_in
 
 
 def _has_other_suite(folder: Path) -> bool:
     """Return whether a folder has the name of a shipped suite, but stores another one."""
-    has_suite = folder.name in shipped_suites() and os.path.isfile(folder / store.SUITE_FILE)
-    return has_suite and not _has_shipped_suite(folder)
+    has_suite = folder.name in built_in_suites() and os.path.isfile(folder / store.SUITE_FILE)
+    return has_suite and not _has_built_in_suite(folder)
 
 
-def has_shipped_points(folder: Path) -> bool:
+def has_built_in_points(folder: Path) -> bool:
     """Return whether a folder has the points of the shipped suite of its name."""
     try:
         stored = origins.stored(folder, folder.name).suite
-        shipped = origins.shipped(folder.name).suite
+        built_in = origins.built_in(folder.name).suite
     except InputError:
         return False
-    return destination.has_same_points(stored, shipped)
+    return destination.has_same_points(stored, built_in)
 
 
 def command_line(task: Task, root: Path) -> str:

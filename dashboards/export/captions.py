@@ -27,9 +27,9 @@ from dashboards.figures.style import theme
 from experiments.analysis.comparison_table.table import REGION
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.regions import placement
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import KEYS
-from experiments.schema.measures import MEAN_LATENCY, P99, WAIT
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, P99
 from experiments.schema.peak_roles import BELOW, has_peaks
 from experiments.schema.rows import runs_in
 from experiments.schema.validity import is_valid
@@ -37,7 +37,7 @@ from experiments.storage.presentations import protocol_name
 from experiments.suite.definition import PERCENTILES
 from experiments.text.fault_descriptions import describe_faults
 from experiments.text.methods.about_hosts import target_of_leader_faults
-from experiments.text.methods.about_workload import read_paths_in_words, workload_name
+from experiments.text.methods.about_workload import describe_read_paths, workload_name
 from experiments.text.methods.clauses import protocol_names, sentence
 from experiments.text.methods.setup import (
     BESIDE_HOST_0,
@@ -49,28 +49,32 @@ from experiments.text.phrases import kind_of_intervals
 from experiments.text.setting_names import noun
 
 
-def of_table(study: Study) -> str:
+def of_table(sweep: Sweep) -> str:
     """Return the caption of the table of results, with the meaning of its marks.
 
     The caption is made from the runs. The description of their suite may be wrong, because the
     settings of a suite can be overridden.
     """
-    table = study.table()
-    valid = study.runs[is_valid(study.runs)]
+    table = sweep.table()
+    valid = sweep.runs[is_valid(sweep.runs)]
     parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
-    is_p99_shown = P99 in (PERCENTILES[study.percentile], table.question.measure)
+    is_p99_shown = P99 in (PERCENTILES[sweep.percentile], table.question.measure)
     if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in table.unfolded):
         parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
     if (table.points["overloaded"] > 0).any():
         parts.append("A dash replaces the latency of an overloaded point.")
-    notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(study, table))
+    notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(sweep, table))
     return " ".join([*parts, *notes])
 
 
 def of_figure(
-    plot: theme.Plot[...], figure: go.Figure, runs: pd.DataFrame, *, has_own_axes: bool = False
+    plot: theme.FigureType[...],
+    figure: go.Figure,
+    runs: pd.DataFrame,
+    *,
+    has_own_axes: bool = False,
 ) -> str:
     """Return the caption of a figure that `plot` has drawn from these runs.
 
@@ -144,7 +148,7 @@ def _low_load_phrase(runs: pd.DataFrame) -> str:
 
 def _delays_phrase(runs: pd.DataFrame) -> str:
     """Name what the bars of delays show for these runs."""
-    names = {MEAN_LATENCY: "mean latency", WAIT: "downtime"}
+    names = {MEAN_LATENCY: "mean latency", DOWNTIME: "downtime"}
     text = " and ".join(names[each] for each in delay_measures(runs["faults"])).capitalize()
     has_faults = runs["faults"] != ""
     if not has_faults.any():
@@ -184,7 +188,7 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     "low_load": _low_load_phrase,
     "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
     "pooled": _if_repeated("The samples of all repeats are pooled."),
-    "reads": lambda runs: read_paths_in_words({*runs["reads_from"]}),
+    "reads": lambda runs: describe_read_paths({*runs["reads_from"]}),
     "size": lambda runs: size_name(runs).lower(),
     "trials": lambda runs: counted_values(aggregate_repeats(runs)["repeats"], "valid trial"),
     "unmodelled_cpu": lambda runs: (

@@ -16,11 +16,11 @@ from dashboards.export.tables import result_table, to_latex, to_markdown
 from dashboards.figures import headline, throughput
 from dashboards.figures.drawing.curves import has_curves_by_clients
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.illustrations import Illustration, first_figures
+from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.selection.questions import BY_CLIENTS, of_paper
 from dashboards.figures.style import theme
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.schema.validity import is_valid
 from experiments.storage import store
@@ -37,7 +37,7 @@ LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "refer
 _TEXT_WIDTH_MAX_CM = 19
 
 
-_THROUGHPUT_BY: Mapping[str, theme.Plot[...]] = {
+_THROUGHPUT_BY: Mapping[str, theme.FigureType[...]] = {
     "clients": throughput.throughput_by_clients,
     "replicas": throughput.throughput_by_replicas,
     "request_bytes": throughput.throughput_by_request_size,
@@ -69,38 +69,38 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
 
     Raises InputError if there is no valid run, or no browser to draw with.
     """
-    study = Study(store.runs(folder), folder)
-    if not is_valid(study.runs).any():
+    sweep = Sweep(store.runs(folder), folder)
+    if not is_valid(sweep.runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     figure_by_name, caption_by_name = {}, {}
-    for name, figure, caption in _figures(study):
+    for name, figure, caption in _figures(sweep):
         figure_by_name[name], caption_by_name[name] = figure, caption
     make_folder(out)
     float_by_name = _save_images(figure_by_name, out, width_cm)
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
     texts = {
-        LATEX_FILE: f"{head}\n{_latex_document(study, caption_by_name, float_by_name)}",
-        MARKDOWN_FILE: _markdown_document(study, caption_by_name),
-        REFERENCES_FILE: references.bibtex(cited(study.runs)),
+        LATEX_FILE: f"{head}\n{_latex_document(sweep, caption_by_name, float_by_name)}",
+        MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
+        REFERENCES_FILE: references.bibtex(cited(sweep.runs)),
     }
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
 
-def _figures(study: Study) -> Iterator[tuple[str, go.Figure, str]]:
+def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
     """Yield the name of each figure's file, the figure and its caption."""
-    question = study.table().question
-    first = [each.plot for each in first_figures(study, question)]
-    further = of_paper(aggregate_repeats(study.runs), study.p99_ms_max)
-    if question.varied and not has_curves_by_clients(study.points):
+    question = sweep.table().question
+    first = [each.plot for each in first_figures(sweep, question)]
+    further = of_paper(aggregate_repeats(sweep.runs), sweep.p99_ms_max)
+    if question.varied and not has_curves_by_clients(sweep.points):
         further = [plot for plot in further if plot not in BY_CLIENTS]  # They would have no lines.
-    if _THROUGHPUT_BY.get(headline.place(study.points, question).x) in further:
+    if _THROUGHPUT_BY.get(headline.place(sweep.points, question).x) in further:
         first = [plot for plot in first if plot is not headline.throughput]
     for plot in [*first, *further]:
-        figure = Illustration(plot).draw(study)
+        figure = FigureChoice(plot).draw(sweep)
         if isinstance(figure, Failure):
-            raise InputError(f"{study.folder}: {figure.heading}. {figure.reason}")
+            raise InputError(f"{sweep.folder}: {figure.heading}. {figure.reason}")
         is_along_subject = plot in (headline.throughput, headline.latency)
-        caption = captions.of_figure(plot, figure, study.runs, has_own_axes=is_along_subject)
+        caption = captions.of_figure(plot, figure, sweep.runs, has_own_axes=is_along_subject)
         yield plot.__name__, figure, caption
 
 
@@ -125,27 +125,27 @@ def _save_images(
 
 
 def _latex_document(
-    study: Study,
+    sweep: Sweep,
     caption_by_name: Mapping[str, str],
     float_by_name: Mapping[str, str],
 ) -> str:
     """Return the methods, the table and the figures as LaTeX."""
-    table = _latex_float("table*", to_latex(result_table(study.table())), captions.of_table(study))
+    table = _latex_float("table*", to_latex(result_table(sweep.table())), captions.of_table(sweep))
     figure_blocks = (
         _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
         for name in caption_by_name
     )
-    return "\n".join([f"{methods(study.runs, LATEX, study.folder)}\n", table, *figure_blocks])
+    return "\n".join([f"{methods(sweep.runs, LATEX, sweep.folder)}\n", table, *figure_blocks])
 
 
-def _markdown_document(study: Study, caption_by_name: Mapping[str, str]) -> str:
+def _markdown_document(sweep: Sweep, caption_by_name: Mapping[str, str]) -> str:
     """Return the methods, the table and the figures as Pandoc's Markdown."""
-    caption = markdown_text(captions.of_table(study))
-    table = f"{to_markdown(result_table(study.table()))}\n: {caption}\n"
+    caption = markdown_text(captions.of_table(sweep))
+    table = f"{to_markdown(result_table(sweep.table()))}\n: {caption}\n"
     figure_blocks = (
         f"![{markdown_text(caption_by_name[name])}]({name}.pdf)\n" for name in caption_by_name
     )
-    return "\n".join([f"{methods(study.runs, MARKDOWN, study.folder)}\n", table, *figure_blocks])
+    return "\n".join([f"{methods(sweep.runs, MARKDOWN, sweep.folder)}\n", table, *figure_blocks])
 
 
 def _results_stamp(folder: Path) -> str:

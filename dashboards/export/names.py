@@ -15,7 +15,7 @@ _ROW_NAME_WIDTH = 150
 
 
 @dataclass(frozen=True)
-class Names:
+class AxisNames:
     """An axis of names. It has the members of a `Scale` that a layout needs."""
 
     title: str

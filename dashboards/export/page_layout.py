@@ -17,8 +17,8 @@ import plotly.graph_objects as go
 
 from dashboards.export import marker_texts
 from dashboards.export.head import Head
-from dashboards.export.names import Names
-from dashboards.export.panels import Panel, in_columns, panels_of
+from dashboards.export.names import AxisNames
+from dashboards.export.panels import PrintPanel, in_columns, panels_of
 from dashboards.export.print_style import SMALL_TEXT, TEXT, scale_markers
 from dashboards.export.text_size import height_of, width_of, wrap
 from dashboards.export.ticks import Scale
@@ -69,7 +69,7 @@ def arrange(figure: go.Figure, width: float) -> None:
     head.place(grid.height)
 
 
-def _arrangements(panels: Sequence[Panel]) -> Iterator[Sequence[Panel]]:
+def _arrangements(panels: Sequence[PrintPanel]) -> Iterator[Sequence[PrintPanel]]:
     """Yield the panels at their places on a screen, and then in ever fewer columns."""
     yield panels
     rows, columns = _shape(panels)
@@ -81,11 +81,11 @@ def _arrangements(panels: Sequence[Panel]) -> Iterator[Sequence[Panel]]:
             yield fewer
 
 
-def _shape(panels: Sequence[Panel]) -> tuple[int, int]:
+def _shape(panels: Sequence[PrintPanel]) -> tuple[int, int]:
     return 1 + max(panel.row for panel in panels), 1 + max(panel.column for panel in panels)
 
 
-def _preferred_height(panels: Sequence[Panel], width: float) -> float:
+def _preferred_height(panels: Sequence[PrintPanel], width: float) -> float:
     rows, columns = _shape(panels)
     x, y = panels[0].subplot.x, panels[0].subplot.y
     if y.scaleanchor:  # A map keeps its proportions.
@@ -102,7 +102,7 @@ class _Grid:
     """
 
     def __init__(
-        self, panels: Sequence[Panel], width: float, panel_height: float, top: float
+        self, panels: Sequence[PrintPanel], width: float, panel_height: float, top: float
     ) -> None:
         self.panel_height = panel_height
         self._width = width
@@ -154,7 +154,7 @@ class _Grid:
         figure.layout.annotations = [*in_panels, *texts]
         figure.update_layout(width=self._width, height=self.height, margin=dict.fromkeys("lrtb", 0))
 
-    def _fit_contents(self, panel: Panel) -> None:
+    def _fit_contents(self, panel: PrintPanel) -> None:
         """Fit the notes and the markers of a panel, and the texts beside markers and bars."""
         x, y = self._x[panel.row, panel.column], self._y[panel.row, panel.column]
         traces, width = panel.subplot.traces, self._width_of(panel)
@@ -163,40 +163,42 @@ class _Grid:
         for trace in traces:
             if width < _SMALL_PANEL_WIDTH and trace.type == "scatter":
                 scale_markers(trace, _SMALL_MARKER_SCALE)
-        if isinstance(x, Names):
+        if isinstance(x, AxisNames):
             marker_texts.drop_crowded_numbers(traces, width / max(len(x.names), 1))
         elif isinstance(y, Scale) and any(map(marker_texts.has_texts, traces)):
             marker_texts.place_texts(traces, x, y, (width, self._heights[panel.row]))
 
-    def _left(self, panel: Panel) -> float:
+    def _left(self, panel: PrintPanel) -> float:
         return sum(self._margins[: panel.column + 1]) + panel.column * self._column_width
 
-    def _right(self, panel: Panel) -> float:
+    def _right(self, panel: PrintPanel) -> float:
         end = panel.column + panel.span
         return sum(self._margins[:end]) + end * self._column_width
 
-    def _width_of(self, panel: Panel) -> float:
+    def _width_of(self, panel: PrintPanel) -> float:
         return self._right(panel) - self._left(panel)
 
-    def _neighbour(self, panel: Panel, letter: str) -> Scale | Names | None:
+    def _neighbour(self, panel: PrintPanel, letter: str) -> Scale | AxisNames | None:
         """Return the x axis below a panel or the y axis before it, which could label its own."""
         row, column = panel.row, panel.column
         other = self._at.get((row + 1, column) if letter == "x" else (row, column - 1))
         return getattr(other, letter) if other and other.span == panel.span else None
 
-    def _shows_labels(self, panel: Panel, letter: str) -> bool:
+    def _shows_labels(self, panel: PrintPanel, letter: str) -> bool:
         return bool(self._neighbour(panel, letter) != getattr(panel, letter))
 
-    def _title(self, panel: Panel, letter: str) -> str:
+    def _title(self, panel: PrintPanel, letter: str) -> str:
         """Return the title of an axis, or "" if its neighbour has the same."""
         title = str(getattr(panel, letter).title)
         neighbour = self._neighbour(panel, letter)
         return "" if neighbour and neighbour.title == title else title
 
-    def _titles_left_of(self, column: Sequence[Panel]) -> Iterator[tuple[str, list[Panel]]]:
+    def _titles_left_of(
+        self, column: Sequence[PrintPanel]
+    ) -> Iterator[tuple[str, list[PrintPanel]]]:
         """Yield the wrapped titles of a column's y axes, each with the panels that have it."""
 
-        def title_and_part(panel: Panel) -> tuple[str, int]:
+        def title_and_part(panel: PrintPanel) -> tuple[str, int]:
             # A title cannot pass a heading that goes on from the column before.
             heading = self._headings[panel.row, panel.column]
             is_crossed = heading and heading == self._headings.get((panel.row, panel.column - 1))
@@ -208,7 +210,7 @@ class _Grid:
                 length = sum(self._heights[panel.row] + _TICK for panel in sharing)
                 yield wrap(title, length, TEXT), sharing
 
-    def _margin_left_of(self, column: Sequence[Panel]) -> float:
+    def _margin_left_of(self, column: Sequence[PrintPanel]) -> float:
         number = column[0].column
         indent = _TICK if number else _GAP / 2  # A neighbour's last x label needs some space.
         titled = (
@@ -218,7 +220,7 @@ class _Grid:
         widest = max([self._labels_width(column), *titled])
         return max(indent + widest, _PANEL_GAP if number else _TICK)
 
-    def _labels_width(self, panels: Sequence[Panel]) -> float:
+    def _labels_width(self, panels: Sequence[PrintPanel]) -> float:
         labelled = [panel for panel in panels if self._shows_labels(panel, "y")]
         labels = [text for panel in labelled for text in self._y[panel.row, panel.column].labels]
         return max((width_of(text, SMALL_TEXT) + _TICK + _GAP for text in labels), default=0)
@@ -230,7 +232,7 @@ class _Grid:
             middle = (self._tops[first] + self._tops[last] + self._heights[last]) / 2
             self._texts.append(_Text(title, right, middle, TEXT, "right", angle=-90))
 
-    def _add_row(self, row: Sequence[Panel], start: float) -> float:
+    def _add_row(self, row: Sequence[PrintPanel], start: float) -> float:
         """Place a row with its texts, from `start` downwards. Return where it ends."""
         number = row[0].row
         headings = self._across(row, lambda panel: self._headings[number, panel.column], SMALL_TEXT)
@@ -249,7 +251,7 @@ class _Grid:
         return below + _highest(titles) + _GAP if titles else below
 
     def _across(
-        self, row: Sequence[Panel], text_of: Callable[[Panel], str], size: float
+        self, row: Sequence[PrintPanel], text_of: Callable[[PrintPanel], str], size: float
     ) -> list[_Text]:
         """Return the texts of a row, each centred on the neighbours that have it, without a y."""
         texts = []
@@ -262,19 +264,19 @@ class _Grid:
                 texts.append(_Text(lines, (left + right) / 2, 0, size))
         return texts
 
-    def _labels_height(self, panel: Panel) -> float:
+    def _labels_height(self, panel: PrintPanel) -> float:
         x = self._x[panel.row, panel.column]
         if not self._shows_labels(panel, "x"):
             return _GAP  # For its ticks.
         extent = width_of if x.angle else height_of  # A turned label hangs downwards.
         return _TICK + max((extent(text, SMALL_TEXT) for text in x.labels), default=0)
 
-    def _notes(self, panel: Panel, edge: int) -> list[tuple[Any, str]]:
+    def _notes(self, panel: PrintPanel, edge: int) -> list[tuple[Any, str]]:
         """Return the notes along an edge of a panel, with texts that share its width."""
         notes = panel.subplot.notes_at(edge)
         return [(n, wrap(n.text, self._width_of(panel) / len(notes), SMALL_TEXT)) for n in notes]
 
-    def _notes_height(self, panel: Panel, edge: int) -> float:
+    def _notes_height(self, panel: PrintPanel, edge: int) -> float:
         return max((height_of(text, SMALL_TEXT) for _, text in self._notes(panel, edge)), default=0)
 
 
@@ -282,13 +284,15 @@ def _highest(texts: Sequence[_Text]) -> float:
     return max((height_of(each.text, each.size) for each in texts), default=0)
 
 
-def _grouped(panels: Sequence[Panel], key: Callable[[Panel], int]) -> list[list[Panel]]:
+def _grouped(
+    panels: Sequence[PrintPanel], key: Callable[[PrintPanel], int]
+) -> list[list[PrintPanel]]:
     ordered = sorted(panels, key=lambda panel: (key(panel), panel.row, panel.column))
     return [list(group) for _, group in groupby(ordered, key)]
 
 
 def _headings(
-    rows: Sequence[Sequence[Panel]], panel_height: float
+    rows: Sequence[Sequence[PrintPanel]], panel_height: float
 ) -> tuple[list[str], dict[_Place, str]]:
     """Return the wrapped heading of each row, and the heading of each panel by its place.
 

@@ -12,14 +12,14 @@ from typing import Any, NamedTuple
 
 import plotly.graph_objects as go
 
-from dashboards.export.names import Names
+from dashboards.export.names import AxisNames
 from dashboards.export.text_size import in_one_line
 from dashboards.export.ticks import Scale
 from dashboards.figures.drawing.grid import facts_of
 from experiments.text.markup import figure_text
 
 
-class Subplot(NamedTuple):
+class PrintSubplot(NamedTuple):
     """The parts of a figure that belong to one pair of axes, as Plotly's objects."""
 
     x: Any
@@ -35,7 +35,7 @@ class Subplot(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Panel:
+class PrintPanel:
     """A subplot at its place in a grid. Equal scales need labels only once. Texts are HTML."""
 
     row: int
@@ -44,9 +44,9 @@ class Panel:
     """The number of columns that it covers."""
     labels: Sequence[str]
     """The parts of its heading."""
-    x: Scale | Names
-    y: Scale | Names
-    subplot: Subplot
+    x: Scale | AxisNames
+    y: Scale | AxisNames
+    subplot: PrintSubplot
 
 
 class _Texts(NamedTuple):
@@ -55,7 +55,7 @@ class _Texts(NamedTuple):
     y_title: str
 
 
-def panels_of(figure: go.Figure) -> list[Panel]:
+def panels_of(figure: go.Figure) -> list[PrintPanel]:
     """Return the panels of a figure that show something, row by row."""
     subplots = [_subplot(figure, x) for x in figure.select_xaxes()]
     subplots = [each for each in subplots if each.traces or each.notes] or subplots
@@ -70,11 +70,11 @@ def panels_of(figure: go.Figure) -> list[Panel]:
         start, end = _domain(subplot.x)
         row = tops.index(_domain(subplot.y)[1])
         span = sum(start <= left < end for left in lefts)
-        panels.append(Panel(row, lefts.index(start), span, own.labels, x, y, subplot))
+        panels.append(PrintPanel(row, lefts.index(start), span, own.labels, x, y, subplot))
     return panels
 
 
-def in_columns(panels: Sequence[Panel], count: int) -> list[Panel]:
+def in_columns(panels: Sequence[PrintPanel], count: int) -> list[PrintPanel]:
     """Return the panels in rows of this length."""
     return [
         replace(panel, row=index // count, column=index % count, span=1)
@@ -82,13 +82,13 @@ def in_columns(panels: Sequence[Panel], count: int) -> list[Panel]:
     ]
 
 
-def _subplot(figure: go.Figure, x: Any) -> Subplot:
+def _subplot(figure: go.Figure, x: Any) -> PrintSubplot:
     name = _short_name(x)
     y = figure.layout[(x.anchor or "y").replace("y", "yaxis")]
     traces = [trace for trace in figure.data if (trace.xaxis or "x") == name]
     with_points = [trace for trace in traces if list(trace.x) != [None]]
     notes = [note for note in figure.layout.annotations if (note.xref or "x").split()[0] == name]
-    return Subplot(x, y, with_points, notes)
+    return PrintSubplot(x, y, with_points, notes)
 
 
 def _short_name(axis: Any) -> str:
@@ -101,7 +101,7 @@ def _domain(axis: Any) -> tuple[float, float]:
     return round(start, 3), round(end, 3)
 
 
-def _recorded_texts(figure: go.Figure, subplots: Sequence[Subplot]) -> list[_Texts]:
+def _recorded_texts(figure: go.Figure, subplots: Sequence[PrintSubplot]) -> list[_Texts]:
     """Return the texts that `draw_grid` has recorded, or none for another figure."""
     recorded = {
         facts["xaxis"]: _Texts(
@@ -114,7 +114,7 @@ def _recorded_texts(figure: go.Figure, subplots: Sequence[Subplot]) -> list[_Tex
     return [recorded[_short_name(each.x)] for each in subplots] if recorded else []
 
 
-def _drawn_texts(figure: go.Figure, subplots: Sequence[Subplot]) -> list[_Texts]:
+def _drawn_texts(figure: go.Figure, subplots: Sequence[PrintSubplot]) -> list[_Texts]:
     """Return the texts on a screen. There a row, or a shared x axis, may have its text once."""
     headings = [*figure.select_annotations({"xref": "paper", "yanchor": "bottom"})]
     texts = []
@@ -140,7 +140,9 @@ def _source(axis: Any) -> str:
     return axis.matches or _short_name(axis)
 
 
-def _scales(subplots: Sequence[Subplot], titles: Sequence[str], letter: str) -> list[Scale | Names]:
+def _scales(
+    subplots: Sequence[PrintSubplot], titles: Sequence[str], letter: str
+) -> list[Scale | AxisNames]:
     """Return what the "x" or "y" axis of each subplot shows. It fits all that share its range."""
     keys: list[Hashable] = []
     sharing = defaultdict(list)
@@ -149,14 +151,14 @@ def _scales(subplots: Sequence[Subplot], titles: Sequence[str], letter: str) -> 
         is_named = axis.type == "category"
         keys.append((title, _source(axis) if is_named else axis.range or _source(axis)))
         sharing[keys[-1]].append(subplot)
-    scales: dict[Hashable, Scale | Names] = {}
+    scales: dict[Hashable, Scale | AxisNames] = {}
     for key, title in dict(zip(keys, titles, strict=True)).items():
         axes = [getattr(subplot, letter) for subplot in sharing[key]]
         axis = next((each for each in axes if each.showticklabels is not False), axes[0])
         traces = [trace for subplot in sharing[key] for trace in subplot.traces]
         notes = [note for subplot in sharing[key] for note in subplot.notes]
         if axis.type == "category":
-            scales[key] = Names.of(axis, title, traces)
+            scales[key] = AxisNames.of(axis, title, traces)
         else:
             scales[key] = Scale.of(axis, title, traces, notes)
     return [scales[key] for key in keys]

@@ -17,7 +17,7 @@ from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, Estimate
 from experiments.analysis.estimates.ratio import TIE
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import LOADS, is_quantity, swept_settings
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
@@ -58,18 +58,18 @@ class Marked(NamedTuple):
         return cls(Estimate.single(times), column.mark(number))
 
 
-def latex_with_notes(study: Study, table: ComparisonTable, percentile: str = "") -> str:
+def latex_with_notes(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> str:
     """Return the `result_table` as LaTeX with short footnotes. Their details follow as comments."""
-    caveats = table_caveats(study, table, percentile)
+    caveats = table_caveats(sweep, table, percentile)
     notes = [f"{note.mark} {note.labels}".strip() for note in footnotes(caveats)]
     comments = "".join(f"% {' '.join(each.detail.split())}\n" for each in caveats)
     return to_latex(result_table(table, percentile), notes) + comments
 
 
-def table_caveats(study: Study, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
+def table_caveats(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
     """Return the caveats of the whole sweep, and then the footnotes of the `result_table`."""
     columns = list(_number_columns(table, percentile).values())
-    return [*sweep_caveats(study, table), *marked_caveats(study, table, table.unfolded, columns)]
+    return [*sweep_caveats(sweep, table), *marked_caveats(sweep, table, table.unfolded, columns)]
 
 
 def result_table(table: ComparisonTable, percentile: str = "") -> pd.DataFrame:

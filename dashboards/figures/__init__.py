@@ -1,6 +1,7 @@
 """Plotly figures: each module draws those of one subject from tables.
 
 Most take `points`, the result of `experiments.analysis.aggregate_repeats`. Each function is a
-`theme.Plot`, whose `description` explains how to read the figure. `catalogue` lists the figures
-that can be drawn from a result folder by name, and `selection` chooses those that a sweep shows.
+`theme.FigureType`, whose `description` explains how to read the figure. `catalogue` lists the
+figures that can be drawn from a result folder by name, and `selection` chooses those that a sweep
+shows.
 """

@@ -84,7 +84,7 @@ def traced_runs(runs: pd.DataFrame) -> pd.DataFrame:
     "Each bar follows a request from left to right. A segment is the mean time in one phase, and "
     "the number after the bar is the total. Thin bars split a protocol by serving host.",
     caption="Mean latency by phase. {pooled}",
-    suits=has_breakdown,
+    applies_to=has_breakdown,
 )
 def latency_breakdown(
     runs: pd.DataFrame,

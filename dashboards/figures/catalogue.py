@@ -1,7 +1,7 @@
 """The catalogue of all figures of a result folder: which tables each reads, and what it shows.
 
 Reports, papers, the dashboard and the reproduction all take their figures from here. The name of a
-figure is that of its function. To add a figure, write the function and add an `Entry` to
+figure is that of its function. To add a figure, write the function and add an `CatalogueFigure` to
 `_ENTRIES`. Reports show it once `dashboards.figures.selection.questions` also lists it.
 """
 
@@ -16,7 +16,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures import headline, latency, model_validation, open_loop, throughput, tuning
 from dashboards.figures.breakdown import latency_breakdown, traced_runs
-from dashboards.figures.compared_pair import largest_gain
+from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.designs import designs
 from dashboards.figures.distribution import latency_cdf, latency_distribution
 from dashboards.figures.drawing.grid import facts_of, with_printed_values
@@ -25,7 +25,7 @@ from dashboards.figures.host_load import compared_settings, host_usage, read_loa
 from dashboards.figures.host_service import service_by_host
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency_under_load import latency_under_load
-from dashboards.figures.offloading import has_gains, has_relief, relief
+from dashboards.figures.offloading import has_offloading, has_speedups, relief
 from dashboards.figures.scatter import custom
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import has_faults, select_runs
@@ -37,7 +37,7 @@ from dashboards.figures.transport_cost import cost_per_curve, transport_costs
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms
-from experiments.analysis.sweep import Study, read_regions
+from experiments.analysis.sweep import Sweep, read_regions
 from experiments.errors import InputError
 from experiments.schema.validity import is_valid
 from experiments.storage.joined_runs import measurements_of
@@ -83,34 +83,36 @@ def _all_runs(runs: pd.DataFrame) -> pd.DataFrame:
     return runs
 
 
-class Entry(NamedTuple):
+class CatalogueFigure(NamedTuple):
     """A figure, and what is needed to choose, draw and describe it."""
 
-    plot: theme.Plot[...]
+    plot: theme.FigureType[...]
     read: Read = _read_points
     shown: Callable[[pd.DataFrame], pd.DataFrame] = _all_runs
     """Selects the valid runs that the figure shows. Its caption describes only these."""
     options: Sequence[str] = ()
     """The names of its optional arguments."""
-    suits_suite: theme.Suits | None = None
-    """For a figure that only the reproduction can use: the test that replaces `plot.suits`."""
-    also_suits: theme.Suits | None = None
+    applies_to_suite: theme.AppliesTo | None = None
+    """For a figure that only the reproduction can use: the test that replaces `plot.applies_to`."""
+    also_applies_to: theme.AppliesTo | None = None
     """Further points for which a user can choose the figure, although reports do not."""
 
-    suits_filtered: theme.Suits | None = None
-    """The test of the points that a filter leaves, if the figure needs less than `suits` asks."""
+    applies_to_filtered: theme.AppliesTo | None = None
+    """A weaker test than `applies_to`, for the points that a filter leaves."""
     follows: Sequence[str] = _LINES
     """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
-    of_study: Callable[[Study], Sequence[Any]] | None = None
-    """Returns what `read` does from a `Study` that the caller has already."""
+    of_sweep: Callable[[Sweep], Sequence[Any]] | None = None
+    """Returns what `read` does from a `Sweep` that the caller has already."""
 
-    def suits(self, points: pd.DataFrame) -> bool:
+    def applies_to(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
-        return self.suits_unasked(points) or bool(self.also_suits and self.also_suits(points))
+        return self.applies_unasked(points) or bool(
+            self.also_applies_to and self.also_applies_to(points)
+        )
 
-    def suits_unasked(self, points: pd.DataFrame) -> bool:
+    def applies_unasked(self, points: pd.DataFrame) -> bool:
         """Return whether the figure may be shown to a user who has not chosen it."""
-        return (self.suits_suite or self.plot.suits)(points)
+        return (self.applies_to_suite or self.plot.applies_to)(points)
 
     @property
     def choices(self) -> Sequence[str]:
@@ -127,19 +129,19 @@ class Entry(NamedTuple):
         """Whether it has a `Layout`. Of any other figure, a view can only choose the runs."""
         return "view" in inspect.signature(self.plot).parameters
 
-    def draw_study(self, study: Study, view: View = AUTOMATIC, **options: object) -> go.Figure:
+    def draw_sweep(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
         """Draw the figure from the runs of a study that count, without computing its points again.
 
         So a marker carries its index in the study's points, or its run id. Raises as `draw` does.
         """
-        assert study.folder is not None
-        if self.of_study:
-            tables = self.of_study(study)
-        elif self.takes_points and study.p99_ms_max == math.inf:  # A bound drops points.
-            tables = [study.points.drop(columns=WARNINGS)]
+        assert sweep.folder is not None
+        if self.of_sweep:
+            tables = self.of_sweep(sweep)
+        elif self.takes_points and sweep.p99_ms_max == math.inf:  # A bound drops points.
+            tables = [sweep.points.drop(columns=WARNINGS)]
         else:
-            runs = study.runs.set_axis(study.runs["run_id"].tolist())
-            return self.draw(study.folder, runs, view, **options)
+            runs = sweep.runs.set_axis(sweep.runs["run_id"].tolist())
+            return self.draw(sweep.folder, runs, view, **options)
         if self.takes_view:
             options["view"] = view
         return self.plot(*tables, **options)
@@ -160,13 +162,13 @@ class Entry(NamedTuple):
                 raise InputError(f"figure {name!r}: {key} is not supported; {advice}")
         if self.takes_view:
             options["view"] = view
-        if not view.where or (self.takes_view and (self.takes_points or self.of_study)):
+        if not view.where or (self.takes_view and (self.takes_points or self.of_sweep)):
             return self.plot(*self.read(folder, runs), **options)
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
             raise InputError(f"figure {name!r}: the where filter matches no valid run")
-        suits = self.suits_filtered or self.suits
-        if not suits(aggregate_repeats(shown)) and suits(aggregate_repeats(runs)):
+        applies_to = self.applies_to_filtered or self.applies_to
+        if not applies_to(aggregate_repeats(shown)) and applies_to(aggregate_repeats(runs)):
             advice = "widen the filter, or choose another figure"
             raise InputError(
                 f"figure {name!r}: the where filter matches no run that it can show; {advice}"
@@ -192,12 +194,12 @@ def _with_filter(
     return with_printed_values(figure, "; ".join(phrases))
 
 
-def entry_of(plot: theme.Plot[...]) -> Entry:
+def entry_of(plot: theme.FigureType[...]) -> CatalogueFigure:
     """Return the entry of a figure. One that is not in the catalogue is drawn from points."""
     for entry in CATALOGUE.values():
         if entry.plot is plot:
             return entry
-    return Entry(plot)
+    return CatalogueFigure(plot)
 
 
 def current_name(name: str, offered: Collection[str]) -> str:
@@ -210,11 +212,13 @@ def current_name(name: str, offered: Collection[str]) -> str:
     return _OLD_NAMES.get(name, name)
 
 
-def _reproduction_entry(plot: theme.Plot[...], follows: Sequence[str] = _LINES) -> Entry:
+def _reproduction_entry(
+    plot: theme.FigureType[...], follows: Sequence[str] = _LINES
+) -> CatalogueFigure:
     """Return the entry of a figure that only suits its own suites of the reproduction."""
     own_suites = set(OF_REPRODUCTION[plot.__name__].suites)
 
-    def suits(points: pd.DataFrame) -> bool:
+    def applies_to(points: pd.DataFrame) -> bool:
         suites = set(points["suite"])
         suite_count = len(suites)
         # The dashboard can combine folders. Two with the same suite would give duplicate points.
@@ -223,7 +227,7 @@ def _reproduction_entry(plot: theme.Plot[...], follows: Sequence[str] = _LINES) 
         )
         return suites <= own_suites and has_one_folder_per_suite
 
-    return Entry(plot, suits_suite=suits, follows=follows)
+    return CatalogueFigure(plot, applies_to_suite=applies_to, follows=follows)
 
 
 # --- What a figure reads ------------------------------------------------------------------------
@@ -275,37 +279,37 @@ def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
     return [_with_faults(runs)]
 
 
-def _of_throughput(study: Study) -> Sequence[Any]:
-    return [None, study.points]
+def _of_throughput(sweep: Sweep) -> Sequence[Any]:
+    return [None, sweep.points]
 
 
-def _of_host_load(study: Study) -> Sequence[Any]:
-    comparison = largest_gain(study.table())
-    if comparison is None or study.folder is None:
+def _of_host_load(sweep: Sweep) -> Sequence[Any]:
+    comparison = largest_speedup(sweep.table())
+    if comparison is None or sweep.folder is None:
         raise InputError("figure 'host_usage': needs two protocols with equal settings")
-    load = read_load(study.folder, study.runs, comparison)
-    return [load, compared_settings(comparison, study.points)]
+    load = read_load(sweep.folder, sweep.runs, comparison)
+    return [load, compared_settings(comparison, sweep.points)]
 
 
-def _study_entry(
-    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], **further: Any
-) -> Entry:
+def _sweep_figure(
+    plot: theme.FigureType[...], of_sweep: Callable[[Sweep], Sequence[Any]], **further: Any
+) -> CatalogueFigure:
     """Return the entry of a figure that shows only what counts in the comparison table."""
 
     def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-        study = Study(runs, folder)
-        if study.points.empty:
+        sweep = Sweep(runs, folder)
+        if sweep.points.empty:
             raise InputError(f"figure {plot.__name__!r}: no point meets the latency target")
-        return of_study(study)
+        return of_sweep(sweep)
 
-    return Entry(plot, read, of_study=of_study, **further)
+    return CatalogueFigure(plot, read, of_sweep=of_sweep, **further)
 
 
 def _headline_entry(
-    plot: theme.Plot[...], of_study: Callable[[Study], Sequence[Any]], *options: str
-) -> Entry:
+    plot: theme.FigureType[...], of_sweep: Callable[[Sweep], Sequence[Any]], *options: str
+) -> CatalogueFigure:
     """Return the entry of a first-screen figure. At least its hover labels show a percentile."""
-    return _study_entry(plot, of_study, options=("subject", *options), follows=_LATENCY_LINES)
+    return _sweep_figure(plot, of_sweep, options=("subject", *options), follows=_LATENCY_LINES)
 
 
 def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
@@ -322,95 +326,103 @@ def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
 
 
 _ENTRIES = (
-    # The first screen of a folder chooses among these, so `suits` is always False.
+    # The first screen of a folder chooses among these, so `applies_to` is always False.
     _headline_entry(headline.throughput, _of_throughput),
-    _headline_entry(headline.latency, lambda study: [study.points_by_region]),
-    _headline_entry(headline.longest_wait, lambda study: [study.points]),
-    _headline_entry(headline.request_cost, lambda study: [study.points], "measure"),
-    Entry(
+    _headline_entry(headline.latency, lambda sweep: [sweep.points_by_region]),
+    _headline_entry(headline.longest_wait, lambda sweep: [sweep.points]),
+    _headline_entry(headline.request_cost, lambda sweep: [sweep.points], "measure"),
+    CatalogueFigure(
         faults_over_time,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
         shown=_with_faults,
-        suits_filtered=_has_any_fault,
+        applies_to_filtered=_has_any_fault,
         follows=("columns",),
     ),
-    _study_entry(host_usage, _of_host_load),
+    _sweep_figure(host_usage, _of_host_load),
     _reproduction_entry(tuning.throughput_by_batch_and_window),
     _reproduction_entry(tuning.ablation, _BARS),
     _reproduction_entry(latency.latency_without_load, _BARS),
     _reproduction_entry(model_validation.calibration),
-    Entry(designs),
-    Entry(
+    CatalogueFigure(designs),
+    CatalogueFigure(
         latency.waits_after_faults,
         read=_read_trials,
         shown=_with_faults,
-        suits_filtered=_has_any_fault,
+        applies_to_filtered=_has_any_fault,
         follows=(*_PANELS, "log_x"),
     ),
-    Entry(
+    CatalogueFigure(
         costs_of_broken_links,
         read=_reader_of_runs(_with_faults, "timeline", "events"),
-        suits_filtered=_has_any_fault,
+        applies_to_filtered=_has_any_fault,
         follows=_BARS,
     ),
-    Entry(
+    CatalogueFigure(
         runs_with_faults,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
         shown=_with_faults,
         follows=_PANELS,
     ),
-    Entry(
+    CatalogueFigure(
         latency.latency_by_region,
         read=_read_by_region,
-        also_suits=latency.are_in_regions,
+        also_applies_to=latency.are_in_regions,
         follows=(*_PANELS, "log_y"),
     ),
-    Entry(latency.latency_map, read=_read_by_region, shown=latency.with_most_hosts, follows=()),
-    Entry(transport_costs, read=_read_transport_costs),
-    Entry(model_validation.capacity_and_throughput),
-    Entry(relief, also_suits=has_relief, suits_filtered=has_gains),
-    Entry(throughput.landscape),
-    Entry(throughput.throughput_by_workload, follows=_BARS),
-    Entry(tuning.readers, follows=_BARS),
-    Entry(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
-    Entry(open_loop.latency_at_equal_load, shown=_open_loop_runs),
-    Entry(latency.delays, follows=_BARS),
-    Entry(throughput.throughput_by_clients),
-    Entry(latency.latency_by_clients, follows=_LATENCY_LINES),
-    Entry(latency.latency_by_throughput, options=("percentile",), follows=_LATENCY_LINES),
-    Entry(throughput.throughput_by_replicas),
-    Entry(throughput.throughput_by_request_size),
-    Entry(tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")),
-    Entry(
+    CatalogueFigure(
+        latency.latency_map, read=_read_by_region, shown=latency.with_most_hosts, follows=()
+    ),
+    CatalogueFigure(transport_costs, read=_read_transport_costs),
+    CatalogueFigure(model_validation.capacity_and_throughput),
+    CatalogueFigure(relief, also_applies_to=has_offloading, applies_to_filtered=has_speedups),
+    CatalogueFigure(throughput.landscape),
+    CatalogueFigure(throughput.throughput_by_workload, follows=_BARS),
+    CatalogueFigure(tuning.readers, follows=_BARS),
+    CatalogueFigure(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
+    CatalogueFigure(open_loop.latency_at_equal_load, shown=_open_loop_runs),
+    CatalogueFigure(latency.delays, follows=_BARS),
+    CatalogueFigure(throughput.throughput_by_clients),
+    CatalogueFigure(latency.latency_by_clients, follows=_LATENCY_LINES),
+    CatalogueFigure(latency.latency_by_throughput, options=("percentile",), follows=_LATENCY_LINES),
+    CatalogueFigure(throughput.throughput_by_replicas),
+    CatalogueFigure(throughput.throughput_by_request_size),
+    CatalogueFigure(
+        tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")
+    ),
+    CatalogueFigure(
         latency_breakdown,
         read=_reader_of_runs(traced_runs, "phases"),
         shown=traced_runs,
         options=("requests", "by_host"),
         follows=_PANELS,
     ),
-    Entry(
+    CatalogueFigure(
         usage_of_hosts,
         read=_reader_of_runs(_all_runs, "counters"),
         options=("scale",),
         follows=_PANELS,
     ),
-    Entry(
+    CatalogueFigure(
         service_by_host,
         read=_reader_of_runs(_all_runs, "counters"),
         follows=_PANELS,
     ),
-    Entry(latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS),
+    CatalogueFigure(
+        latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS
+    ),
     # These suit no points by themselves. A page or a user asks for them by name.
-    Entry(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
-    Entry(
+    CatalogueFigure(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
+    CatalogueFigure(
         latency_under_load,
         read=_reader_of_runs(_all_runs, "latency"),
         options=("percentile",),
         follows=_LATENCY_LINES,
     ),
-    Entry(run_over_time, read=_reader_of_first_run("timeline", "latency", "counters", "events")),
-    Entry(latency_distribution, read=_reader_of_first_run("latency", "timeline")),
+    CatalogueFigure(
+        run_over_time, read=_reader_of_first_run("timeline", "latency", "counters", "events")
+    ),
+    CatalogueFigure(latency_distribution, read=_reader_of_first_run("latency", "timeline")),
 )
 
-CATALOGUE: Mapping[str, Entry] = {entry.plot.__name__: entry for entry in _ENTRIES}
+CATALOGUE: Mapping[str, CatalogueFigure] = {entry.plot.__name__: entry for entry in _ENTRIES}
 """All figures by name, from the most specific to the most general."""

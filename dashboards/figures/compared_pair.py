@@ -14,7 +14,7 @@ from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 
 
-class Comparison(NamedTuple):
+class ProtocolPair(NamedTuple):
     """The slowest and the fastest protocol with equal settings, at their highest throughputs."""
 
     along: str
@@ -42,7 +42,7 @@ class Comparison(NamedTuple):
         return self.contrast.times.value
 
 
-def largest_gain(table: ComparisonTable) -> Comparison | None:
+def largest_speedup(table: ComparisonTable) -> ProtocolPair | None:
     """Return the comparison with the largest clear gain, if any two protocols can be compared."""
     by_settings = defaultdict(list)
     for row in table.folded:
@@ -51,17 +51,17 @@ def largest_gain(table: ComparisonTable) -> Comparison | None:
     groups = [sorted(rows, key=_throughput_rps) for rows in by_settings.values() if len(rows) > 1]
     if not groups:
         return None
-    rows = max(groups, key=_gain)
+    rows = max(groups, key=_speedup)
     curves = tuple(Curve.of(row.protocol, pd.DataFrame(row.points)) for row in rows)
     settings = {key: rows[0].settings[key] for key in table.question.varied}
-    return Comparison(table.question.load, curves, rows[0].highest, rows[-1].highest, settings)
+    return ProtocolPair(table.question.load, curves, rows[0].highest, rows[-1].highest, settings)
 
 
 def _throughput_rps(row: Row) -> float:
     return row.highest[THROUGHPUT]
 
 
-def _gain(slowest_first: Sequence[Row]) -> tuple[bool, float]:
+def _speedup(slowest_first: Sequence[Row]) -> tuple[bool, float]:
     ratio = slowest_first[-1].ratio(slowest_first[0], THROUGHPUT)
     assert ratio is not None
     return ratio.verdict is Verdict.BETTER, ratio.times.value

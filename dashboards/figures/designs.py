@@ -1,9 +1,9 @@
 """Plots the ways to offload a leader side by side: their peaks, and what each of them costs.
 
-Each `Panel` shows one measure of all designs under one condition. The first panels show the peak
-throughput for each size of requests. The others show the *price* of a design: how it does under a
-condition such as a fault or a wide-area network. The settings of a point say to which panel it
-belongs.
+Each `DesignPanel` shows one measure of all designs under one condition. The first panels show the
+peak throughput for each size of requests. The others show the *price* of a design: how it does
+under a condition such as a fault or a wide-area network. The settings of a point say to which panel
+it belongs.
 """
 
 import math
@@ -24,8 +24,8 @@ from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.latency import delay_measure_for
 from dashboards.figures.offloading import in_order
 from dashboards.figures.style import theme
-from experiments.schema.bottleneck import Limit
-from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT, WAIT
+from experiments.schema.bottleneck import Bottleneck
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, THROUGHPUT
 from experiments.schema.peak_roles import without_lower_loads
 from experiments.schema.rows import Point, points_in
 from experiments.schema.variants import Variant, has_groups, variant_of
@@ -64,7 +64,7 @@ class Condition(IntEnum):
     OUTAGE = 5
 
 
-class Panel(NamedTuple):
+class DesignPanel(NamedTuple):
     """A condition, and the measure that shows its effect. Panels sort as the figure has them."""
 
     condition: Condition
@@ -86,29 +86,29 @@ class Panel(NamedTuple):
         return self.condition != Condition.REQUEST_SIZE
 
 
-def panel_of(point: Point) -> Panel:
+def panel_of(point: Point) -> DesignPanel:
     """Return the panel that shows a point."""
     if point["faults"]:
         measure = delay_measure_for(point["faults"])
-        # `WAIT` is the longest wait of clients. It measures faults that interrupt the service.
-        condition = Condition.OUTAGE if measure == WAIT else Condition.SLOW_HOST
-        return Panel(condition, 0, name_faults(point["faults"]), measure)
+        # `DOWNTIME` is the longest wait of clients. It measures faults that interrupt the service.
+        condition = Condition.OUTAGE if measure == DOWNTIME else Condition.SLOW_HOST
+        return DesignPanel(condition, 0, name_faults(point["faults"]), measure)
     if point["regions"]:
-        return Panel(Condition.REGIONS, 0, "Hosts in several regions", MEAN_LATENCY)
+        return DesignPanel(Condition.REGIONS, 0, "Hosts in several regions", MEAN_LATENCY)
     if point["arrival_rate_rps"]:
         title = f"Offered load: {point['arrival_rate_rps']:,.0f} requests/s"
-        return Panel(Condition.OFFERED_LOAD, 0, title, MEAN_LATENCY)
+        return DesignPanel(Condition.OFFERED_LOAD, 0, title, MEAN_LATENCY)
     if point["kv_conflict_fraction"]:
         title = f"{point['kv_conflict_fraction']:.0%} of requests on one hot key"
-        return Panel(Condition.HOT_KEY, 0, title, THROUGHPUT)
+        return DesignPanel(Condition.HOT_KEY, 0, title, THROUGHPUT)
     size = point["request_bytes"]
-    return Panel(Condition.REQUEST_SIZE, size, f"{size:,}-byte requests", THROUGHPUT)
+    return DesignPanel(Condition.REQUEST_SIZE, size, f"{size:,}-byte requests", THROUGHPUT)
 
 
 def design_name(point: Point) -> str:
     """Return the protocol of a point and its way of offloading, as plain text."""
     variant = Variant.named(variant_of(point))
-    way = variant.groups_in_words or presentations.find(variant.protocol).offloading
+    way = variant.groups_text or presentations.find(variant.protocol).offloading
     return f"{protocol_name(variant.protocol)} ({way or 'one leader'})"
 
 
@@ -159,12 +159,12 @@ def has_designs(points: pd.DataFrame) -> bool:
     positions = design_points[["design", "panel"]].assign(hosts=hosts)
     has_several_positions = len(positions[["panel", "hosts"]].drop_duplicates()) > 1
     # The experiment "designs", which comes with Paxoscope, counts even with a single position.
-    is_shipped_suite = set(design_points["suite"]) == {"designs"}
+    is_built_in_suite = set(design_points["suite"]) == {"designs"}
     has_one_point_per_position = not positions.duplicated().any()
     # `tuned` lists the settings that a search for the peak has chosen.
     are_peaks_searched = bool((design_points.loc[~is_price, "tuned"] != "").all())
     return (
-        (has_several_positions or is_shipped_suite)
+        (has_several_positions or is_built_in_suite)
         and has_one_point_per_position
         and are_peaks_searched
         and _share_one_setup(design_points[is_price])
@@ -172,7 +172,7 @@ def has_designs(points: pd.DataFrame) -> bool:
     )
 
 
-def _by_panel(design_points: pd.DataFrame) -> dict[Panel, pd.DataFrame]:
+def _by_panel(design_points: pd.DataFrame) -> dict[DesignPanel, pd.DataFrame]:
     """Return the `classified` points of each panel, in the order of the figure."""
     panels = design_points["panel"]
     return {
@@ -203,7 +203,7 @@ def _share_one_setup(prices: pd.DataFrame) -> bool:
     "other panel compares the designs on one more metric.",
     caption="Peak throughput vs. host count (lines), and the effect of one condition (bars), for "
     "each leader-offloading design.",
-    suits=has_designs,
+    applies_to=has_designs,
 )
 def designs(points: pd.DataFrame) -> go.Figure:
     """Plot a panel of lines for each size of requests, and one of bars for each price."""
@@ -234,13 +234,15 @@ def designs(points: pd.DataFrame) -> go.Figure:
             _add_bars(figure, panel, panel_points, all_designs, place)
     theme.deduplicate_legend(figure)
     figure.update_annotations(font_size=14)
-    bounds = {Limit.of(row).bound for panel in line_panels for row in points_in(by_panel[panel])}
+    bounds = {
+        Bottleneck.of(row).bound for panel in line_panels for row in points_in(by_panel[panel])
+    }
     if marks := [sentence for _, sentence in bound_marks.explanations(bounds, has_bars=False)]:
         figure.update_layout(meta={"marks": marks})
     return _set_height_and_legend(figure, rows, has_legend=bool(line_panels))
 
 
-def _title(panel: Panel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
+def _title(panel: DesignPanel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
     """Return the condition of a panel, above the settings in which others differ, as HTML."""
     stated = {Condition.REQUEST_SIZE: "request_bytes", Condition.OFFERED_LOAD: "arrival_rate_rps"}
     phrases = []
@@ -265,9 +267,11 @@ def _set_height_and_legend(figure: go.Figure, rows: int, *, has_legend: bool) ->
     return figure.update_layout(height=height, margin_t=top_margin, legend=legend)
 
 
-def _arrange(line_panels: list[Panel], bar_panels: list[Panel]) -> tuple[list[Panel | None], int]:
+def _arrange(
+    line_panels: list[DesignPanel], bar_panels: list[DesignPanel]
+) -> tuple[list[DesignPanel | None], int]:
     """Return the cells of the grid row by row, with None for empty ones, and its columns."""
-    cells: list[Panel | None] = list(line_panels)
+    cells: list[DesignPanel | None] = list(line_panels)
     while len(cells) % _COLUMNS:  # The bars begin in a new row.
         cells.append(None)
     cells += bar_panels
@@ -276,7 +280,7 @@ def _arrange(line_panels: list[Panel], bar_panels: list[Panel]) -> tuple[list[Pa
     return cells, min(len(cells), _COLUMNS)
 
 
-def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Place) -> None:
+def _add_lines(figure: go.Figure, panel: DesignPanel, points: pd.DataFrame, place: Place) -> None:
     """Add a line for each design against the number of hosts. Only peaks have filled markers."""
     for rank, (design, design_points) in enumerate(points.groupby("design", sort=False)):
         rows = points_in(design_points)
@@ -285,7 +289,7 @@ def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Pla
         line = measured_line(curve, "replicas", panel.measure)
         marker = line["marker"]
         marker["symbol"] = [
-            bound_marks.symbol(marker["symbol"], Limit.of(row).bound) for row in rows
+            bound_marks.symbol(marker["symbol"], Bottleneck.of(row).bound) for row in rows
         ]
         figure.add_trace(line, **place)
     title = panel.axis.in_two_lines.title if place["col"] == 1 else ""
@@ -294,7 +298,11 @@ def _add_lines(figure: go.Figure, panel: Panel, points: pd.DataFrame, place: Pla
 
 
 def _add_bars(
-    figure: go.Figure, panel: Panel, points: pd.DataFrame, all_designs: list[str], place: Place
+    figure: go.Figure,
+    panel: DesignPanel,
+    points: pd.DataFrame,
+    all_designs: list[str],
+    place: Place,
 ) -> None:
     """Add a horizontal bar for each point. The axis lists `all_designs` from the top."""
     rows = points_in(points)

@@ -66,7 +66,7 @@ def _cumulative_steps(buckets: pd.DataFrame) -> pd.DataFrame:
     f"{FEW_REQUESTS} samples remain.",
     caption=f"Latency CDF {{drawn_load}}, and CCDF on a log scale, cut off where fewer than "
     f"{FEW_REQUESTS} samples remain. {{pooled}}",
-    suits=has_points,
+    applies_to=has_points,
 )
 def latency_cdf(
     runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, view: View = AUTOMATIC

@@ -21,7 +21,7 @@ class Failure(NamedTuple):
         return f'The figure "{self.title}" cannot be drawn'
 
 
-def attempt(plot: theme.Plot[...], draw: Callable[[], go.Figure]) -> go.Figure | Failure:
+def attempt(plot: theme.FigureType[...], draw: Callable[[], go.Figure]) -> go.Figure | Failure:
     """Return the figure of `plot` that `draw` returns or, if that raises an error, the reason."""
     try:
         return draw()

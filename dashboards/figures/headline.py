@@ -6,7 +6,7 @@ from dataclasses import replace
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.figures.compared_pair import Comparison
+from dashboards.figures.compared_pair import ProtocolPair
 from dashboards.figures.drawing.curves import LATENCIES, PERCENTILES
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.figures.drawing.measure_panels import measure_panels
@@ -16,14 +16,14 @@ from experiments.analysis.comparison_table.table import BELOW_PEAK, REGION, with
 from experiments.analysis.variation import PROTOCOL
 from experiments.errors import InputError
 from experiments.schema import suite_order
-from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT
+from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import FOLDER
 from experiments.schema.variants import with_variants
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.run_config import one_of
 
-COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, WAIT, *LATENCIES.values())]
+COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, DOWNTIME, *LATENCIES.values())]
 """The main measures that `request_cost` plots: CPU time, network cost and the phases."""
 
 _SHADES_MAX = 4
@@ -34,7 +34,7 @@ _SUBJECT_PANELS_MAX = 12
 
 @theme.plot("Throughput", "Higher is better.", caption="Throughput vs. the swept setting.")
 def throughput(
-    comparison: Comparison | None,
+    comparison: ProtocolPair | None,
     points: pd.DataFrame | None = None,
     view: View = AUTOMATIC,
     subject: str = "",
@@ -64,7 +64,7 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
 )
 def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the downtime that clients observe."""
-    return _draw(longest_wait.title, points, view, subject, WAIT)
+    return _draw(longest_wait.title, points, view, subject, DOWNTIME)
 
 
 @theme.plot(

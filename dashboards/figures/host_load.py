@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.figures.compared_pair import Comparison
+from dashboards.figures.compared_pair import ProtocolPair
 from dashboards.figures.drawing.grid import with_printed_values
 from dashboards.figures.drawing.layout import place_settings
 from dashboards.figures.style import theme
@@ -62,14 +62,14 @@ class HostLoad(NamedTuple):
     """
 
 
-def compared_runs(runs: pd.DataFrame, comparison: Comparison) -> pd.DataFrame:
+def compared_runs(runs: pd.DataFrame, comparison: ProtocolPair) -> pd.DataFrame:
     """Return the valid runs of the two compared points."""
     valid = with_variants(runs[is_valid(runs)])
     points = comparison.slower, comparison.faster
     return pd.concat(matching(valid, pd.DataFrame([point])) for point in points)
 
 
-def read_load(folder: Path, runs: pd.DataFrame, comparison: Comparison) -> HostLoad:
+def read_load(folder: Path, runs: pd.DataFrame, comparison: ProtocolPair) -> HostLoad:
     """Return the `host_load` of the compared runs of a result folder. Raises ResultsError."""
     compared = compared_runs(runs, comparison)
     return host_load(compared, measurements_of("counters", folder, compared))
@@ -174,7 +174,7 @@ def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
     )
 
 
-def compared_settings(comparison: Comparison, points: pd.DataFrame) -> str:
+def compared_settings(comparison: ProtocolPair, points: pd.DataFrame) -> str:
     """Return the values that the two compared points have of each setting that varies."""
     layout = place_settings(points, x="", directions=[])
     pair = comparison.slower, comparison.faster

@@ -37,7 +37,7 @@ def has_slow_hosts(points: pd.DataFrame) -> bool:
     "Throughput and latency per serving host",
     "Clients are grouped by the host that serves them. Latency includes pending requests.",
     caption="Throughput and mean latency per serving host.",
-    suits=has_slow_hosts,
+    applies_to=has_slow_hosts,
 )
 def service_by_host(
     runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC

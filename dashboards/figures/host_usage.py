@@ -68,7 +68,7 @@ _SEPARATE_HOSTS_MAX = 10
     "if the resource has no limit. The cost per request is the host's load divided by the "
     "cluster's throughput.",
     caption="Load per host. {unmodelled_cpu}",
-    suits=has_points,
+    applies_to=has_points,
 )
 def usage_of_hosts(
     runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC, scale: str = UTILIZATION
@@ -117,8 +117,8 @@ def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
 def _unit(runs: pd.DataFrame, resource: str, scale: str) -> str:
     if scale == PER_REQUEST:
         return _RESOURCES[resource].cost_unit
-    is_limited = all(resource in limits_of(run) for run in runs_in(runs))
-    return _PERCENT if is_limited and scale == UTILIZATION else _RESOURCES[resource].rate_unit
+    is_modelled = all(resource in limits_of(run) for run in runs_in(runs))
+    return _PERCENT if is_modelled and scale == UTILIZATION else _RESOURCES[resource].rate_unit
 
 
 def _per_request(used: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:

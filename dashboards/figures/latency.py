@@ -39,7 +39,7 @@ from experiments.analysis.regions import region_names
 from experiments.analysis.variation import LOADS, usual_load
 from experiments.errors import InputError
 from experiments.schema.bottleneck import measures_latency
-from experiments.schema.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, WAIT
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, MEASURES, THROUGHPUT
 from experiments.schema.rows import cell, points_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
@@ -55,7 +55,7 @@ from experiments.text.places import PLACES, place_name
     "A high percentile far above the median means a long tail. Beyond saturation, more clients "
     "only add latency.",
     caption="Latency percentiles vs. client count.",
-    suits=has_closed_loads,
+    applies_to=has_closed_loads,
 )
 def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency vs. clients, with a column for each percentile or the chosen one."""
@@ -85,7 +85,7 @@ _KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
     "Latency vs. throughput",
     "Lower and further right is better.",
     caption="Latency vs. throughput.",
-    suits=has_closed_loads,
+    applies_to=has_closed_loads,
 )
 def latency_by_throughput(
     points: pd.DataFrame, percentile: str = "p99", view: View = AUTOMATIC
@@ -213,7 +213,7 @@ def delay_measure_for(faults: str) -> str:
     That is the longest wait after an outage. It is the mean latency if the schedule is empty, or
     only slows something down.
     """
-    return WAIT if faults and not only_slows(faults) else MEAN_LATENCY
+    return DOWNTIME if faults and not only_slows(faults) else MEAN_LATENCY
 
 
 def delay_measures(schedules: Iterable[str]) -> list[str]:
@@ -239,7 +239,7 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
     "Client wait time",
     "Bars show how long clients waited. Lower is better.",
     caption="{delays}.",
-    suits=_has_few_delays,
+    applies_to=_has_few_delays,
 )
 def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a bar for each point. Those without faults give way if they would displace others."""
@@ -265,7 +265,7 @@ def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 TRIALS_MIN = 20
 """Minimum number of trials for a meaningful distribution."""
 
-_FAILOVER_TIMES = "leaderless_s", WAIT
+_FAILOVER_TIMES = "leaderless_s", DOWNTIME
 """The measures of a failover: the time without a leader, and the longest wait of a client."""
 
 
@@ -280,7 +280,7 @@ def has_trials(points: pd.DataFrame) -> bool:
     "fault until another replica takes over. Downtime is the longest time that any client waited "
     "for a reply. A line ends below 100% if trials failed.",
     caption="Failover time CDF, over {trials} per line. {faults}",
-    suits=has_trials,
+    applies_to=has_trials,
 )
 def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the distributions of election time and downtime over runs.
@@ -355,7 +355,7 @@ def has_map(points: pd.DataFrame) -> bool:
     "Latency by region",
     "Bars show the median latency per client region, and dots the p99.",
     caption="Median (bars) and p99 (dots) latency per client region.",
-    suits=has_regions,
+    applies_to=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
@@ -410,7 +410,7 @@ def with_most_hosts(table: pd.DataFrame) -> pd.DataFrame:
     caption="The protocol with the lowest median latency per client region. Grey means a tie "
     f"(within {TIE_SHARE:.0%}) or an inconclusive comparison. Squares mark regions with a host. "
     f"{{numbers}}",
-    suits=has_map,
+    applies_to=has_map,
 )
 def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot a map, by default for the most hosts. `regions` is as for `latency_by_region`."""

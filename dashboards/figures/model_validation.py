@@ -80,7 +80,7 @@ def _compares_backends(points: pd.DataFrame) -> bool:
     "Each protocol has three bars: the hosts' computed limit, the simulated throughput, and the "
     "throughput of real processes on Ray. Percentages are relative to the limit.",
     caption="Computed host capacity vs. the highest throughput in the simulator and on Ray.",
-    suits=_compares_backends,
+    applies_to=_compares_backends,
 )
 def capacity_and_throughput(points: pd.DataFrame) -> go.Figure:
     """Plot the capacity, and the throughput in virtual and real time, by protocol and replicas."""
@@ -138,7 +138,7 @@ def _bar_hover_text(row: dict[Hashable, Any]) -> str:
 # --- Calibration --------------------------------------------------------------------------------
 
 
-SHIPPED_SHARE = 0.1
+BUILT_IN_SHARE = 0.1
 """Share of execution in the CPU time of a request, as Paxoscope's model of a host assumes it."""
 
 _PREDICTED = "spaxos"
@@ -200,7 +200,7 @@ def _label_shares(figure: go.Figure, predicted: pd.DataFrame) -> None:
             "xshift": 8,
         }
         percent = f"{last_point['share']:.0%}"
-        text = f"<b>{percent}</b>" if last_point["share"] == SHIPPED_SHARE else percent
+        text = f"<b>{percent}</b>" if last_point["share"] == BUILT_IN_SHARE else percent
         figure.add_annotation(text=text, showarrow=False, **place)
 
 
@@ -222,7 +222,7 @@ def _split_line(protocol: str, share: float, points: pd.DataFrame) -> dict[str, 
     curve = Curve.of(protocol, points, f"{theme.label(protocol)}, {share:.0%} execution")
     name = f"{theme.label(protocol)} ({_ORIGINS[protocol]})"
     line = measured_line(curve, "replicas", THROUGHPUT) | {"name": name, "error_y": None}
-    if share == SHIPPED_SHARE:
+    if share == BUILT_IN_SHARE:
         return line | {"showlegend": True}
     dotted = {"color": theme.with_opacity(protocol, _SPLIT_OPACITY), "dash": "dot", "width": 1.2}
     return line | {"mode": "lines", "line": dotted, "showlegend": False}

@@ -35,13 +35,13 @@ from experiments.storage.presentations import protocol_name
 from experiments.text.markup import figure_text
 from experiments.text.numbers import with_bound
 
-_SHIPPED = presentations.shipped()
+_BUILT_IN = presentations.built_in()
 """The descriptions of the protocols that come with Paxoscope, by name."""
 
-_BASELINES = {protocol.baseline for protocol in _SHIPPED.values()}
+_BASELINES = {protocol.baseline for protocol in _BUILT_IN.values()}
 
-UNRELIEVED = tuple(name for name in reversed(_SHIPPED) if name in _BASELINES)
-"""The baselines, in the order of preference, which is the reverse of that in `_SHIPPED`.
+WITHOUT_OFFLOADING = tuple(name for name in reversed(_BUILT_IN) if name in _BASELINES)
+"""The baselines, in the order of preference, which is the reverse of that in `_BUILT_IN`.
 
 The leader of a baseline sends all requests to all other hosts.
 """
@@ -49,8 +49,8 @@ The leader of a baseline sends all requests to all other hosts.
 _OFFLOADING_ORDER = {"relays": 0, "proxies": 1, "shared dissemination": 2, "rotating owners": 3}
 """The order of the values of `offloading`: by how much of the leader's work they move."""
 
-GAIN = "gain"
-"""The column that `gains` adds. Its cells are values of the class `Ratio`."""
+SPEEDUP = "gain"
+"""The column that `speedups` adds. Its cells are values of the class `Ratio`."""
 
 _NETWORK = "egress_mbit_s"
 _CELL_SETTINGS = [_NETWORK, "request_bytes", "replicas"]
@@ -67,14 +67,14 @@ _MAY_VARY = {
 }
 """If the user has varied any other setting, the figure does not apply."""
 
-_GAIN_MAX = 8
+_SPEEDUP_MAX = 8
 """The gain that has the strongest colour. Higher gains look the same."""
 _ROW_PIXELS = 220
 _ROW_GAP_SHARE = 0.4
 _LATENCY = "latency_ms_p50"
 
 
-def has_relief(points: pd.DataFrame) -> bool:
+def has_offloading(points: pd.DataFrame) -> bool:
     """Return whether protocols with and without offloading are compared, at high and low load."""
     varying = set(Variation(as_asked(points), KEYS).keys) - {"protocol"}
     must_vary = {"clients", "request_bytes", "replicas"}
@@ -83,29 +83,29 @@ def has_relief(points: pd.DataFrame) -> bool:
         return False
     if points.duplicated(["protocol", *_CELL_SETTINGS, "clients", "peak_role"]).any():
         return False  # Cases differ in something that the figure has no place for.
-    return has_gains(points)
+    return has_speedups(points)
 
 
-def _has_relief_at_peaks(points: pd.DataFrame) -> bool:
+def _has_offloading_at_peaks(points: pd.DataFrame) -> bool:
     """Return whether protocols with and without offloading are compared, at peaks and low load."""
     # Without a search, a cell may show as exact what the headline calls a bound.
-    return has_peaks(points) and has_relief(points)
+    return has_peaks(points) and has_offloading(points)
 
 
-def has_gains(points: pd.DataFrame) -> bool:
+def has_speedups(points: pd.DataFrame) -> bool:
     """Return whether some protocol can be compared with one without offloading."""
-    return any(points["protocol"] == baseline_protocol(points)) and not gains(points).empty
+    return any(points["protocol"] == baseline_protocol(points)) and not speedups(points).empty
 
 
 def baseline_protocol(points: pd.DataFrame) -> str:
     """Return the first baseline that occurs among the points, or "" if none does."""
-    return next((name for name in UNRELIEVED if any(points["protocol"] == name)), "")
+    return next((name for name in WITHOUT_OFFLOADING if any(points["protocol"] == name)), "")
 
 
-def gains(points: pd.DataFrame) -> pd.DataFrame:
+def speedups(points: pd.DataFrame) -> pd.DataFrame:
     """Return the point with the highest throughput of each cell, sorted by `_CELL_SETTINGS`.
 
-    The column `GAIN` compares each with the protocol without offloading, on the same hosts.
+    The column `SPEEDUP` compares each with the protocol without offloading, on the same hosts.
     """
     at_peaks = with_most_clients(points) if has_peaks(points) else points
     ordered = at_peaks.dropna(subset=THROUGHPUT).sort_values([*_CELL_SETTINGS, "clients"])
@@ -113,19 +113,19 @@ def gains(points: pd.DataFrame) -> pd.DataFrame:
     for name, point in zip(ordered.index, points_in(ordered), strict=True):
         curves[point["protocol"], *(cell(point, key) for key in _CELL_SETTINGS)][name] = point
     baseline = baseline_protocol(points)
-    gain_by_row = {}
+    speedup_by_row = {}
     for (protocol, *settings), curve in curves.items():
         baseline_curve = curves.get((baseline, *settings))
         if protocol != baseline and baseline_curve:
             name, peak = _peak(curve)
             _, baseline_peak = _peak(baseline_curve)
             if baseline_peak[THROUGHPUT] > 0:
-                gain_by_row[name] = speedup(peak, baseline_peak)
+                speedup_by_row[name] = speedup(peak, baseline_peak)
     # The index is kept, because a click on a cell finds its point by the label of its row.
-    with_gains: pd.DataFrame = points.loc[list(gain_by_row)].assign(
-        **{GAIN: pd.Series(gain_by_row, dtype=object)}
+    with_speedups: pd.DataFrame = points.loc[list(speedup_by_row)].assign(
+        **{SPEEDUP: pd.Series(speedup_by_row, dtype=object)}
     )
-    return with_gains
+    return with_speedups
 
 
 def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Point]:
@@ -174,16 +174,18 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     Protocols that offload alike are in the order of their baselines. Users' own come last.
     """
     names = set(protocols)
-    shipped = [
+    built_in = [
         presentation
-        for baseline in UNRELIEVED
-        for presentation in _SHIPPED.values()
+        for baseline in WITHOUT_OFFLOADING
+        for presentation in _BUILT_IN.values()
         if presentation.baseline == baseline and presentation.name in names
     ]
     last_rank = len(_OFFLOADING_ORDER)
-    shipped.sort(key=lambda presentation: _OFFLOADING_ORDER.get(presentation.offloading, last_rank))
-    shipped_names = [presentation.name for presentation in shipped]
-    return shipped_names + sorted(names.difference(shipped_names))
+    built_in.sort(
+        key=lambda presentation: _OFFLOADING_ORDER.get(presentation.offloading, last_rank)
+    )
+    built_in_names = [presentation.name for presentation in built_in]
+    return built_in_names + sorted(names.difference(built_in_names))
 
 
 @theme.plot(
@@ -195,25 +197,25 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     "if neither did. Bars show the latency at low load.",
     caption="Highest throughput relative to {baseline} (cells), and median latency with "
     "{low_load} (bars).",
-    suits=_has_relief_at_peaks,
+    applies_to=_has_offloading_at_peaks,
 )
 def relief(points: pd.DataFrame) -> go.Figure:
     """Plot the gains as heat maps by protocol and network, and the latency without load."""
-    all_gains = gains(points)
-    protocols = in_order(all_gains["protocol"])
-    networks = sorted(all_gains[_NETWORK].unique())
+    all_speedups = speedups(points)
+    protocols = in_order(all_speedups["protocol"])
+    networks = sorted(all_speedups[_NETWORK].unique())
     latency_row = len(protocols) + 1
     idle = low_load_layout(points)
     idle_settings = "; ".join(each.text for each in idle.printed)
     figure = _empty_grid(relief.title, protocols, networks, idle_settings)
     for row, protocol in enumerate(protocols, 1):
         for column, network in enumerate(networks, 1):
-            is_in_map = (all_gains["protocol"] == protocol) & (all_gains[_NETWORK] == network)
-            figure.add_trace(_gain_map(protocol, all_gains[is_in_map]), row, column)
-        figure.update_yaxes(title_text=f"{size_name(all_gains)}<br>(bytes)", row=row, col=1)
+            is_in_map = (all_speedups["protocol"] == protocol) & (all_speedups[_NETWORK] == network)
+            figure.add_trace(_speedup_map(protocol, all_speedups[is_in_map]), row, column)
+        figure.update_yaxes(title_text=f"{size_name(all_speedups)}<br>(bytes)", row=row, col=1)
     figure.update_xaxes(CELLS_AXIS).update_yaxes(CELLS_AXIS)
     # Protocols that were not measured with some hosts have empty columns.
-    hosts = [*map(_format_hosts, sorted(all_gains["replicas"].unique()))]
+    hosts = [*map(_format_hosts, sorted(all_speedups["replicas"].unique()))]
     figure.update_xaxes(categoryarray=hosts, range=[-0.5, len(hosts) - 0.5])
     for column in range(2, len(networks) + 1):
         figure.update_yaxes(showticklabels=False, col=column)
@@ -268,31 +270,31 @@ def _add_latencies(
     figure.update_layout(layout)
 
 
-def _gain_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
+def _speedup_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
     """Return the heat map of one protocol and network. Its colours are on a logarithmic scale."""
     name = theme.label(protocol)
     hovers = [
-        hover_text(name, point, {"Gain from offloading": _marked_ratio(gain)})
-        for point, gain in zip(points_in(cells), cells[GAIN], strict=True)
+        hover_text(name, point, {"Gain from offloading": _marked_ratio(ratio)})
+        for point, ratio in zip(points_in(cells), cells[SPEEDUP], strict=True)
     ]
     labelled = cells.assign(
-        text=[_gain_text(gain) for gain in cells[GAIN]],
+        text=[_speedup_text(ratio) for ratio in cells[SPEEDUP]],
         hover=hovers,
-        shade=np.log2([gain.times.value for gain in cells[GAIN]]),
+        shade=np.log2([ratio.times.value for ratio in cells[SPEEDUP]]),
     )
-    shade_max = math.log2(_GAIN_MAX)
+    shade_max = math.log2(_SPEEDUP_MAX)
     return heat_map(
         protocol, labelled, "replicas", "request_bytes", zmax=shade_max, showscale=False
     )
 
 
-def _marked_ratio(gain: Ratio, unit: str = "") -> str:
+def _marked_ratio(ratio: Ratio, unit: str = "") -> str:
     """Return the ratio of a gain, with a sign such as \u2265 if it is only a bound."""
-    return with_bound(f"{format_ratio(gain.times.value)}{unit}", gain.times.bound)
+    return with_bound(f"{format_ratio(ratio.times.value)}{unit}", ratio.times.bound)
 
 
-def _gain_text(gain: Ratio) -> str:
+def _speedup_text(ratio: Ratio) -> str:
     """Return the text of a cell. It is bold if offloading is known to help."""
-    text = _marked_ratio(gain, "\N{MULTIPLICATION SIGN}")
+    text = _marked_ratio(ratio, "\N{MULTIPLICATION SIGN}")
     # A lead over a baseline that stayed below its peak would prove nothing.
-    return f"<b>{text}</b>" if gain.verdict is Verdict.BETTER else text
+    return f"<b>{text}</b>" if ratio.verdict is Verdict.BETTER else text

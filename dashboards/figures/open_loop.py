@@ -57,7 +57,7 @@ LOAD_PANELS = {
     "starts when the request is sent, and is all that closed-loop clients measure.",
     caption="Latency vs. offered load: median and p99 from a request's arrival, and p99 from when "
     "it was sent (service time).",
-    suits=has_offered_loads,
+    applies_to=has_offered_loads,
 )
 def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency and service time of open-loop points vs. offered load."""

@@ -22,7 +22,7 @@ from experiments.schema.variants import with_variants
     "Throughput vs. clients",
     "With closed-loop clients, a line flattens when a resource is saturated.",
     caption="Throughput vs. client count.",
-    suits=has_closed_loads,
+    applies_to=has_closed_loads,
 )
 def throughput_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median throughput vs. clients, one line per curve."""
@@ -37,7 +37,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
 @theme.plot(
     "Throughput vs. hosts",
     "A flat line means that a protocol keeps its throughput as hosts are added.",
-    suits=_has_several_replicas,
+    applies_to=_has_several_replicas,
 )
 def throughput_by_replicas(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median throughput and the computed limit vs. number of replicas."""
@@ -53,7 +53,7 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
     "Throughput vs. request or record size",
     "A flat line means that throughput does not depend on size.",
     caption="Throughput vs. {size}.",
-    suits=_has_several_sizes,
+    applies_to=_has_several_sizes,
 )
 def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median throughput and the computed limit vs. size of a request."""
@@ -83,7 +83,7 @@ def has_workloads(points: pd.DataFrame) -> bool:
     "Bars are relative to the fastest protocol in each workload, and labels are in requests/s. "
     "Writes are updates in YCSB A and B, inserts in D and E, and read-modify-writes in F.",
     caption="Throughput per workload, relative to the fastest protocol.",
-    suits=has_workloads,
+    applies_to=has_workloads,
 )
 def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median throughput by workload, relative to the highest with the same settings."""
@@ -115,7 +115,7 @@ def _is_landscape(points: pd.DataFrame) -> bool:
     "A flat line means that a protocol keeps its throughput as hosts are added. The middle row "
     "shows throughput per host.",
     caption="Throughput, throughput per host and median latency vs. host count, for each {size}.",
-    suits=_is_landscape,
+    applies_to=_is_landscape,
 )
 def landscape(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot throughput and latency vs. number of hosts, with a column per request size."""

@@ -114,7 +114,7 @@ def summary_sentences(table: pd.DataFrame) -> Iterator[str]:
     "messages.",
     caption="Throughput, median latency and CPU time per message vs. client count, for each "
     "transport.",
-    suits=has_both_transports,
+    applies_to=has_both_transports,
 )
 def transport_costs(table: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the table of `cost_per_curve` vs. clients, with one panel per measure.

@@ -61,7 +61,7 @@ def has_many_settings(points: pd.DataFrame) -> bool:
     "Highest throughput at each latency",
     "Each marker is one configuration. Hover over it to see its settings.",
     caption="Throughput vs. p99 latency, with one marker per configuration.",
-    suits=has_many_settings,
+    applies_to=has_many_settings,
 )
 def best_settings(
     points: pd.DataFrame, p99_ms_max: float = math.inf, view: View = AUTOMATIC
@@ -258,7 +258,7 @@ def has_readers(points: pd.DataFrame) -> bool:
     "client count.",
     caption="Throughput {high_load} (top) and median latency with {fewest_clients} (bottom), with "
     "reads served {reads}.",
-    suits=has_readers,
+    applies_to=has_readers,
 )
 def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
@@ -278,7 +278,7 @@ def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     "Read and write latency",
     "Bars show the median latency at the lowest client count.",
     caption="Median read and write latency. Reads were served {reads}.",
-    suits=has_own_latencies,
+    applies_to=has_own_latencies,
 )
 def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side if they have room."""

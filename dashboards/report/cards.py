@@ -14,10 +14,10 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
 from dashboards.figures.latency import latency_by_throughput
-from dashboards.figures.selection.illustrations import CARDS, Illustration
+from dashboards.figures.selection.choices import CARDS, FigureChoice
 from dashboards.figures.style import theme
 from dashboards.report import first_screen
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 
 _TRIMMED_PIXELS = 70
 """Brings a single row of line charts down to the first screen's height."""
@@ -32,7 +32,7 @@ class Switch(NamedTuple):
     """The label of each value, the default first."""
 
 
-SWITCHES: Mapping[theme.Plot[...], Switch] = {
+SWITCHES: Mapping[theme.FigureType[...], Switch] = {
     latency_breakdown: Switch("requests", "Requests in the breakdown", REQUESTS),
     usage_of_hosts: Switch(
         "scale", "Host load scale", {UTILIZATION: "Utilization", PER_REQUEST: "Per request"}
@@ -43,14 +43,14 @@ SWITCHES: Mapping[theme.Plot[...], Switch] = {
 class Face(NamedTuple):
     """What a card shows in one switch position."""
 
-    illustration: Illustration
+    choice: FigureChoice
     figure: go.Figure
 
 
 class Card(NamedTuple):
     """A plot with its faces by switch position. Without a switch, the only position is ""."""
 
-    plot: theme.Plot[...]
+    plot: theme.FigureType[...]
     faces: Mapping[str, Face]
 
     @property
@@ -64,24 +64,24 @@ class Card(NamedTuple):
         return next(iter(self.faces.values())).figure
 
 
-def draw(illustration: Illustration, study: Study) -> Card | Failure:
+def draw(choice: FigureChoice, sweep: Sweep) -> Card | Failure:
     """Draw all faces of a card in the first screen's style."""
-    variants = {"": illustration}
-    if switch := SWITCHES.get(illustration.plot):
+    variants = {"": choice}
+    if switch := SWITCHES.get(choice.plot):
         variants = {
-            value: illustration.with_options(**{switch.option: value}) for value in switch.positions
+            value: choice.with_options(**{switch.option: value}) for value in switch.positions
         }
     faces = {}
     for position, variant in variants.items():
-        figure = variant.draw(study)
+        figure = variant.draw(sweep)
         if isinstance(figure, Failure):
             return figure
-        _restyle(figure, illustration.plot)
+        _restyle(figure, choice.plot)
         faces[position] = Face(variant, figure)
-    return Card(illustration.plot, faces)
+    return Card(choice.plot, faces)
 
 
-def _restyle(figure: go.Figure, plot: theme.Plot[...]) -> None:
+def _restyle(figure: go.Figure, plot: theme.FigureType[...]) -> None:
     if plot not in (*CARDS, latency_cdf):  # Other figures arrange their own legends and margins.
         first_screen.restyle_texts(figure)
         return

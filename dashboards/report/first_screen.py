@@ -8,12 +8,12 @@ import plotly.graph_objects as go
 from dashboards.figures import headline
 from dashboards.figures.drawing.grid import NOTES, facts_of
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.illustrations import Illustration, first_figures
+from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.suite import definition
 from experiments.text.markup import figure_text
 
@@ -33,21 +33,21 @@ _SPARED_ABOVE_PIXELS = 12
 _MARGINS_PIXELS = {"l": 8, "r": 12, "b": 76}
 
 
-class Place(NamedTuple):
+class FigureSlot(NamedTuple):
     """One of the two figures of a first screen."""
 
-    illustration: Illustration
+    choice: FigureChoice
     is_wide: bool
 
     @property
     def name(self) -> str:
         """The name of the figure, as `Results.figure` takes it."""
-        return self.illustration.plot.__name__
+        return self.choice.plot.__name__
 
     @property
     def has_percentiles(self) -> bool:
         """Whether a reader can choose one of `PERCENTILES` for it."""
-        return self.illustration.plot is headline.latency
+        return self.choice.plot is headline.latency
 
 
 def percentiles(*shown: str) -> list[str]:
@@ -55,18 +55,18 @@ def percentiles(*shown: str) -> list[str]:
     return [name for name in definition.PERCENTILES if name in (*PERCENTILES, *shown)]
 
 
-def places(study: Study, question: Question) -> Sequence[Place]:
+def places(sweep: Sweep, question: Question) -> Sequence[FigureSlot]:
     """Return the figures from left to right. The throughput stands before the latency."""
-    figures = sorted(first_figures(study, question), key=lambda f: f.plot is headline.latency)
-    wide: list[theme.Plot[...]] = [faults_over_time]
-    if REGION in study.points_by_region:
+    figures = sorted(first_figures(sweep, question), key=lambda f: f.plot is headline.latency)
+    wide: list[theme.FigureType[...]] = [faults_over_time]
+    if REGION in sweep.points_by_region:
         wide.append(headline.latency)
-    return [Place(each, each.plot in wide) for each in figures]
+    return [FigureSlot(each, each.plot in wide) for each in figures]
 
 
-def draw(illustration: Illustration, study: Study) -> go.Figure | Failure:
+def draw(choice: FigureChoice, sweep: Sweep) -> go.Figure | Failure:
     """Draw a figure for half of a page: its legend is below it, and its title has the unit."""
-    figure = illustration.draw(study)
+    figure = choice.draw(sweep)
     if isinstance(figure, Failure):
         return figure
     restyle(figure)

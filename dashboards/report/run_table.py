@@ -13,7 +13,7 @@ from actors.notation.formatting import MISSING_VALUE, format_si, format_value
 from experiments.analysis.estimates.points import medians
 from experiments.analysis.variation import SETTINGS, swept_settings
 from experiments.metrics.bottlenecks.host_resources import are_real
-from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
 from experiments.schema.peak_roles import AT
@@ -35,7 +35,7 @@ _SETTINGS = ("protocol", *_SETTINGS_OF_A_PROTOCOL)
 
 
 _SYSTEM_VERSION = "system_version"
-_SETTINGS_OF_REAL_SYSTEMS = {
+_SETTINGS_OF_EXTERNAL_SYSTEMS = {
     "protocol", "replicas", "clients", "service", "crash_model", "heartbeat_interval_ms",
     "suspect_timeout_ms",
 }  # fmt: skip
@@ -71,7 +71,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
         columns[heading] = [measure_text(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
     if points["limited_by"].any():
-        columns["bottleneck"] = [short_name(Limit.of(row)) for row in rows]
+        columns["bottleneck"] = [short_name(Bottleneck.of(row)) for row in rows]
     if points["rule"].any():
         columns["warnings"] = list(points["rule"])
 
@@ -117,7 +117,7 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
     # A real system, such as etcd, ignores the settings of our protocols and of our model of hosts.
     if are_real(runs).all():
-        our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_REAL_SYSTEMS
+        our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_EXTERNAL_SYSTEMS
         unused = {key for key in our_settings if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
     return [(key, _setting_texts(key, runs[key].head(1), runs)[0]) for key in constant]

@@ -15,11 +15,11 @@ from actors.notation.formatting import listed
 from dashboards.export.tables import latex_with_notes
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
+from dashboards.figures.selection.choices import further_figures
 from dashboards.figures.selection.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
-from dashboards.figures.selection.illustrations import further_figures
 from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
-from dashboards.report.first_screen import Place
+from dashboards.report.first_screen import FigureSlot
 from dashboards.report.run_table import (
     constant_settings,
     environment,
@@ -27,7 +27,7 @@ from dashboards.report.run_table import (
     run_table,
 )
 from experiments.analysis.regions import placement
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.schema.validity import is_valid
@@ -69,32 +69,32 @@ class _Section(NamedTuple):
     """The figure as JSON for each label of the card's switch, if it has one."""
 
 
-def write(folder: Path, study: Study | None = None) -> Path:
+def write(folder: Path, sweep: Sweep | None = None) -> Path:
     """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
-    study = study or Study(store.runs(folder), folder)
+    sweep = sweep or Sweep(store.runs(folder), folder)
     path = folder / store.REPORT_FILE
-    replace_file(path, render_folder(folder, study).encode())
-    save_summary(folder, summarize(study, stamp_of(folder)))
+    replace_file(path, render_folder(folder, sweep).encode())
+    save_summary(folder, summarize(sweep, stamp_of(folder)))
     return path
 
 
-def render_folder(folder: Path, study: Study | None = None) -> str:
-    """Return the report of a result folder as HTML. `study` is its own, if the caller has it.
+def render_folder(folder: Path, sweep: Sweep | None = None) -> str:
+    """Return the report of a result folder as HTML. `sweep` is its own, if the caller has it.
 
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
     files, and names the figures that cannot be drawn.
     """
-    study = study or Study(store.runs(folder), folder)
-    return html.render("suite.html", **sweep_page(study))
+    sweep = sweep or Sweep(store.runs(folder), folder)
+    return html.render("suite.html", **sweep_page(sweep))
 
 
 def render_pair(pair: SweepPair) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
     commands = [
-        rerun_command(study.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
-        for name, study in (pair.baseline, pair.current)
+        rerun_command(sweep.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
+        for name, sweep in (pair.baseline, pair.current)
     ]
-    values = sweep_page(pair.study) | {
+    values = sweep_page(pair.sweep) | {
         "commands": commands,
         "compared": pair,
         "changes": pair_text(pair),
@@ -102,58 +102,58 @@ def render_pair(pair: SweepPair) -> str:
     return html.render("suite.html", **values)
 
 
-def sweep_page(study: Study) -> dict[str, Any]:
+def sweep_page(sweep: Sweep) -> dict[str, Any]:
     """Return the template's arguments for a sweep."""
-    values = page(study, _of_sweep(study))
-    values["notes"] += _notes_on_regions(study.all_runs)
-    return values | {"peaks": peak_table(study.all_runs, study.all_warnings)}
+    values = page(sweep, _of_sweep(sweep))
+    values["notes"] += _notes_on_regions(sweep.all_runs)
+    return values | {"peaks": peak_table(sweep.all_runs, sweep.all_warnings)}
 
 
-def page(study: Study, screen: Mapping[str, Any]) -> dict[str, Any]:
+def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
     """Return the template's arguments: a first `screen`, and the run records below it."""
-    folder, runs, warnings = study.folder, study.all_runs, study.all_warnings
+    folder, runs, warnings = sweep.folder, sweep.all_runs, sweep.all_warnings
     assert folder is not None
     read_error = ""
     try:
         store.read_suite(folder)
     except ResultsError as error:
         read_error = str(error)
-    _, introduction = study.description
+    _, introduction = sweep.description
     unstated = screen["table"].unstated(warnings) if screen["table"] else warnings
-    summaries = group_by_rule(study.shown(unstated), runs)
+    summaries = group_by_rule(sweep.shown(unstated), runs)
     return dict(
         screen,
         title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
         compared=None,
-        commands=[rerun_command(study.runs, ["run", store.SUITE_FILE, "--out", "again"])],
+        commands=[rerun_command(sweep.runs, ["run", store.SUITE_FILE, "--out", "again"])],
         user_note=read_notes(folder).note,
         period=_period(runs),
-        percentile=study.percentile,
+        percentile=sweep.percentile,
         notes=[*filter(None, [introduction]), *_notes_on_predictions(runs)],
         unread=read_error,
         errors=[each for each in summaries if each.rule.severity == "error"],
         warnings=[each for each in summaries if each.rule.severity != "error"],
         peaks=None,
-        runs=run_table(runs, study.shown(warnings)),
+        runs=run_table(runs, sweep.shown(warnings)),
         methods=methods(runs, PLAIN, folder) if is_valid(runs).any() else "",
         settings=constant_settings(runs),
         environment=environment(runs),
     )
 
 
-def _of_sweep(study: Study) -> dict[str, Any]:
+def _of_sweep(sweep: Sweep) -> dict[str, Any]:
     """Return the first screen and the further figures, as arguments of the template."""
-    if study.points.empty:
-        return without_table(headline(study, None), [])
-    table = study.table()
-    first = [_draw_first(place, study) for place in first_screen.places(study, table.question)]
-    further = [cards.draw(each, study) for each in further_figures(study, table)]
-    parts = without_table(headline(study, table), further)
+    if sweep.points.empty:
+        return without_table(headline(sweep, None), [])
+    table = sweep.table()
+    first = [_draw_first(place, sweep) for place in first_screen.places(sweep, table.question)]
+    further = [cards.draw(each, sweep) for each in further_figures(sweep, table)]
+    parts = without_table(headline(sweep, table), further)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
         "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
-        "table": text_table(study, table, _ROWS_MAX),
-        "latex": latex_with_notes(study, table),
+        "table": text_table(sweep, table, _ROWS_MAX),
+        "latex": latex_with_notes(sweep, table),
     }
 
 
@@ -176,15 +176,15 @@ def _section(card: Card) -> _Section:
     return _Section(plain_text(card.figure.layout.title.text), card, facts_of(card.figure), faces)
 
 
-def _draw_first(place: Place, study: Study) -> _Shown | Failure:
-    figure = first_screen.draw(place.illustration, study)
+def _draw_first(place: FigureSlot, sweep: Sweep) -> _Shown | Failure:
+    figure = first_screen.draw(place.choice, sweep)
     if isinstance(figure, Failure):
         return figure
     percentiles = {}
-    for name in first_screen.percentiles(study.percentile) if place.has_percentiles else ():
+    for name in first_screen.percentiles(sweep.percentile) if place.has_percentiles else ():
         other = figure
-        if name != study.percentile:
-            other = first_screen.draw(place.illustration.with_options(percentile=name), study)
+        if name != sweep.percentile:
+            other = first_screen.draw(place.choice.with_options(percentile=name), sweep)
         if not isinstance(other, Failure):
             percentiles[name] = html.figure_json(other)
     return _Shown(html.figure_markup(figure), place.is_wide, percentiles)

@@ -92,6 +92,6 @@ def draw_cost(folder: Path, claim_id: str) -> go.Figure | Failure | None:
         return None
     entry = CATALOGUE[figure.plot]
     runs = runs_of_suite(folder / figure.suite)
-    if not (is_valid(runs).any() and entry.suits(aggregate_repeats(runs))):
+    if not (is_valid(runs).any() and entry.applies_to(aggregate_repeats(runs))):
         return None
     return attempt(entry.plot, partial(entry.draw, folder / figure.suite, runs, **figure.options))

@@ -13,7 +13,7 @@ from experiments.reproduction import of_real_hosts
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import PAPER, Group, remark_on
 from experiments.reproduction.real_hosts.place import place_of_hardware, place_of_reproduction
-from experiments.reproduction.real_hosts.stored import hardware_of, shipped_measurement
+from experiments.reproduction.real_hosts.stored import built_in_measurement, hardware_of
 from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
 
 _MARK = "\N{DAGGER}"
@@ -40,7 +40,7 @@ class Side(NamedTuple):
         return next((own for own in self.scores if own["id"] == wanted), None)
 
 
-class Row(NamedTuple):
+class ClaimRow(NamedTuple):
     """A claim with its verdict."""
 
     score: Score
@@ -58,11 +58,11 @@ class Row(NamedTuple):
         return self.score["claim"], self.score["paper"], ours
 
 
-class Table(NamedTuple):
+class ClaimTable(NamedTuple):
     """The claims of one group."""
 
     group: Group
-    rows: list[Row]
+    rows: list[ClaimRow]
 
     @property
     def headings(self) -> tuple[str, ...]:
@@ -85,38 +85,42 @@ class Table(NamedTuple):
 
 
 @cache
-def shipped_side() -> Side:
+def built_in_side() -> Side:
     """Return the verdicts of the measurement that comes with Paxoscope."""
-    shipped = shipped_measurement()
-    scores = of_real_hosts.scorecard(shipped.hardware, shipped.points)
-    place = place_of_hardware(shipped.hardware)
+    built_in = built_in_measurement()
+    scores = of_real_hosts.scorecard(built_in.hardware, built_in.points)
+    place = place_of_hardware(built_in.hardware)
     return Side(scores, place, is_measured=True, origin="our stored measurement")
 
 
 def other_side(side: Side, candidates: Sequence[Side] = ()) -> Side | None:
     """Return the first side of the other kind that shares a claim, or else the shipped one."""
-    for other in (*candidates, shipped_side()):
+    for other in (*candidates, built_in_side()):
         if other.is_measured != side.is_measured and any(map(other.counterpart, side.scores)):
             return other
     return None
 
 
-def tables(side: Side, other: Side | None, warnings: Mapping[str, Sequence[str]]) -> list[Table]:
+def tables(
+    side: Side, other: Side | None, warnings: Mapping[str, Sequence[str]]
+) -> list[ClaimTable]:
     """Return a table for each group, the main one first. `warnings` are by claim id."""
     return [
-        Table(group, [_row(score, group, other, warnings.get(score["id"], ())) for score in scores])
+        ClaimTable(
+            group, [_row(score, group, other, warnings.get(score["id"], ())) for score in scores]
+        )
         for group, scores in in_groups(side.scores).items()
     ]
 
 
-def _row(score: Score, group: Group, other: Side | None, warnings: Sequence[str]) -> Row:
+def _row(score: Score, group: Group, other: Side | None, warnings: Sequence[str]) -> ClaimRow:
     caveats = [text for text in (score.get("caveat"), *warnings) if text]
     reasons = [*(f"{_MARK} {caveat}" for caveat in caveats), score["reason"]]
     if other and (counterpart := other.counterpart(score)):
         reasons.append(_quote(counterpart, other))
     verdict = score["verdict"]
     mark = _MARK if caveats else ""
-    return Row(score, mark, group.word_for(verdict), VERDICT_COLOURS[verdict], reasons)
+    return ClaimRow(score, mark, group.word_for(verdict), VERDICT_COLOURS[verdict], reasons)
 
 
 def _quote(score: Score, side: Side) -> str:

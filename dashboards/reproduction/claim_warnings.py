@@ -40,7 +40,7 @@ class ClaimWarnings(NamedTuple):
             if claims > max(1, len(found) / 2) or 2 * runs_by_rule[rule] > len(valid)
         ]
         by_claim = {
-            claim_id: [f"{each.words}." for each in summaries if each.name not in general]
+            claim_id: [f"{each.message}." for each in summaries if each.name not in general]
             for claim_id, summaries in found.items()
         }
         return cls(general, by_claim)

@@ -13,7 +13,13 @@ from actors.notation.formatting import format_percent
 from dashboards.figures.drawing.guides import guide, shaded_area
 from dashboards.figures.style import theme
 from experiments.extras.calibration.calibration_file import Calibration
-from experiments.model.model_errors import CLOSE_SHARE, UNCOUNTED, Latency, Point, Statistic
+from experiments.model.model_errors import (
+    CLOSE_SHARE,
+    UNCOUNTED,
+    Latency,
+    Statistic,
+    ValidationPoint,
+)
 from experiments.text.markup import figure_text
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "triangle-down", "pentagon", "hexagon")
@@ -31,7 +37,7 @@ class _Pair(NamedTuple):
     """Whether it tests the model, unlike a value that the model was fitted to."""
 
 
-def predicted_against_measured(groups: Mapping[str, Sequence[Point]]) -> go.Figure:
+def predicted_against_measured(groups: Mapping[str, Sequence[ValidationPoint]]) -> go.Figure:
     """Plot the model's peak against the measured one, with a colour for each group of points.
 
     Points that do not test the model, such as those that it was fitted to, are hollow.

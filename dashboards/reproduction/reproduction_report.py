@@ -31,7 +31,7 @@ from dashboards.report.run_table import environment
 from dashboards.reproduction import claim_table, provenance
 from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim, draw_speedups
-from dashboards.reproduction.claim_table import Side, Table
+from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.claim_warnings import ClaimWarnings
 from experiments.analysis.warnings.result_checks import (
     RuleSummary,
@@ -40,10 +40,10 @@ from experiments.analysis.warnings.result_checks import (
     group_by_rule,
 )
 from experiments.reproduction.real_hosts import peak_table
+from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
-from experiments.reproduction.real_hosts.words import hardware_in_words
 from experiments.schema.validity import is_valid
 from experiments.storage.reproduction_files import MESSAGES, Score, known_options, runs_of_suite
 from experiments.storage.store import RUNS_FILE, read_table
@@ -87,7 +87,7 @@ class Opening(NamedTuple):
     tags: list[tuple[str, str]]
     """Where it ran, the counts of the main table, and general warnings. Each has its colour."""
     figures: list[MainFigure]
-    tables: list[Table]
+    tables: list[ClaimTable]
     """The first is the main one. The others are folded."""
     outdated: str
     hardware: list[str]
@@ -171,7 +171,7 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
         figures=_main_figures(folder, figures, side, other),
         tables=tables,
         outdated=_outdated_note(side.scores),
-        hardware=hardware_in_words(hardware, runs_by_suite(folder)) if hardware else [],
+        hardware=describe_hardware(hardware, runs_by_suite(folder)) if hardware else [],
         warnings=summaries,
     )
 

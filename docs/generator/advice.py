@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from docs.generator.markdown import code, table
 from experiments.extras.advice import candidates
 from experiments.extras.advice.design_table import MEANINGS
+from experiments.extras.advice.phrases import EXPLANATIONS
 from experiments.extras.advice.question import Question, format_link, option_of
 from experiments.extras.advice.question_numbers import NUMBERS
-from experiments.extras.advice.words import EXPLANATIONS
 
 _NEEDS = {
     "load_rps": "The target throughput.",
@@ -133,7 +133,7 @@ def _options() -> Iterator[str]:
 
 
 def _values(field: str) -> str:
-    return NUMBERS[field].in_words if field in NUMBERS else ""
+    return NUMBERS[field].text if field in NUMBERS else ""
 
 
 def _service_fields() -> list[tuple[str, str, str]]:

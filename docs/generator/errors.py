@@ -13,17 +13,17 @@ from experiments.model.model_errors import (
     FaultCost,
     FaultMeasure,
     Latency,
-    Point,
     Statistic,
     Study,
     Validation,
-    shipped_validation,
+    ValidationPoint,
+    built_in_validation,
 )
 
 
 def page() -> Iterator[str]:
     """Yield the blocks of the page."""
-    scorecard = shipped_validation()
+    scorecard = built_in_validation()
     yield "# Model errors"
     yield (
         "This page summarizes `paxoscope reproduce validation`. A positive error means that "
@@ -37,7 +37,7 @@ def page() -> Iterator[str]:
     yield table(
         ["measured on", "conditions", f"within {CLOSE_SHARE:.0%}", "errors"],
         (
-            [origin.value, where.in_words, *_cells(errors)]
+            [origin.value, where.text, *_cells(errors)]
             for origin in scorecard.origins
             for where, errors in scorecard.peak_errors(origin).items()
         ),
@@ -55,7 +55,7 @@ def page() -> Iterator[str]:
             "errors",
         ],
         (
-            [where.in_words, *_cells(errors), *_cells(p99_errors[where])]
+            [where.text, *_cells(errors), *_cells(p99_errors[where])]
             for where, errors in scorecard.latency_errors(Statistic.MEAN).items()
         ),
     )
@@ -113,5 +113,5 @@ def _study_row(study: Study) -> list[str]:
     return [study.name, POST_HOC if is_post_hoc else _span(peaks), *latency_spans]
 
 
-def _span(compared: Sequence[Point] | Sequence[Latency]) -> str:
+def _span(compared: Sequence[ValidationPoint] | Sequence[Latency]) -> str:
     return Errors.of(compared).span if compared else ""

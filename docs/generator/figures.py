@@ -6,9 +6,9 @@ import pkgutil
 from collections.abc import Iterator
 
 from dashboards import figures
-from dashboards.figures.catalogue import CATALOGUE, Entry
+from dashboards.figures.catalogue import CATALOGUE, CatalogueFigure
 from dashboards.figures.selection.figures import BY_NAME_ONLY
-from dashboards.figures.style.theme import Plot
+from dashboards.figures.style.theme import FigureType
 from docs.generator.markdown import code, facts, prose, table
 from experiments.suite.evaluations import FIGURES as OF_REPRODUCTION
 
@@ -62,7 +62,7 @@ _CHOSEN_BY_TABLE = {
     "request_cost": "to any sweep; it is on the first screen if a cost is the main measure",
     "host_usage": "if two protocols have run with equal settings",
 }
-"""The conditions of the figures that the comparison table chooses, and not their own `suits`."""
+"""The conditions of the figures that the comparison table chooses, whatever they declare."""
 
 
 def page() -> Iterator[str]:
@@ -81,15 +81,15 @@ def page() -> Iterator[str]:
     yield table(("function", "arguments", "purpose"), _functions())
 
 
-def _condition(name: str, entry: Entry) -> str:
+def _condition(name: str, entry: CatalogueFigure) -> str:
     if name in _CHOSEN_BY_TABLE:
         return _CHOSEN_BY_TABLE[name]
     if name in BY_NAME_ONLY:
         return "to any runs, but is drawn only by its name"
-    if entry.suits_suite:
+    if entry.applies_to_suite:
         return f"to the suites of its reproduction: {code(*OF_REPRODUCTION[name].suites)}"
-    assert entry.plot.suits.__doc__, f"the condition of {name} needs a docstring"
-    return _summary(entry.plot.suits).replace("Return whether", "if").removesuffix(".")
+    assert entry.plot.applies_to.__doc__, f"the condition of {name} needs a docstring"
+    return _summary(entry.plot.applies_to).replace("Return whether", "if").removesuffix(".")
 
 
 def _summary(function: object) -> str:
@@ -100,7 +100,7 @@ def _functions() -> Iterator[tuple[str, str, str]]:
     prefix = f"{figures.__name__}."
     for module in sorted(each.name for each in pkgutil.walk_packages(figures.__path__, prefix)):
         for name, plot in vars(importlib.import_module(module)).items():
-            if isinstance(plot, Plot) and plot.__module__ == module:
+            if isinstance(plot, FigureType) and plot.__module__ == module:
                 parameters = inspect.signature(plot).parameters.values()
                 required = (each.name for each in parameters if each.default is each.empty)
                 yield code(f"{module.removeprefix(prefix)}.{name}"), code(*required), _summary(plot)

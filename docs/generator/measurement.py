@@ -11,14 +11,14 @@ import msgspec
 from dashboards.reproduction.claim_figures import draw_speedups
 from docs.generator import image_files
 from experiments.reproduction.of_real_hosts import scorecard
-from experiments.reproduction.real_hosts.stored import SHIPPED_FILE, summarise
+from experiments.reproduction.real_hosts.stored import BUILT_IN_FILE, summarise
 
 
 def store(folder: Path) -> None:
     """Replace the shipped measurement, and its figure in the README."""
     measurement = summarise(folder)
     content = msgspec.json.encode(measurement)
-    SHIPPED_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.
+    BUILT_IN_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.
     figure = draw_speedups(scorecard(measurement.hardware, measurement.points))
     assert figure is not None, f"{folder} lacks one of the two speedups"
     figure.update_xaxes(title_text="Hosts, emulated on one machine")

@@ -15,7 +15,7 @@ replicas unless noted. Custom protocols use tags of 90 and above. Our `Propose` 
 def page() -> Iterator[str]:
     """Yield each message with its tag and its fields, and the protocols that use it."""
     users: dict[type[Message], list[str]] = {}
-    for name, protocol in PROTOCOLS.shipped().items():
+    for name, protocol in PROTOCOLS.built_in().items():
         for kind in protocol.messages:
             users.setdefault(kind, []).append(name)
     sections: dict[str, Sequence[type[Message]]] = {

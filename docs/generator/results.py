@@ -69,7 +69,7 @@ def warnings_page() -> Iterator[str]:
         yield f"## Severity {severity}"
         for name, rule in RULES.items():
             if rule.severity == severity:
-                message = f"> {rule_name(name).capitalize()}. {_without_values(rule.words)}"
+                message = f"> {rule_name(name).capitalize()}. {_without_values(rule.message)}"
                 yield from (f"### `{name}`", rule.condition, message)
                 yield f"**What to do.** {_advice(rule)}"
 
@@ -82,7 +82,7 @@ def _without_values(template: str) -> str:
 
 
 def _advice(rule: Rule) -> str:
-    if rule.proposal is None:
-        return prose(rule.remedy)
-    fix = f"{rule.proposal.action}: the printed fix sets {code(*rule.proposal.settings)}."
-    return f"{prose(rule.remedy)} {fix}".strip()
+    if rule.fix_recipe is None:
+        return prose(rule.manual_fix)
+    fix = f"{rule.fix_recipe.action}: the printed fix sets {code(*rule.fix_recipe.settings)}."
+    return f"{prose(rule.manual_fix)} {fix}".strip()

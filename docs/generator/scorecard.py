@@ -14,7 +14,7 @@ from dashboards.reproduction.model_figures import (
     predicted_against_measured,
 )
 from docs.generator import image_files
-from experiments.model.model_errors import SHIPPED_FILE, VALIDATION_FILE, Statistic, Validation
+from experiments.model.model_errors import BUILT_IN_FILE, VALIDATION_FILE, Statistic, Validation
 from experiments.storage.side_files import read_json
 
 
@@ -22,7 +22,7 @@ def store(folder: Path) -> None:
     """Replace the shipped scorecard, and the two figures of the manual."""
     validation = read_json(folder / VALIDATION_FILE, Validation)
     without_folder = msgspec.json.encode(replace(validation, folder=""))
-    SHIPPED_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")
+    BUILT_IN_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")
     peaks = {
         f"{origin.name.lower()}: {situation.value}": points
         for origin in validation.origins

@@ -56,9 +56,9 @@ def _setting(key: str) -> Iterator[str]:
     if key in IMPLIED:
         yield _implied(key)
     if key == "protocol":
-        shipped = PROTOCOLS.shipped().items()
+        built_in = PROTOCOLS.built_in().items()
         yield table(
-            ("protocol", "meaning"), ((code(n), sentence(e.description)) for n, e in shipped)
+            ("protocol", "meaning"), ((code(n), sentence(e.description)) for n, e in built_in)
         )
     if key == "protocol_options":
         yield table(("option", "protocols", "default", "meaning"), _options())
@@ -89,7 +89,7 @@ def _implied(key: str) -> str:
 
 def _options() -> Iterator[list[str]]:
     owners: dict[tuple[str, Any, str], list[str]] = {}
-    for name, protocol in PROTOCOLS.shipped().items():
+    for name, protocol in PROTOCOLS.built_in().items():
         for field in msgspec.structs.fields(protocol.options):
             description = msgspec.json.schema(field.type)["description"]
             owners.setdefault((field.name, field.default, description), []).append(name)

@@ -6,7 +6,7 @@ import msgspec
 
 from docs.generator import source
 from docs.generator.markdown import code, fence, prose, table
-from experiments.suite import Suite, shipped_suites
+from experiments.suite import Suite, built_in_suites
 from experiments.suite.definition import split_description
 
 
@@ -18,7 +18,7 @@ def page() -> Iterator[str]:
     yield table(("key", "default", "meaning"), _keys())
     yield "## Shipped suites"
     yield "`paxoscope run NAME` runs one. `paxoscope list --all` says how long each takes."
-    texts = {name: path.read_text(encoding="utf-8") for name, path in shipped_suites().items()}
+    texts = {name: path.read_text(encoding="utf-8") for name, path in built_in_suites().items()}
     rows = ((f"[`{name}`](#suite-{name})", _title(text)) for name, text in texts.items())
     yield table(("suite", "title"), rows)
     for name, text in texts.items():

@@ -38,7 +38,7 @@ class RealHardware(NamedTuple):
         return cls("machine", cpu_model)
 
     @property
-    def in_words(self) -> str:
+    def text(self) -> str:
         """All but the CPU model, as in "a test bed with 10 Mbit/s links"."""
         place = "one machine" if self.kind == "machine" else f"a {self.kind}"
         if self.machines:

@@ -199,8 +199,8 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
         *_differences("machine", ["cpu_model", "cores", "memory_bytes", "os"], runs_a, runs_b),
     ]
     real_a, real_b = RealHardware.of(runs_a), RealHardware.of(runs_b)
-    if real_a and real_b and real_a.in_words != real_b.in_words:
-        rows.append(("machine", "hardware", real_a.in_words, real_b.in_words))
+    if real_a and real_b and real_a.text != real_b.text:
+        rows.append(("machine", "hardware", real_a.text, real_b.text))
     return pd.DataFrame(rows, columns=["kind", "what", "a", "b"])
 
 

@@ -34,7 +34,7 @@ from experiments.suite import definition
 from experiments.suite.definition import split_description
 
 
-class Study:
+class Sweep:
     """The runs of a suite. `points` and `warnings` are theirs, if the caller has them already.
 
     A `folder` may also hold runs of earlier versions of its suite. These do not count, unless the

@@ -14,7 +14,7 @@ import pandas as pd
 
 from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import PROTOCOL
 from experiments.analysis.warnings.result_checks import MIXED_FRAMES, check_comparable
 from experiments.errors import InputError
@@ -28,7 +28,7 @@ class Side(NamedTuple):
     """One of two compared sweeps, and the name that figures and tables give it."""
 
     name: str
-    study: Study
+    sweep: Sweep
 
 
 @dataclass(frozen=True)
@@ -39,9 +39,9 @@ class SweepPair:
     current: Side
 
     @classmethod
-    def of(cls, baseline: Study, current: Study) -> Self:
+    def of(cls, baseline: Sweep, current: Sweep) -> Self:
         """Pair two studies, named by the parts in which their folders' paths differ."""
-        paths = [Path(os.path.abspath(study.folder or "")) for study in (baseline, current)]
+        paths = [Path(os.path.abspath(sweep.folder or "")) for sweep in (baseline, current)]
         if paths[0] == paths[1]:
             return cls(Side("A", baseline), Side("B", current))
         names = [path.name for path in paths]
@@ -61,7 +61,7 @@ class SweepPair:
         They hide it if a setting has changed between the last suites, but varies only because a
         folder was reused. Stale runs would then match the baseline, and the new ones nothing.
         """
-        before, after = self.baseline.study, self.current.study
+        before, after = self.baseline.sweep, self.current.sweep
         shown, stored = (before.runs, after.runs), (before.all_runs, after.all_runs)
         by_reuse = {*regressions.varying_settings(*stored)} - {
             *regressions.varying_settings(*shown)
@@ -81,7 +81,7 @@ class SweepPair:
         return ""
 
     @cached_property
-    def study(self) -> Study:
+    def sweep(self) -> Sweep:
         """Both sweeps as one. Raises InputError unless the pair `is_comparable`."""
         baseline, current = self.baseline, self.current
         if not self.is_comparable:
@@ -90,11 +90,11 @@ class SweepPair:
             )
         # The suite's name is part of a point's identity, so equal settings are never pooled.
         before, after = (
-            side.study.runs.assign(folder=side.name, suite=side.name)
+            side.sweep.runs.assign(folder=side.name, suite=side.name)
             for side in (baseline, current)
         )
         runs = suite_order.concatenated([with_baseline_ids(before), after]).reset_index(drop=True)
-        runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.study.folder)})
+        runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.sweep.folder)})
         # If only the protocol tells the sweeps apart, the ratio between protocols compares them.
         shares_protocol = not set(before[PROTOCOL]).isdisjoint(after[PROTOCOL])
         named = suite_order.named(after)
@@ -102,23 +102,23 @@ class SweepPair:
             axes = dict.fromkeys([*named.axes, *suite_order.named(before).axes, FOLDER])
             named = named._replace(axes=tuple(axes), subject=FOLDER)
         suite_order.remember_baseline(runs, baseline.name, named)
-        return Study(runs, current.study.folder, _points(runs), self._warnings(runs))
+        return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))
 
     @property
     def _has_one_bound(self) -> bool:
         """Whether one bound of `paxoscope tune`, or none, selects the points of both sweeps."""
-        return self.baseline.study.p99_ms_max == self.current.study.p99_ms_max
+        return self.baseline.sweep.p99_ms_max == self.current.sweep.p99_ms_max
 
     @cached_property
     def point_counts(self) -> tuple[int, int]:
         """The number of points with valid runs in both sweeps, and the number of all points."""
-        points = regressions.compare(self.baseline.study.runs, self.current.study.runs)
+        points = regressions.compare(self.baseline.sweep.runs, self.current.sweep.runs)
         return int(((points["repeats_a"] > 0) & (points["repeats_b"] > 0)).sum()), len(points)
 
     def _warnings(self, runs: pd.DataFrame) -> pd.DataFrame:
         """Return each sweep's own warnings, and the warning that their frame limits differ."""
         before, after = (
-            side.study.warnings.assign(folder=side.name) for side in (self.baseline, self.current)
+            side.sweep.warnings.assign(folder=side.name) for side in (self.baseline, self.current)
         )
         own = pd.concat([with_baseline_ids(before), after])
         across = check_comparable(runs).assign(percentile="").join(runs.filter(["point"]))

@@ -22,7 +22,7 @@ from experiments.extras.advice import plan
 from experiments.extras.advice.advise import advise
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import COMPUTED
-from experiments.extras.advice.design_table import TextTable
+from experiments.extras.advice.design_table import DesignTable
 from experiments.extras.advice.question import Question, option_of
 from experiments.terminal import Terminal, titled_table
 
@@ -85,7 +85,7 @@ def show(advice: Advice, console: Terminal) -> None:
         console.print(Text(caveat), soft_wrap=True)
 
 
-def _table(advice: Advice, texts: TextTable, width: int) -> Table:
+def _table(advice: Advice, texts: DesignTable, width: int) -> Table:
     """Return a table of the designs. The recommended one is bold, and excluded ones are dim."""
     gap, wrapped = _fit_headings(texts, width)
     look = {"box": None, "padding": (0, gap, 0, 0), "pad_edge": False}
@@ -106,7 +106,7 @@ def _table(advice: Advice, texts: TextTable, width: int) -> Table:
     return table
 
 
-def _fit_headings(texts: TextTable, width: int) -> tuple[int, list[list[str]]]:
+def _fit_headings(texts: DesignTable, width: int) -> tuple[int, list[list[str]]]:
     """Return the gap between columns and the lines of each heading, as wide as a width allows."""
     least_widths = [
         max(map(len, [*heading.split(), *cells]))

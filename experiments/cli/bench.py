@@ -15,7 +15,7 @@ import numpy as np
 from rich.table import Table
 
 from actors.notation.formatting import counted
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.cli import options
 from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED, InputError
@@ -67,7 +67,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
             ]
             if json_file is not None and rows:
                 _write_json(json_file, rows)
-        print_result(console, Study(store.runs(results.folder), results.folder))
+        print_result(console, Sweep(store.runs(results.folder), results.folder))
     console.print(_usage_table(rows))
     return 0 if all(map(is_valid_run, rows)) else EXIT_FAILED
 

@@ -68,7 +68,7 @@ def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str
         return
     declared = CATALOGUE[scenario]
     found = {name: PROTOCOLS.find(name) for name in protocols or replicated_protocols()}
-    if unsuited := [name for name, protocol in found.items() if not declared.suits(protocol)]:
+    if unsuited := [name for name, protocol in found.items() if not declared.applies_to(protocol)]:
         yield (
             f"--faults {scenario} targets protocols other than {listed(unsuited)}. "
             "Its faults are injected, but the mechanism that they target is not tested"

@@ -18,7 +18,7 @@ from rich.text import Text
 
 from actors.notation.formatting import MISSING_VALUE, counted, format_value
 from experiments.analysis import regressions
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import (
     at_percentile,
@@ -48,7 +48,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Print the comparison of two folders; return 1 if B is worse or either is unfinished."""
     folders = {"A": store.result_folder(folder_a), "B": store.result_folder(folder_b)}
     unfinished = [name for name, folder in folders.items() if not is_finished(folder)]
-    a, b = (Study(store.runs(folder), folder) for folder in folders.values())
+    a, b = (Sweep(store.runs(folder), folder) for folder in folders.values())
     pair = SweepPair.of(a, b)
     runs_a, runs_b = pair.runs_to_judge
     compared = regressions.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
@@ -65,12 +65,12 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     return 0 if compared else EXIT_FAILED
 
 
-def _render_header(sides: Mapping[str, tuple[Study, pd.DataFrame]]) -> RenderableType:
+def _render_header(sides: Mapping[str, tuple[Sweep, pd.DataFrame]]) -> RenderableType:
     table = Table.grid(padding=(0, 2, 0, 0))
-    for name, (study, runs) in sides.items():
+    for name, (sweep, runs) in sides.items():
         suites = ", ".join(map(format_value, runs["suite"].unique()))
-        about = f"{format_value(study.folder)}: suite {suites}, {len(runs):,} runs"
-        if earlier := len(study.all_runs) - len(runs):
+        about = f"{format_value(sweep.folder)}: suite {suites}, {len(runs):,} runs"
+        if earlier := len(sweep.all_runs) - len(runs):
             about += f", without {counted(earlier, 'earlier run')}"
         table.add_row(Text(name, "bold"), Text(about, overflow="fold"))
     return table
@@ -91,8 +91,8 @@ def _changes_table(changed: pd.DataFrame) -> RenderableType:
 
 def _render_answer(pair: SweepPair) -> Iterator[RenderableType]:
     """Yield the answer line that the dashboard shows for the two sweeps, if there is one."""
-    has_table = pair.is_comparable and not pair.study.points.empty
-    if has_table and (answer := headline(pair.study, pair.study.table()).answer):
+    has_table = pair.is_comparable and not pair.sweep.points.empty
+    if has_table and (answer := headline(pair.sweep, pair.sweep.table()).answer):
         yield Text(f"\n{answer}\n", "bold")
 
 

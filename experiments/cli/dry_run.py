@@ -13,7 +13,7 @@ from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.suite_estimate import forecast_of
-from experiments.runner.progress.time_estimate import Kind, Pace, still_progress
+from experiments.runner.progress.time_estimate import Pace, RunKind, still_progress
 from experiments.runner.suite_run import simulations_at_once
 from experiments.schema.rows import as_run
 from experiments.suite import Suite, describe_point
@@ -74,5 +74,5 @@ def _cells(point: RunConfig) -> Iterator[str]:
         yield f"{point.load_s:g} s"
     else:
         yield f"about {round_significant(simulation_cost.virtual_s(point), 2):g} s"
-    pace = Pace(slowness()).factor(Kind(is_simulated=point.backend == "simulation"))
+    pace = Pace(slowness()).factor(RunKind(is_simulated=point.backend == "simulation"))
     yield format_duration(max(1.0, pace * simulation_cost.run_s(point)))

@@ -20,9 +20,9 @@ from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.extras.checking.case_options import playground_address, playground_command
 from experiments.extras.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
 from experiments.extras.teaching.exercises.grade_sheet import as_csv
-from experiments.extras.teaching.exercises.hand_ins import HandIn, collect
 from experiments.extras.teaching.exercises.judge import Verdict, failure
 from experiments.extras.teaching.exercises.limited_judge import Limits, judge_files
+from experiments.extras.teaching.exercises.submitted_files import SubmittedFile, collect
 from experiments.storage.atomic_files import make_folder, replace_file
 from experiments.terminal import Terminal
 
@@ -57,12 +57,12 @@ def grade(
     if json_file and csv_file and json_file.resolve() == csv_file.resolve():
         raise ArgumentError("csv", csv_file, "must differ from the --json file")
     chosen_exercise = None if exercise is None else _look_up_exercise(exercise)
-    hand_ins, skipped = collect(files, chosen_exercise)
+    submitted_files, skipped = collect(files, chosen_exercise)
     for path in filter(None, (json_file, csv_file)):
         make_folder(path.parent)
     console = Terminal()
-    verdicts = _judge_all(hand_ins, limits, chosen_exercise, console)
-    paths = [*(hand_in.path for hand_in in hand_ins), *skipped]
+    verdicts = _judge_all(submitted_files, limits, chosen_exercise, console)
+    paths = [*(submitted.path for submitted in submitted_files), *skipped]
     common_folder = os.path.commonpath([os.path.dirname(os.path.abspath(path)) for path in paths])
     for skipped_path in skipped:
         console.print(f"not graded: {os.path.relpath(skipped_path, common_folder)}", soft_wrap=True)
@@ -75,8 +75,8 @@ def grade(
     if csv_file is not None:
         replace_file(csv_file, as_csv(verdicts))
     if len(verdicts) == 1:
-        hand_in, verdict = next(iter(verdicts.items()))
-        _show_help(hand_in, verdict, hint, console)
+        submitted, verdict = next(iter(verdicts.items()))
+        _show_help(submitted, verdict, hint, console)
     elif hint:
         options.note(f"--hint is ignored, because it needs one file, and there are {len(verdicts)}")
     return 0 if passed == len(verdicts) else EXIT_FAILED
@@ -93,30 +93,35 @@ def _look_up_exercise(text: str) -> Exercise:
 
 
 def _judge_all(
-    hand_ins: Sequence[HandIn], limits: Limits, exercise: Exercise | None, console: Terminal
-) -> Mapping[HandIn, Verdict]:
+    submitted_files: Sequence[SubmittedFile],
+    limits: Limits,
+    exercise: Exercise | None,
+    console: Terminal,
+) -> Mapping[SubmittedFile, Verdict]:
     """Return the verdict on each hand-in, and show the progress."""
-    verdicts: dict[HandIn, Verdict] = {}
+    verdicts: dict[SubmittedFile, Verdict] = {}
     runnable = []
-    for hand_in in hand_ins:
-        if hand_in.problem:  # It fails without being run.
-            verdicts[hand_in] = failure(exercise or hand_in.exercise, hand_in.problem)
+    for submitted in submitted_files:
+        if submitted.problem:  # It fails without being run.
+            verdicts[submitted] = failure(exercise or submitted.exercise, submitted.problem)
         else:
-            runnable.append(hand_in)
+            runnable.append(submitted)
     columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=console, transient=True) as progress:
         task = progress.add_task("files", total=len(runnable))
-        for hand_in, verdict in judge_files(runnable, limits, exercise):
-            verdicts[hand_in] = verdict
+        for submitted, verdict in judge_files(runnable, limits, exercise):
+            verdicts[submitted] = verdict
             progress.advance(task)
-    return {hand_in: verdicts[hand_in] for hand_in in hand_ins}  # In the order of `hand_ins`.
+    return {
+        submitted: verdicts[submitted] for submitted in submitted_files
+    }  # In the order of `submitted_files`.
 
 
-def _verdicts_table(verdicts: Mapping[HandIn, Verdict], folder: str) -> Table:
+def _verdicts_table(verdicts: Mapping[SubmittedFile, Verdict], folder: str) -> Table:
     """Return a table of the verdicts. Files are named relative to `folder`."""
-    has_students = any(hand_in.student for hand_in in verdicts)
+    has_students = any(submitted.student for submitted in verdicts)
     file_names_tell_exercises = all(
-        hand_in.stem == verdict.exercise for hand_in, verdict in verdicts.items()
+        submitted.stem == verdict.exercise for submitted, verdict in verdicts.items()
     )
     shows_exercises = has_students or not file_names_tell_exercises
     table = Table(box=None)
@@ -126,12 +131,14 @@ def _verdicts_table(verdicts: Mapping[HandIn, Verdict], folder: str) -> Table:
     table.add_column("result", no_wrap=True)
     table.add_column("reason", overflow="fold")
     attempts = Counter(
-        (hand_in.student, hand_in.student_id, verdict.exercise)
-        for hand_in, verdict in verdicts.items()
+        (submitted.student, submitted.student_id, verdict.exercise)
+        for submitted, verdict in verdicts.items()
     )
-    for hand_in, verdict in verdicts.items():
-        has_several_attempts = attempts[hand_in.student, hand_in.student_id, verdict.exercise] > 1
-        cells = [_hand_in_label(hand_in, folder, with_path=has_several_attempts)]
+    for submitted, verdict in verdicts.items():
+        has_several_attempts = (
+            attempts[submitted.student, submitted.student_id, verdict.exercise] > 1
+        )
+        cells = [_submission_label(submitted, folder, with_path=has_several_attempts)]
         if shows_exercises:
             cells.append(verdict.exercise or "?")
         result = Text("passed", "green") if verdict.passed else Text("failed", "red")
@@ -139,26 +146,28 @@ def _verdicts_table(verdicts: Mapping[HandIn, Verdict], folder: str) -> Table:
     return table
 
 
-def _hand_in_label(hand_in: HandIn, folder: str, *, with_path: bool) -> str:
+def _submission_label(submitted: SubmittedFile, folder: str, *, with_path: bool) -> str:
     """Return the student of a hand-in, and its path if that is asked or no student is known."""
-    student = hand_in.student
-    if hand_in.student_id:
-        student += f" ({hand_in.student_id})"
+    student = submitted.student
+    if submitted.student_id:
+        student += f" ({submitted.student_id})"
     if student and not with_path:
         return student
-    return f"{student}\n{os.path.relpath(hand_in.path, folder)}".lstrip()
+    return f"{student}\n{os.path.relpath(submitted.path, folder)}".lstrip()
 
 
-def _as_json(verdicts: Mapping[HandIn, Verdict]) -> bytes:
+def _as_json(verdicts: Mapping[SubmittedFile, Verdict]) -> bytes:
     rows = [
-        {"file": hand_in.path, "student": hand_in.student, "id": hand_in.student_id}
+        {"file": submitted.path, "student": submitted.student, "id": submitted.student_id}
         | msgspec.to_builtins(verdict)
-        for hand_in, verdict in verdicts.items()
+        for submitted, verdict in verdicts.items()
     ]
     return msgspec.json.format(msgspec.json.encode(rows)) + b"\n"
 
 
-def _show_help(hand_in: HandIn, verdict: Verdict, hint: int | None, console: Terminal) -> None:
+def _show_help(
+    submitted: SubmittedFile, verdict: Verdict, hint: int | None, console: Terminal
+) -> None:
     """Print the hint that was asked for, and a link that shows the failure in the playground."""
     exercise = find_exercise("", verdict.exercise)
     if exercise and hint:
@@ -167,7 +176,7 @@ def _show_help(hand_in: HandIn, verdict: Verdict, hint: int | None, console: Ter
         options.note("--hint is ignored, because the file names no exercise. Add --exercise")
     # The playground is a web page that shows a run message by message. It loads a protocol from the
     # current folder, by its name. `verdict.play` has the failing run's parameters for the link.
-    can_be_loaded = Path(hand_in.path).resolve() == Path(f"{verdict.exercise}.py").resolve()
+    can_be_loaded = Path(submitted.path).resolve() == Path(f"{verdict.exercise}.py").resolve()
     if verdict.play and can_be_loaded:
         moment = {} if verdict.moment_ms is None else {"t": f"{verdict.moment_ms:.3f}"}
         link = playground_address(verdict.play | moment)

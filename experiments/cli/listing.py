@@ -85,13 +85,13 @@ def _overview() -> _Tables:
     first_suites = {
         subject.title.lower(): ", ".join(subject.names) for subject in SUBJECTS if subject.names
     }
-    shipped_by_kind = {
-        kind.lower(): ", ".join(extensions.shipped()) for kind, extensions in _EXTENSIONS.items()
+    built_in_by_kind = {
+        kind.lower(): ", ".join(extensions.built_in()) for kind, extensions in _EXTENSIONS.items()
     }
     return {
         "Start here": first_commands,
         "Suites, for paxoscope run": first_suites,
-        "For --set protocol= and service=": shipped_by_kind,
+        "For --set protocol= and service=": built_in_by_kind,
         "In this folder": in_this_folder,
         "More": {
             "paxoscope list --all": "Describe every suite, protocol and service",
@@ -108,7 +108,7 @@ def _all_descriptions() -> _Tables:
         for subject, suites in suites_by_subject().items()
     }
     for kind, extensions in _EXTENSIONS.items():
-        tables[kind] = _describe_users_extensions(extensions) | _describe_shipped_extensions(
+        tables[kind] = _describe_users_extensions(extensions) | _describe_built_in_extensions(
             extensions
         )
     return tables
@@ -138,5 +138,5 @@ def _describe_users_extensions(extensions: Extensions[Any]) -> dict[str, str]:
     return descriptions
 
 
-def _describe_shipped_extensions(extensions: Extensions[Any]) -> dict[str, str]:
-    return {name: shipped.description for name, shipped in extensions.shipped().items()}
+def _describe_built_in_extensions(extensions: Extensions[Any]) -> dict[str, str]:
+    return {name: built_in.description for name, built_in in extensions.built_in().items()}

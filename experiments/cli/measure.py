@@ -10,14 +10,14 @@ from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.scorecards import show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
-from experiments.reproduction.measure import Plan
+from experiments.reproduction.measure import MeasurementPlan
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts import peak_table
+from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
 from experiments.reproduction.real_hosts.disturbance import disturbance_of
 from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
-from experiments.reproduction.real_hosts.words import hardware_in_words, hosts_in_words
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.terminal import Terminal, numbers, titled_table
 
@@ -49,17 +49,17 @@ def measure(
     if disturbance := disturbance_of(plan.folder):
         console.print(Text(f"{disturbance}\n", "yellow"))
     console.print(
-        Text(" ".join(hardware_in_words(plan.hardware, runs_by_suite(plan.folder))) + "\n")
+        Text(" ".join(describe_hardware(plan.hardware, runs_by_suite(plan.folder))) + "\n")
     )
     show_reproduction(ended, console)
     return 0 if ended.has_succeeded else EXIT_FAILED
 
 
-def _print_plan(plan: Plan, console: Terminal) -> None:
+def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
     runs = counted(sum(map(len, plan.missing.values())), "run")
     duration = format_duration(plan.total_s)
     hosts_run = max(run.config.replicas for missing in plan.missing.values() for run in missing)
-    hosts = hosts_in_words(plan.hardware, hosts_run)
+    hosts = describe_hosts(plan.hardware, hosts_run)
     console.print(Text(f"This measures {hosts}: {runs}, about {duration}.", "bold"), soft_wrap=True)
     table = titled_table("", "what", "hosts", *numbers("runs", "time"))
     for name, missing in plan.missing.items():

@@ -11,7 +11,7 @@ from rich.table import Table
 from rich.text import Text
 
 from actors.notation.formatting import counted
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix
 from experiments.schema.bottleneck_names import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
@@ -35,22 +35,22 @@ _TONES: Mapping[Tone, str] = {
 }
 
 
-def unstated_warnings(study: Study) -> pd.DataFrame:
+def unstated_warnings(sweep: Sweep) -> pd.DataFrame:
     """Return the warnings that `print_result` does not state."""
-    warnings = study.shown(study.all_warnings)
-    if study.points.empty:
+    warnings = sweep.shown(sweep.all_warnings)
+    if sweep.points.empty:
         return warnings
-    return text_table(study, study.table(), ROWS_MAX).unstated(warnings)
+    return text_table(sweep, sweep.table(), ROWS_MAX).unstated(warnings)
 
 
-def print_result(console: Terminal, study: Study) -> None:
+def print_result(console: Terminal, sweep: Sweep) -> None:
     """Print what the first screen of a study shows, but for its figures."""
-    table = None if study.points.empty else study.table()
-    head = headline(study, table)
+    table = None if sweep.points.empty else sweep.table()
+    head = headline(sweep, table)
     _print_head(console, head)
     if table is None:
         return
-    texts = text_table(study, table, ROWS_MAX)
+    texts = text_table(sweep, table, ROWS_MAX)
     columns = list(_columns(texts))
     shown = _fitted(columns, console.width)
     console.print(_table(shown, console.width), crop=False)

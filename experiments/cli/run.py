@@ -12,7 +12,7 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from actors.notation.formatting import joined
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import Severity, group_by_rule
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
@@ -22,7 +22,7 @@ from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
 from experiments.runner.rerun import record_parent, warn_of_other_hardware
-from experiments.runner.suite_run import Finished, load_runnable, run_suite
+from experiments.runner.suite_run import SuiteResults, load_runnable, run_suite
 from experiments.storage import store
 from experiments.suite import Suite, describe_point, run_of
 from experiments.suite.definition import split_description
@@ -58,9 +58,9 @@ def run(
         console.print(Text(f"{introduction}\n"))
     finished = run_suite(suite, out, console, address=address, parallel=parallel)
     record_parent(path_or_name, finished.folder)
-    study = print_outcome(console, finished) if len(finished.stored) else None
+    sweep = print_outcome(console, finished) if len(finished.stored) else None
     if report:
-        _write_report(finished.folder, study)
+        _write_report(finished.folder, sweep)
     return 0 if finished.has_succeeded else EXIT_FAILED
 
 
@@ -84,15 +84,15 @@ def dry_run(
     return 0
 
 
-def print_outcome(console: Terminal, finished: Finished) -> Study:
+def print_outcome(console: Terminal, finished: SuiteResults) -> Sweep:
     """Print the warnings and the result of a suite that has stored runs; return its study."""
     # The folder may also hold runs with earlier settings, which its report lists, too.
-    study = Study(store.runs(finished.folder), finished.folder)
+    sweep = Sweep(store.runs(finished.folder), finished.folder)
     _print_peaks(console, finished.suite)
     _print_shortfalls(console, finished)
-    _print_warnings(console, unstated_warnings(study), finished.runs)
-    print_result(console, study)
-    return study
+    _print_warnings(console, unstated_warnings(sweep), finished.runs)
+    print_result(console, sweep)
+    return sweep
 
 
 def _print_peaks(console: Terminal, suite: Suite) -> None:
@@ -102,7 +102,7 @@ def _print_peaks(console: Terminal, suite: Suite) -> None:
         console.print(Text("\n  ".join(["Settings at the peaks:", *peaks])), "", soft_wrap=True)
 
 
-def _print_shortfalls(console: Terminal, finished: Finished) -> None:
+def _print_shortfalls(console: Terminal, finished: SuiteResults) -> None:
     """Print why points are less exact than the precision of their suite asks."""
     suite = finished.suite
     if not suite.precision:
@@ -135,14 +135,16 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
     table = titled_table(title, Column(no_wrap=True), "", show_header=False, box=None)
     for summary in group_by_rule(warnings, runs):
         severity = Text(summary.rule.severity, _SEVERITY_STYLES[summary.rule.severity])
-        text = joined(f"{summary.name}: {summary.words}.", summary.affected, summary.rule.remedy)
+        text = joined(
+            f"{summary.name}: {summary.message}.", summary.affected, summary.rule.manual_fix
+        )
         table.add_row(severity, Text(f"{text}\n{summary.fix.text}" if summary.fix else text))
     return table
 
 
-def _write_report(folder: Path, study: Study | None) -> None:
-    """Write the report of a sweep, from its `study` if that is known; print its path."""
+def _write_report(folder: Path, sweep: Sweep | None) -> None:
+    """Write the report of a sweep, from its `sweep` if that is known; print its path."""
     # Plotly is slow to import, and not needed until here.
     from dashboards.report import suite_report  # noqa: PLC0415
 
-    print(visible(f"report: {suite_report.write(folder, study)}"))
+    print(visible(f"report: {suite_report.write(folder, sweep)}"))

@@ -16,7 +16,7 @@ from experiments.cli.report import write_report
 from experiments.cli.run import conclude
 from experiments.extras.advice.answer import Advice
 from experiments.extras.calibration.calibration_file import ADVICE_FOLDER, Calibration
-from experiments.model.model_errors import FaultMeasure, Point, Statistic, Validation
+from experiments.model.model_errors import FaultMeasure, Statistic, Validation, ValidationPoint
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import Group, is_testable, remark_on
 from experiments.reproduction.real_hosts.place import place_of_reproduction
@@ -134,7 +134,7 @@ def _peaks_table(*first_headers: str) -> Table:
     return titled_table("Peaks in requests/s", *first_headers, *peak_columns, padding=(0, 1, 0, 0))
 
 
-def _point_cells(point: Point, *, has_error: bool) -> list[Text | str]:
+def _point_cells(point: ValidationPoint, *, has_error: bool) -> list[Text | str]:
     """Return the name of a point, its measured and modelled peaks, their error and its role."""
     measured = f"{point.measured_rps:,.0f}" if point.measured_rps else ""
     error = Text()

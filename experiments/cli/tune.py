@@ -19,7 +19,7 @@ from experiments.errors import EXIT_FAILED
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import brief
 from experiments.runner.suite_run import Command, print_nothing_to_run
-from experiments.runner.tuning import Search, Trial, TuningPlan, searches_of
+from experiments.runner.tuning import Trial, TuningPlan, TuningSearch, searches_of
 from experiments.schema.measures import MEASURES
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite
@@ -65,7 +65,7 @@ def run(
     return 0 if all(search.best for search in searches) else EXIT_FAILED
 
 
-def _print_trial(console: Terminal, search: Search) -> None:
+def _print_trial(console: Terminal, search: TuningSearch) -> None:
     trial = search.trials[-1]
     mark = " (best so far)" if search.best is trial else ""
     console.print(f"{_search_name(search.suite)}: {_describe_trial(trial)}{mark}", soft_wrap=True)
@@ -86,7 +86,7 @@ def _describe_trial(trial: Trial) -> str:
     return f"{settings}: {brief(trial.point, 'throughput_rps')} req/s, {latency}"
 
 
-def _best_settings_table(searches: Sequence[Search], p99_ms: float) -> Table:
+def _best_settings_table(searches: Sequence[TuningSearch], p99_ms: float) -> Table:
     title = f"Highest throughput found with a p99 of at most {p99_ms:g} ms"
     measure_columns = numbers(*(MEASURES[key].brief for key in _SHOWN_MEASURES))
     table = titled_table(

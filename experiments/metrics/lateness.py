@@ -29,7 +29,7 @@ def lateness_ms(
     return {str(actor): 1e3 * actor_late_s for actor, actor_late_s in late_s.items()}
 
 
-def standstill_s(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
+def stall_s(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
     """Return for how long all actors stood still in the window, as if their machine was paused.
 
     Actors that a fault has paused are omitted, and those that did not run until the end.

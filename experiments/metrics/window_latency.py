@@ -19,7 +19,7 @@ import pandas as pd
 
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
-from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT, WAIT
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
@@ -98,7 +98,7 @@ def lower_bounds(config: RunConfig, tables: Mapping[str, pd.DataFrame]) -> dict[
 
 def is_lower_bound(row: RunOrPoint, measure: str) -> bool:
     """Return whether a measure of a run or of a point is only a lower bound."""
-    if measure == WAIT:
+    if measure == DOWNTIME:
         return bool(row.get("unanswered", 0) > 0 or row.get("unrecovered", 0) > 0)
     if measure == MEAN_LATENCY:
         return _answered_wait_share(row) < ANSWERED_WAIT_SHARE_MIN

@@ -44,7 +44,7 @@ from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
 from experiments.errors import InputError
 from experiments.model.request_sizes import Sizes, sample_requests, workload_settings
-from experiments.schema.bottleneck import Cause, Limit, Place
+from experiments.schema.bottleneck import Bottleneck, Cause, Place
 from experiments.suite.run_config import RunConfig
 
 BALANCE_TOLERANCE = 1.15
@@ -68,7 +68,7 @@ class Capacity(NamedTuple):
 
     throughput_rps: float
     """inf if nothing is limited, or if the cost of the protocol is not known."""
-    limit: Limit
+    limit: Bottleneck
 
     @property
     def bottleneck(self) -> str:
@@ -89,12 +89,12 @@ _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 
 @contextmanager
-def _reporting_user_errors(*, is_shipped: bool) -> Iterator[None]:
+def _reporting_user_errors(*, is_built_in: bool) -> Iterator[None]:
     """Turn an error in a user's code into an InputError. In shipped code it is a bug, and stays."""
     try:
         yield
     except Exception as error:
-        if is_shipped:
+        if is_built_in:
             raise
         raise InputError(describe_error(error)) from error
 
@@ -102,14 +102,14 @@ def _reporting_user_errors(*, is_shipped: bool) -> Iterator[None]:
 def _reporting_protocol_errors(config: WorkloadConfig) -> AbstractContextManager[None]:
     name = config.protocol
     return _reporting_user_errors(
-        is_shipped=name in PROTOCOLS.shipped() or name in SYSTEMS.shipped()
+        is_built_in=name in PROTOCOLS.built_in() or name in SYSTEMS.built_in()
     )
 
 
 def _reporting_service_errors(config: WorkloadConfig) -> AbstractContextManager[None]:
     # A trace is a file of the user's, which may be gone.
     return _reporting_user_errors(
-        is_shipped=config.service in SERVICES.shipped() and not config.kv_trace
+        is_built_in=config.service in SERVICES.built_in() and not config.kv_trace
     )
 
 
@@ -130,7 +130,7 @@ def capacity(config: WorkloadConfig) -> Capacity:
     """Return the capacity of a configuration. Raise InputError if a user's code fails."""
     hosts = usage_per_host(config)
     if not hosts:
-        return Capacity(np.inf, Limit())
+        return Capacity(np.inf, Bottleneck())
     capacities = [_capacity_at_full_speed(config, hosts)]
     if config.host_speeds():
         capacities += _capacities_with_slow_hosts(config)
@@ -159,10 +159,10 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
                 # A host receives each request, whether from its own client or from another host.
                 usage = by_host if resource is Cause.DOWNLINK else own_work
                 rates_rps = _rates_rps(config, UsagePerRequest(*usage[host].tolist()))
-                limit = Limit(resource, Place.SLOW_HOST, host=host)
+                limit = Bottleneck(resource, Place.SLOW_HOST, host=host)
                 yield Capacity(share * rates_rps[resource], limit)
         if min(shares) < 1:
-            yield Capacity(sum(shares) * total[resource], Limit(resource, Place.EVERY_HOST))
+            yield Capacity(sum(shares) * total[resource], Bottleneck(resource, Place.EVERY_HOST))
 
 
 def _awaited_disks(config: WorkloadConfig, speeds: Sequence[float]) -> list[ReplicaId]:
@@ -186,7 +186,7 @@ def _capacity_at_full_speed(
     config: WorkloadConfig, hosts: dict[Place, UsagePerRequest]
 ) -> Capacity:
     capacities = [
-        Capacity(rate_rps, Limit(resource, place))
+        Capacity(rate_rps, Bottleneck(resource, place))
         for place, usage in hosts.items()
         for resource, rate_rps in _rates_rps(config, usage).items()
     ]
@@ -195,7 +195,7 @@ def _capacity_at_full_speed(
     rates_of_resource = [rate_rps for rate_rps, limit in capacities if limit.cause is resource]
     is_balanced = max(rates_of_resource) <= BALANCE_TOLERANCE * lowest.throughput_rps
     if config.replicas > 1 and is_balanced:
-        return Capacity(lowest.throughput_rps, Limit(resource, Place.EVERY_HOST))
+        return Capacity(lowest.throughput_rps, Bottleneck(resource, Place.EVERY_HOST))
     return lowest
 
 
@@ -537,7 +537,7 @@ def open_batches(config: RunConfig) -> tuple[int, int]:
     """
     if config.protocol in SYSTEMS.known():  # The batches of a real system are not known.
         return -1, 1
-    protocol = PROTOCOLS.shipped().get(config.protocol)
+    protocol = PROTOCOLS.built_in().get(config.protocol)
     if config.backend == "null_actor" or (protocol and not protocol.is_replicated):
         return -1, 1
     names = batch_settings(config)

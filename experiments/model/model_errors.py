@@ -1,10 +1,10 @@
 """Compares what the simulator's model predicts with measurements of real systems.
 
-A `Point` holds both peak throughputs of one configuration, a `Latency` both values of one statistic
-of the latency, and a `CpuTime` both costs of a request. Their *role* says whether the model was
-fitted to them, because only other values test the model. A calibration stores points for a user's
-system. The `Validation` stores all three for several sources of measurements, a `Study` for each,
-and the `FaultCost`s, to which nothing is fitted.
+A `ValidationPoint` holds both peak throughputs of one configuration, a `Latency` both values of one
+statistic of the latency, and a `CpuTime` both costs of a request. Their *role* says whether the
+model was fitted to them, because only other values test the model. A calibration stores points for
+a user's system. The `Validation` stores all three for several sources of measurements, a `Study`
+for each, and the `FaultCost`s, to which nothing is fitted.
 
 How far the model errs depends on the `Situation`, so errors are summed up for each one. Peaks of
 different `Origin` are never pooled.
@@ -21,11 +21,11 @@ from typing import NamedTuple, assert_never
 import msgspec
 
 from actors.notation.formatting import format_percent
-from experiments.schema.bottleneck import Cause, Limit
+from experiments.schema.bottleneck import Bottleneck, Cause
 
 VALIDATION_FILE = "validation.json"
 
-SHIPPED_FILE = Path(__file__).with_name(VALIDATION_FILE)
+BUILT_IN_FILE = Path(__file__).with_name(VALIDATION_FILE)
 """The results of the validation, as they come with Paxoscope."""
 
 FITTED = "fitted"
@@ -83,7 +83,7 @@ class Situation(Enum):
     CPU_OF_MODEL = "CPU of the model"
 
     @property
-    def in_words(self) -> str:
+    def text(self) -> str:
         """The situation as a clause that follows "where"."""
         return _SITUATION_WORDS[self]
 
@@ -148,7 +148,7 @@ class FaultMeasure(Enum):
         return CLOSE_P99_SHARE if self is FaultMeasure.WAIT else CLOSE_SHARE
 
 
-class Point(msgspec.Struct, frozen=True):
+class ValidationPoint(msgspec.Struct, frozen=True):
     """The peak of the model and, unless its `role` is `PREDICTED`, that of the real system."""
 
     name: str
@@ -171,7 +171,7 @@ class Point(msgspec.Struct, frozen=True):
     @property
     def is_limited_by_cpu(self) -> bool:
         """Whether a CPU limits the model's peak."""
-        return Limit.named(self.limit).cause is Cause.CPU
+        return Bottleneck.named(self.limit).cause is Cause.CPU
 
     @property
     def is_miss(self) -> bool:
@@ -249,7 +249,7 @@ class Study(msgspec.Struct, frozen=True):
     name: str
     source: str
     about: str
-    points: list[Point]
+    points: list[ValidationPoint]
     latencies: list[Latency] = []
     cpu_times: list[CpuTime] = []
     faults: list[FaultCost] = []
@@ -271,7 +271,7 @@ class Errors(NamedTuple):
     highest: float
 
     @classmethod
-    def of(cls, compared: Sequence[Point | Latency | FaultCost]) -> "Errors":
+    def of(cls, compared: Sequence[ValidationPoint | Latency | FaultCost]) -> "Errors":
         """Return the errors of some peaks, latencies or costs of faults."""
         errors = [value.error for value in compared]
         return cls(
@@ -327,9 +327,9 @@ class Validation(msgspec.Struct, frozen=True):
 
     def peaks_by_situation(
         self, origin: Origin, excluded_roles: Collection[str] = UNCOUNTED
-    ) -> dict[Situation, list[Point]]:
+    ) -> dict[Situation, list[ValidationPoint]]:
         """Return the peaks of one origin, for each situation that has any."""
-        peaks: dict[Situation, list[Point]] = {situation: [] for situation in Situation}
+        peaks: dict[Situation, list[ValidationPoint]] = {situation: [] for situation in Situation}
         for point in self._peaks(origin, excluded_roles):
             in_model = (
                 Situation.CPU_OF_MODEL if point.is_limited_by_cpu else Situation.LINK_OF_MODEL
@@ -368,20 +368,20 @@ class Validation(msgspec.Struct, frozen=True):
             for measure in FaultMeasure
         }
 
-    def _peaks(self, origin: Origin, excluded_roles: Collection[str]) -> list[Point]:
+    def _peaks(self, origin: Origin, excluded_roles: Collection[str]) -> list[ValidationPoint]:
         studies = [study for study in self.studies if study.origin is origin]
         points = [point for study in studies for point in study.points]
         return [point for point in points if point.role not in excluded_roles]
 
 
 def _span_lines(by_situation: dict[Situation, Errors]) -> list[str]:
-    return [f"  {situation.in_words}: {errors.span}" for situation, errors in by_situation.items()]
+    return [f"  {situation.text}: {errors.span}" for situation, errors in by_situation.items()]
 
 
 @cache
-def shipped_validation() -> Validation:
+def built_in_validation() -> Validation:
     """Return the scorecard that comes with Paxoscope, from which all stated errors are taken.
 
     It is what `paxoscope reproduce validation` computes. `make scorecard` stores it anew.
     """
-    return msgspec.json.decode(SHIPPED_FILE.read_bytes(), type=Validation)
+    return msgspec.json.decode(BUILT_IN_FILE.read_bytes(), type=Validation)

@@ -45,7 +45,7 @@ _ACTORS_START_S = 5.0
 """For how long a repeat of a suite waits for new actors, on hosts with a whole core."""
 
 
-class Plan(NamedTuple):
+class MeasurementPlan(NamedTuple):
     """What a measurement will run, and where."""
 
     name: str
@@ -91,7 +91,7 @@ def plan_measurement(
     out: Path | None,
     quick: bool,
     address: str | None,
-) -> Plan:
+) -> MeasurementPlan:
     """Find the hardware, and reserve a folder for it. Raise InputError."""
     wanted_ids = wanted_figures(evaluations.ON_REAL_HOSTS, figure_ids, claim_ids, quick=quick)
     wanted = evaluations.suites_of(wanted_ids)
@@ -114,7 +114,7 @@ def plan_measurement(
     for suite in (possible[name] for name in wanted if name in possible):
         if runs := missing_runs(suite, folder / suite.name):
             missing[suite.name] = runs
-    return Plan(name, folder, hardware, possible, wanted, missing)
+    return MeasurementPlan(name, folder, hardware, possible, wanted, missing)
 
 
 def is_on_own_test_bed() -> bool:
@@ -122,7 +122,7 @@ def is_on_own_test_bed() -> bool:
     return OWN_TEST_BED_VARIABLE in os.environ
 
 
-def run_on_test_bed(plan: Plan, arguments: Sequence[str]) -> int:
+def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
     """Build a test bed, run `paxoscope` with `arguments` on its head, and return the exit code."""
     pin_thread(set().union(*equal_cores()))  # All processes of the test bed inherit these.
     with cores_kept_awake() if plan.hardware.keeps_cores_awake else nullcontext():
@@ -134,7 +134,7 @@ def run_on_test_bed(plan: Plan, arguments: Sequence[str]) -> int:
             bed.remove()
 
 
-def measure(plan: Plan, address: str | None, console: Terminal) -> Reproduction:
+def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Reproduction:
     """Carry out the missing runs of a plan that needs no further test bed, and judge the claims."""
     all_missing = [run for runs in plan.missing.values() for run in runs]
     return run_and_judge(
@@ -150,7 +150,7 @@ def measure(plan: Plan, address: str | None, console: Terminal) -> Reproduction:
     )
 
 
-def _set_limits(plan: Plan, suite: Suite) -> None:
+def _set_limits(plan: MeasurementPlan, suite: Suite) -> None:
     """Give our own test bed the limits of a suite."""
     if is_on_own_test_bed():
         limits = Limits(

@@ -37,8 +37,8 @@ from experiments.reproduction.readings import (
     ratios_by,
     why_bounded,
 )
-from experiments.schema.bottleneck import Cause, Limit, Place, busiest_resource
-from experiments.schema.bottleneck_names import limit_in_words, short_name
+from experiments.schema.bottleneck import Bottleneck, Cause, Place, busiest_resource
+from experiments.schema.bottleneck_names import describe_bottleneck, short_name
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT, quotient
 from experiments.schema.rows import Point, cell, points_in
 from experiments.storage.claim_evidence import Evidence, Mark
@@ -241,7 +241,8 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
     return Finding(
         ours=f"{spelled_out_times(ratios[largest])} with {condition}",
         verdict=verdict,
-        reason=f"With {requests} and {hosts} hosts, JPaxos is limited by {_limit(jpaxos_peak)}.",
+        reason=f"With {requests} and {hosts} hosts, JPaxos is limited by "
+        f"{_bottleneck(jpaxos_peak)}.",
         evidence=evidence,
         caveat=why_bounded(key, spaxos, jpaxos),
     )
@@ -361,8 +362,8 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
     hosts = jpaxos["replicas"].min()
     rows = jpaxos[jpaxos["replicas"] == hosts]
     point = fastest(rows)
-    limit = _saturated(point)
-    verdict = grade(reproduced=limit == Limit(Cause.CPU, Place.LEADER), trend=False)
+    bottleneck = _saturated(point)
+    verdict = grade(reproduced=bottleneck == Bottleneck(Cause.CPU, Place.LEADER), trend=False)
     ratios = {
         count: quotient(*cpu_times_us(fastest(part))) for count, part in jpaxos.groupby("replicas")
     }
@@ -373,9 +374,9 @@ def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
         mark=Mark("claimed: the leader is busier", "y", 1),
     )
     return Finding(
-        ours=short_name(limit),
-        verdict="undecided" if limit.bound == "at least" else verdict,
-        reason=f"On {hosts} hosts, JPaxos is limited by {_limit(point)}.",
+        ours=short_name(bottleneck),
+        verdict="undecided" if bottleneck.bound == "at least" else verdict,
+        reason=f"On {hosts} hosts, JPaxos is limited by {_bottleneck(point)}.",
         evidence=evidence,
         caveat=why_bounded("replicas", rows),
     )
@@ -437,11 +438,11 @@ def _follower_percent(point: Point) -> Estimate:
     return share.converted(lambda value: 100 * value)
 
 
-def _saturated(point: Point) -> Limit:
+def _saturated(point: Point) -> Bottleneck:
     """Return the limit of a point or, if a follower lagged, the resource that was saturated."""
-    limit = Limit.of(point)
-    return busiest_resource(point) if limit.cause is Cause.LAGGING_FOLLOWER else limit
+    bottleneck = Bottleneck.of(point)
+    return busiest_resource(point) if bottleneck.cause is Cause.LAGGING_FOLLOWER else bottleneck
 
 
-def _limit(point: Point) -> str:
-    return limit_in_words(point) or "an unknown bottleneck"
+def _bottleneck(point: Point) -> str:
+    return describe_bottleneck(point) or "an unknown bottleneck"

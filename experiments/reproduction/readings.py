@@ -1,7 +1,7 @@
 """Reads peaks and their ratios from the points of suites.
 
-A throughput that is not a peak is a lower or an upper bound (`Limit.bound`), and stays a bound in
-every ratio. The points, the ratios and their intervals come from the functions that fill the
+A throughput that is not a peak is a lower or an upper bound (`Bottleneck.bound`), and stays a bound
+in every ratio. The points, the ratios and their intervals come from the functions that fill the
 comparison table.
 """
 
@@ -13,8 +13,8 @@ import pandas as pd
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.speedups import best_of, peak_cell, speedup
-from experiments.schema.bottleneck import Limit
-from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.bottleneck import Bottleneck
+from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.points import POINT
 from experiments.schema.rows import Point, cell, points_in
 from experiments.storage import presentations
@@ -112,16 +112,16 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
         for value, rows in table.groupby(key):
             best = fastest(rows)
             name = presentations.find(best["protocol"]).label
-            bound = Limit.of(best).bound
+            bound = Bottleneck.of(best).bound
             if bound == "at most":
                 return (
                     f"With {key} = {value}, a replica of {name} fell behind, so the throughput is "
                     "an upper bound on the sustainable peak."
                 )
             if bound == "at least":
-                limit = limit_in_words(best) or "something other than its hosts"
+                bottleneck = describe_bottleneck(best) or "something other than its hosts"
                 return (
-                    f"With {key} = {value}, {name} was limited by {limit}, so its throughput is "
-                    "only a lower bound on its peak."
+                    f"With {key} = {value}, {name} was limited by {bottleneck}, so its throughput "
+                    "is only a lower bound on its peak."
                 )
     return ""

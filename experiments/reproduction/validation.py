@@ -28,9 +28,9 @@ from experiments.model.model_errors import (
     CpuTime,
     FaultCost,
     Latency,
-    Point,
     Study,
     Validation,
+    ValidationPoint,
 )
 from experiments.reproduction.fault_phases import Costs, costs_by_point
 from experiments.reproduction.measurements import Source, sources
@@ -125,11 +125,11 @@ def _role_in_fit(study: Source, *, is_fitted: bool) -> str:
     return HELD_OUT
 
 
-def _compare_peaks(study: Source, peaks: Mapping[str, Peak]) -> Iterator[Point]:
+def _compare_peaks(study: Source, peaks: Mapping[str, Peak]) -> Iterator[ValidationPoint]:
     """Yield each measured peak of a study with the simulated one, from `peaks` by case."""
     for measured in study.measurements:
         model_rps, limit = peaks[_case_name(study, measured.name)]
-        yield Point(
+        yield ValidationPoint(
             measured.name,
             _role_in_fit(study, is_fitted=measured.fitted),
             model_rps=round(model_rps, 1),

@@ -70,7 +70,7 @@ def _cpus_needed(runs: Sequence[RunSpec]) -> int:
 
     Runs with modelled hosts do not count, because their actors can share CPUs.
     """
-    unmodelled = [run.config for run in runs if not run.config.is_limited]
+    unmodelled = [run.config for run in runs if not run.config.is_modelled]
     return max((config.replicas + config.client_actors for config in unmodelled), default=0)
 
 

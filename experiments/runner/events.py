@@ -46,7 +46,7 @@ class SweepObserver:
     def advanced(self, run: RunSpec, simulated_s: float, /) -> None:
         """Take into account that `run` has simulated so many seconds."""
 
-    def repeated(self, run: RunSpec, reason: str, /) -> None:
+    def retried(self, run: RunSpec, reason: str, /) -> None:
         """Take into account that `run` starts again."""
 
     def finished(self, run: RunSpec, row: Run, /) -> None:

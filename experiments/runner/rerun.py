@@ -36,14 +36,13 @@ class HardwareChange(NamedTuple):
     @property
     def is_only_cpu(self) -> bool:
         """Whether nothing but the CPU model differs."""
-        return self.before.in_words == self.now.in_words
+        return self.before.text == self.now.text
 
     @property
     def warning(self) -> str:
         """What differs, and the lead-in to the `command`."""
         before, now = (
-            each.cpu_model if self.is_only_cpu else each.in_words
-            for each in (self.before, self.now)
+            each.cpu_model if self.is_only_cpu else each.text for each in (self.before, self.now)
         )
         if self.before.kind == "cluster":
             where = " on that cluster's head"

@@ -124,4 +124,4 @@ def _actors_needed(run: RunSpec) -> tuple[int, bool]:
     config = run.config
     # Each host has a replica. Some protocols add a coordinator, which disseminates requests.
     per_host = 2 if registry.find_protocol(config.protocol).coordinator else 1
-    return per_host * config.replicas + config.client_actors, config.is_limited
+    return per_host * config.replicas + config.client_actors, config.is_modelled

@@ -64,14 +64,14 @@ def failure(error: Exception) -> RunResult:
     return RunResult.failed(f"internal error: {type(error).__name__}: {error}")
 
 
-def carry_out(measure: Callable[[], RunResult]) -> RunResult:
+def execute(measure: Callable[[], RunResult]) -> RunResult:
     """Call `measure`, and return its result or its failure, with its start time and duration."""
-    (measured,) = carry_out_together(lambda: [measure()], 1)
+    (measured,) = execute_together(lambda: [measure()], 1)
     return measured
 
 
-def carry_out_together(measure: Callable[[], list[RunResult]], runs: int) -> list[RunResult]:
-    """Do as `carry_out` does, for so many runs that `measure` carries out at once."""
+def execute_together(measure: Callable[[], list[RunResult]], runs: int) -> list[RunResult]:
+    """Do as `execute` does, for so many runs that `measure` carries out at once."""
     started_at = datetime.now(UTC).isoformat(timespec="seconds")
     started_s = time.monotonic()
     try:
@@ -160,7 +160,7 @@ def drive(
                 case Advanced(run, simulated_s):
                     observer.advanced(run, simulated_s)
                 case Retrying(run, reason):
-                    observer.repeated(run, reason)
+                    observer.retried(run, reason)
                 case Ended(run):
                     observer.finished(run, row)
 
@@ -218,15 +218,15 @@ def row_of(
         "revision": REVISION,
         **provenance,
     }
-    columns |= _limit_columns(run.config, measured, as_run(columns))
+    columns |= _bottleneck_columns(run.config, measured, as_run(columns))
     column_order = dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *columns])
     return as_run({key: columns[key] for key in column_order})
 
 
-def limit_of(config: RunConfig, measured: RunResult) -> Run:
+def with_bottleneck(config: RunConfig, measured: RunResult) -> Run:
     """Return the measured columns of a run on this machine, with `limited_by` and its evidence."""
     columns = _measured_columns(config, measured) | {"cores": available_cores()}
-    return as_run(columns | _limit_columns(config, measured, as_run(columns)))
+    return as_run(columns | _bottleneck_columns(config, measured, as_run(columns)))
 
 
 def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
@@ -255,7 +255,7 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
     }
 
 
-def _limit_columns(config: RunConfig, measured: RunResult, row: Run) -> dict[str, Any]:
+def _bottleneck_columns(config: RunConfig, measured: RunResult, row: Run) -> dict[str, Any]:
     """Return the column `limited_by`, which names what has limited the throughput of a run.
 
     The result also has the evidence for that, such as the utilization of the busiest resource.
@@ -272,7 +272,7 @@ def _limit_columns(config: RunConfig, measured: RunResult, row: Run) -> dict[str
 
 def _capacity_columns(config: RunConfig) -> dict[str, Any]:
     """Return the highest throughput that the limits of the hosts allow, and its bottleneck."""
-    if config.is_limited:
+    if config.is_modelled:
         try:
             bound = capacity(config)
         except InputError as error:

@@ -59,7 +59,7 @@ class Trial(NamedTuple):
         return is_at_most(self.point, _LATENCY, p99_ms)
 
 
-class Search(NamedTuple):
+class TuningSearch(NamedTuple):
     """The trials of one protocol in one case. The axes of its suite are the choices."""
 
     suite: Suite
@@ -81,12 +81,12 @@ class Search(NamedTuple):
         )
 
 
-def searches_of(suite: Suite, trials: int) -> list[Search]:
+def searches_of(suite: Suite, trials: int) -> list[TuningSearch]:
     """Return a search of at most `trials` trials per protocol and case. Raise InputError."""
     if "backend" in suite.axes:
         raise InputError(f"{suite.name}: backend: must be one value, not a list")
     searches = [
-        Search(part, [], min(trials, math.prod(map(len, part.axes.values()))))
+        TuningSearch(part, [], min(trials, math.prod(map(len, part.axes.values()))))
         for part in _suites_to_search(suite)
     ]
     if not all(search.suite.axes for search in searches):
@@ -99,7 +99,10 @@ class TuningPlan(StagedPlan):
     """Fills in the trials of some searches, and calls `on_trial` after each trial."""
 
     def __init__(
-        self, searches: Sequence[Search], results: ResultsWriter, on_trial: Callable[[Search], None]
+        self,
+        searches: Sequence[TuningSearch],
+        results: ResultsWriter,
+        on_trial: Callable[[TuningSearch], None],
     ) -> None:
         super().__init__(searches[0].suite, self._rounds())
         self._searches = searches
@@ -188,7 +191,7 @@ class _Sampler:
     def __init__(self, suite: Suite) -> None:
         optuna.logging.set_verbosity(optuna.logging.ERROR)
         sampler = optuna.samplers.TPESampler(seed=SEED)
-        self._study = optuna.create_study(direction="maximize", sampler=sampler)
+        self._sweep = optuna.create_study(direction="maximize", sampler=sampler)
         self._suite = suite
         self._tried: set[tuple[int, ...]] = set()
         """Each choice so far, as the index of its value on each axis."""
@@ -201,9 +204,9 @@ class _Sampler:
         optuna_trial, indexes = self._ask()
         if indexes in self._tried:
             # Discard the duplicate, and make Optuna pick the nearest untried point instead.
-            self._study.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
+            self._sweep.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
             nearest = self._nearest_untried(indexes)
-            self._study.enqueue_trial(dict(zip(axes, nearest, strict=True)))
+            self._sweep.enqueue_trial(dict(zip(axes, nearest, strict=True)))
             optuna_trial, indexes = self._ask()
         self._tried.add(indexes)
         self._under_way.append(optuna_trial)
@@ -211,7 +214,7 @@ class _Sampler:
 
     def _ask(self) -> tuple[optuna.Trial, tuple[int, ...]]:
         """Return a new trial of the sampler, and the index that it chooses on each axis."""
-        trial = self._study.ask()
+        trial = self._sweep.ask()
         axes = self._suite.axes.items()
         return trial, tuple(trial.suggest_int(key, 0, len(values) - 1) for key, values in axes)
 
@@ -224,7 +227,7 @@ class _Sampler:
         """Tell the sampler the result of the oldest choice that has no result yet."""
         optuna_trial = self._under_way.popleft()
         if math.isnan(measured.throughput_rps):
-            self._study.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
+            self._sweep.tell(optuna_trial, state=optuna.trial.TrialState.FAIL)
             return
         limit_ms = self._suite.p99_ms_max
         excess_ms = measured.latency_ms_p99 - limit_ms
@@ -233,4 +236,4 @@ class _Sampler:
             optuna_trial.set_constraint("p99_ms", excess_ms)
         else:  # The latency is nan, or only a lower bound. It counts as twice the limit.
             optuna_trial.set_constraint("p99_ms", limit_ms)
-        self._study.tell(optuna_trial, measured.throughput_rps)
+        self._sweep.tell(optuna_trial, measured.throughput_rps)

@@ -4,9 +4,9 @@ The table of runs stores a limit as text, in the columns `limited_by` and `busie
 this module reads and writes these texts. `limit_detection` finds the limit of a run, and
 `limit_words` describes it.
 
-`Limit.of` is the one rule for what a peak is: a resource of the hosts limited the throughput, and
-other settings would not get clearly more out of that resource. `Limit.bound` is the one rule for
-which side of the peak any other throughput is on.
+`Bottleneck.of` is the one rule for what a peak is: a resource of the hosts limited the throughput,
+and other settings would not get clearly more out of that resource. `Bottleneck.bound` is the one
+rule for which side of the peak any other throughput is on.
 
 To add a cause, add it to `Cause`, and describe it in columns.toml. mypy then names each `match`
 that has to handle it.
@@ -17,7 +17,7 @@ import re
 from enum import Enum, StrEnum, auto
 from typing import Literal, NamedTuple, assert_never
 
-from experiments.schema.rows import RunOrPoint, is_real
+from experiments.schema.rows import RunOrPoint, is_external
 
 SATURATED_SHARE = 0.9
 """Utilization from which a modelled resource, or a CPU quota, is saturated."""
@@ -42,7 +42,7 @@ Bound = Literal["exact", "at least", "at most", "unknown"]
 """How the true value relates to the measured one."""
 
 
-class Kind(Enum):
+class CauseKind(Enum):
     """A class of causes that have the same consequence for a comparison."""
 
     RESOURCE = auto()
@@ -81,11 +81,11 @@ class Cause(StrEnum):
     """The run had faults, or it answered nothing."""
 
     @property
-    def kind(self) -> Kind:
+    def kind(self) -> CauseKind:
         """The class that this cause belongs to."""
         match self:
             case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
-                return Kind.RESOURCE
+                return CauseKind.RESOURCE
             case (
                 Cause.WINDOW
                 | Cause.DISSEMINATION_WINDOW
@@ -95,11 +95,11 @@ class Cause(StrEnum):
                 | Cause.BACKPRESSURE
                 | Cause.CLIENTS
             ):
-                return Kind.SETTING
+                return CauseKind.SETTING
             case Cause.CLIENT_ACTOR | Cause.CLIENT_LINK | Cause.MACHINE:
-                return Kind.HARNESS
+                return CauseKind.HARNESS
             case Cause.OFFERED_RATE | Cause.LAGGING_FOLLOWER | Cause.UNDETERMINED | Cause.UNKNOWN:
-                return Kind.OTHER
+                return CauseKind.OTHER
             case _:
                 assert_never(self)
 
@@ -113,7 +113,7 @@ class Doubt(Enum):
     """Data often waited for the network. A full link with a short queue looks like that, too."""
     DISK = auto()
     """A real disk was busy all the time. With group commit, it may still have taken more."""
-    REAL_SYSTEM = auto()
+    EXTERNAL_SYSTEM = auto()
     """The threads, the queues and the disk of a real system cannot be seen."""
     FEW_BATCHES = auto()
     """The run has so few batches that one more would have saturated its busiest resource."""
@@ -133,8 +133,8 @@ class Place(StrEnum):
     """The limit is no resource of a host."""
 
 
-RESOURCES = tuple(cause for cause in Cause if cause.kind is Kind.RESOURCE)
-OF_SETTINGS = tuple(cause for cause in Cause if cause.kind is Kind.SETTING)
+RESOURCES = tuple(cause for cause in Cause if cause.kind is CauseKind.RESOURCE)
+OF_SETTINGS = tuple(cause for cause in Cause if cause.kind is CauseKind.SETTING)
 LINKS = (Cause.UPLINK, Cause.DOWNLINK)
 WINDOWS = (Cause.WINDOW, Cause.DISSEMINATION_WINDOW)
 DELAYS = (Cause.BATCH_DELAY, Cause.DISSEMINATION_BATCH_DELAY)
@@ -147,7 +147,7 @@ UNTUNED = ", untuned"
 """Ends the stored name of a limit that `is_untuned`."""
 
 
-class Limit(NamedTuple):
+class Bottleneck(NamedTuple):
     """What keeps a run from a higher throughput, and where."""
 
     cause: Cause = Cause.UNKNOWN
@@ -163,10 +163,10 @@ class Limit(NamedTuple):
     """Whether a replica fell behind while a link was the bottleneck. The `name` omits this."""
 
     @classmethod
-    def of(cls, row: RunOrPoint) -> "Limit":
+    def of(cls, row: RunOrPoint) -> "Bottleneck":
         """Return the limit of a run or a point."""
         cause = cause_of(row)
-        if cause.kind is Kind.RESOURCE:
+        if cause.kind is CauseKind.RESOURCE:
             return busiest_resource(row)._replace(
                 cause=cause, is_untuned=_is_below_capacity(row), has_lag=lags_behind_link(row)
             )
@@ -177,7 +177,7 @@ class Limit(NamedTuple):
         return cls(cause)
 
     @classmethod
-    def named(cls, name: str) -> "Limit":
+    def named(cls, name: str) -> "Bottleneck":
         """Return the limit that is stored under a `name`. Any other text is an unknown limit."""
         tuned_name = name.removesuffix(UNTUNED)
         if of_host := re.fullmatch(r"(.+?)(?: of|,) host (\d{1,9})", tuned_name, re.ASCII):
@@ -203,7 +203,7 @@ class Limit(NamedTuple):
         return self.place.value if self.host is None else f"host {self.host}"
 
     @property
-    def once_tuned(self) -> "Limit":
+    def once_tuned(self) -> "Bottleneck":
         """The same cause and place, without `is_untuned`."""
         return self._replace(is_untuned=False)
 
@@ -216,7 +216,7 @@ class Limit(NamedTuple):
         """
         if self.cause is Cause.LAGGING_FOLLOWER or self.has_lag:
             return "at most"
-        if self.cause.kind is Kind.RESOURCE and not self.is_untuned:
+        if self.cause.kind is CauseKind.RESOURCE and not self.is_untuned:
             return "exact"
         return "at least"
 
@@ -231,7 +231,7 @@ def lags_behind_link(row: RunOrPoint) -> bool:
 
     The lag of an external system is only estimated from its traffic. `limited_by` alone reports it.
     """
-    if cause_of(row) not in LINKS or is_real(row):
+    if cause_of(row) not in LINKS or is_external(row):
         return False
     return bool((row.get("follower_lag_share") or 0.0) > LINK_LAG_SHARE_MAX)
 
@@ -249,19 +249,19 @@ def cause_of(row: RunOrPoint) -> Cause:
     return _CAUSES.get(row["limited_by"], Cause.UNKNOWN)
 
 
-def busiest_resource(row: RunOrPoint) -> Limit:
+def busiest_resource(row: RunOrPoint) -> Bottleneck:
     """Return the busiest resource of a run or a point, whether it was saturated or not."""
-    return Limit.named(row["busiest_resource"])
+    return Bottleneck.named(row["busiest_resource"])
 
 
 def is_peak(row: RunOrPoint) -> bool:
     """Return whether the throughput of a run or a point is the highest that its hosts allow."""
-    return Limit.of(row).is_peak
+    return Bottleneck.of(row).is_peak
 
 
 def is_unsustainable(row: RunOrPoint) -> bool:
     """Return whether a throughput is only an upper bound. A live sample has no limit yet."""
-    return "busiest_resource" in row and Limit.of(row).bound == "at most"
+    return "busiest_resource" in row and Bottleneck.of(row).bound == "at most"
 
 
 def measures_latency(row: RunOrPoint) -> bool:

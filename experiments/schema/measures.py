@@ -153,7 +153,7 @@ MEASURES: Mapping[str, Measure] = {measure.column: measure for measure in _ALL_M
 
 THROUGHPUT: Final = "throughput_rps"
 MEAN_LATENCY: Final = "latency_ms_mean"
-WAIT: Final = "unavailability_s"
+DOWNTIME: Final = "unavailability_s"
 
 LATENCY_PREFIXES = ("latency_ms", "phase_ms")
 """Measures with these prefixes have no steady value under overload."""
@@ -161,13 +161,13 @@ LATENCY_PREFIXES = ("latency_ms", "phase_ms")
 USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""
 
-WAITS = ("read_unavailability_s", "write_unavailability_s")
+DOWNTIMES = ("read_unavailability_s", "write_unavailability_s")
 """The longest wait of each kind of request, if the workload distinguishes them."""
 
-WAIT_PARTS = ("leaderless_s", "retry_wait_s")
+DOWNTIME_PARTS = ("leaderless_s", "retry_wait_s")
 """The parts of the longest wait in a failover: that of the protocol, and that of the client."""
 
-AFTER_FAULTS = (*WAIT_PARTS, WAIT, "recovery_s", "catch_up_s")
+AFTER_FAULTS = (*DOWNTIME_PARTS, DOWNTIME, "recovery_s", "catch_up_s")
 """The measures that only runs with faults show."""
 
 DIAGNOSTICS = (
@@ -198,7 +198,7 @@ def has_own_waits(run: Any) -> Any:
     They must differ by more than a tenth of their sum, plus 0.1 s. `run` is a single run, or a
     table of runs, for which the result has a value in each row.
     """
-    reads_s, writes_s = (run[key] for key in WAITS)
+    reads_s, writes_s = (run[key] for key in DOWNTIMES)
     return abs(reads_s - writes_s) > 0.1 * (reads_s + writes_s) + 0.1
 
 
@@ -211,7 +211,7 @@ def in_tables(table: pd.DataFrame, tail: str = "latency_ms_p99") -> list[Measure
     if not has_own_latencies(table):
         hidden.update(measure.column for measure in _BY_OPERATION)
     if not (has_faults and has_own_waits(table).any()):
-        hidden.update(WAITS)
+        hidden.update(DOWNTIMES)
     hidden.update(column for column in ("failed", "unknown") if not table[column].any())
     return [
         measure

@@ -216,6 +216,6 @@ def cell(row: Mapping[str, object], column: str) -> Any:
     return row[column]
 
 
-def is_real(row: RunOrPoint) -> bool:
+def is_external(row: RunOrPoint) -> bool:
     """Return whether a run or a point is of an external system, such as etcd."""
     return bool(row.get("system_version"))

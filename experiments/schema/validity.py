@@ -3,7 +3,7 @@
 import pandas as pd
 
 from actors.protocols.verdict.history_verdict import NO_KEYS
-from experiments.schema.rows import Run, is_real
+from experiments.schema.rows import Run, is_external
 
 OK = "ok"
 
@@ -23,6 +23,6 @@ def is_undecided(run: Run) -> bool:
 
     For a protocol and a service without keys, it is enough that the replicas agree.
     """
-    if is_real(run):
+    if is_external(run):
         return bool(run.get("undecided")) or not run["linearizability_checked"] > 0
     return run.get("undecided", "") not in ("", NO_KEYS)

@@ -40,7 +40,7 @@ class Variant(NamedTuple):
         return self.protocol + groups
 
     @property
-    def groups_in_words(self) -> str:
+    def groups_text(self) -> str:
         """The groups in words, such as "5 groups of 3"; empty for a single one."""
         size = f" of {self.group_replicas}" if self.group_replicas else ""
         if self.groups == 1:

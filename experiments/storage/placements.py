@@ -25,7 +25,7 @@ def placed_runs(runs: pd.DataFrame) -> pd.DataFrame:
     if not (runs["nodes"] > 1).any():
         return runs.iloc[:0]
     on_ray = runs[is_valid(runs) & (runs["nodes"] > 0)]
-    return on_ray.loc[[not config_of(run).is_limited for run in runs_in(on_ray)]]
+    return on_ray.loc[[not config_of(run).is_modelled for run in runs_in(on_ray)]]
 
 
 def are_hosts_apart(runs: pd.DataFrame) -> "pd.Series[bool]":

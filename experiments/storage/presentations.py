@@ -20,8 +20,16 @@ from experiments.storage.atomic_files import is_inside, replace_file
 from experiments.storage.table_files import ResultsError
 
 __all__ = [
-    "FILE", "Paper", "comparisons", "find", "load", "names", "own", "protocol_name", "save",
-    "shipped",
+    "FILE",
+    "Paper",
+    "built_in",
+    "comparisons",
+    "find",
+    "load",
+    "names",
+    "own",
+    "protocol_name",
+    "save",
 ]  # fmt: skip
 
 FILE = "protocols.json"
@@ -31,26 +39,26 @@ _loaded: dict[str, Presentation] = {}
 
 
 @cache
-def shipped() -> dict[str, Protocol]:
+def built_in() -> dict[str, Protocol]:
     """Return the shipped protocols by name, in the order of their `rank`."""
-    return dict(sorted(PROTOCOLS.shipped().items(), key=lambda item: item[1].rank))
+    return dict(sorted(PROTOCOLS.built_in().items(), key=lambda item: item[1].rank))
 
 
 def find(name: str) -> Presentation:
     """Return the presentation of a protocol. It is empty if the protocol has none or is unknown."""
-    return _shipped_presentations().get(name) or own().get(name, _EMPTY)
+    return _built_in_presentations().get(name) or own().get(name, _EMPTY)
 
 
 def protocol_name(protocol: str) -> str:
     """Return the display name of a protocol or of a `Variant`, as plain text."""
     variant = Variant.named(protocol)
     name = find(variant.protocol).label or variant.protocol
-    return f"{name} ({variant.groups_in_words})" if variant.groups != 1 else name
+    return f"{name} ({variant.groups_text})" if variant.groups != 1 else name
 
 
 def names() -> list[str]:
     """Return the names of all protocols and real systems that `find` knows."""
-    return [*_shipped_presentations(), *own()]
+    return [*_built_in_presentations(), *own()]
 
 
 def own() -> dict[str, Presentation]:
@@ -77,12 +85,12 @@ def comparisons() -> list[str]:
     """
 
     def sort_key(names: tuple[str, ...]) -> tuple[float, ...]:
-        members = [shipped()[name] for name in names]
-        baseline = shipped().get(members[0].baseline, members[0])
+        members = [built_in()[name] for name in names]
+        baseline = built_in().get(members[0].baseline, members[0])
         return baseline.rank, len(names), *(member.rank for member in members)
 
     suggested = dict.fromkeys(
-        names for protocol in shipped().values() for names in protocol.comparisons
+        names for protocol in built_in().values() for names in protocol.comparisons
     )
     return [",".join(names) for names in sorted(suggested, key=sort_key)]
 
@@ -117,10 +125,10 @@ def _read_stored(folder: Path) -> dict[str, Presentation]:
 
 
 @cache
-def _shipped_presentations() -> dict[str, Presentation]:
+def _built_in_presentations() -> dict[str, Presentation]:
     """Return the presentations of the shipped protocols and real systems, by name."""
-    systems = {name: as_protocol(system) for name, system in SYSTEMS.shipped().items()}
-    return {name: presentation_of(protocol) for name, protocol in (shipped() | systems).items()}
+    systems = {name: as_protocol(system) for name, system in SYSTEMS.built_in().items()}
+    return {name: presentation_of(protocol) for name, protocol in (built_in() | systems).items()}
 
 
 def _imported_user_protocols() -> dict[str, Protocol]:
@@ -128,14 +136,14 @@ def _imported_user_protocols() -> dict[str, Protocol]:
     systems = {name: as_protocol(system) for name, system in SYSTEMS.known().items()}
     known = PROTOCOLS.known() | systems
     return {
-        name: protocol for name, protocol in known.items() if name not in _shipped_presentations()
+        name: protocol for name, protocol in known.items() if name not in _built_in_presentations()
     }
 
 
 def _without_inherited(presentation: Presentation) -> Presentation:
     """Return a presentation without what a user's protocol has copied from a shipped one."""
     fields = msgspec.structs.asdict(presentation)
-    for original in _shipped_presentations().values():
+    for original in _built_in_presentations().values():
         if original.label and original.label == presentation.label:
             fields = {
                 key: value for key, value in fields.items() if value != getattr(original, key)

@@ -40,7 +40,7 @@ import pandas as pd
 import pyarrow as pa
 
 from actors.protocols.clients.regions import normal_form
-from experiments.metrics.bottlenecks.detection import with_limits
+from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import DIAGNOSTICS, MEASURES
@@ -219,7 +219,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     is_older = table["revision"] < BALANCED_SINCE
     table["group_leaders"] = table["group_leaders"].mask(is_older, former_values).astype(str)
     presentations.load(folder)  # The labels and colours of the user's protocols.
-    table = with_limits(_in_normal_form(with_derived_costs(table, folder)))
+    table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.
         suite_order.remember(table, read_suite(folder))
     return table

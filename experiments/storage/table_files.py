@@ -25,7 +25,7 @@ from experiments.storage.atomic_files import is_inside
 
 _MARK = b"paxoscope-crc32:"
 _CRC_BYTES = 4
-_SEAL_BYTES = len(_MARK) + _CRC_BYTES
+_CHECKSUM_BLOCK_BYTES = len(_MARK) + _CRC_BYTES
 """A seal is `_MARK` and then the CRC-32 of the file without the seal."""
 
 
@@ -76,7 +76,7 @@ def read_file(path: Path, folder: Path, expected: str = "") -> bytes:
         if not is_inside(path, folder):
             raise ValueError("leads out of the folder of its results")
         content = path.read_bytes()
-        is_intact = digest(content) == expected if expected else _is_sealed(content)
+        is_intact = digest(content) == expected if expected else _has_valid_checksum(content)
         if not is_intact:
             problem = "damaged or replaced" if expected else "damaged"
             how = "into a new folder" if path.parent == folder else "again, which repeats this run"
@@ -103,7 +103,7 @@ def reading(path: Path) -> Iterator[None]:
         raise ResultsError(f"{path}: cannot be read: {reason}") from error
 
 
-def _is_sealed(content: bytes) -> bool:
+def _has_valid_checksum(content: bytes) -> bool:
     """Return whether a file agrees with its seal. Files of other programs have none, and pass."""
     pages, mark, rest = content.rpartition(_MARK)
     if mark:
@@ -116,8 +116,8 @@ def _is_sealed(content: bytes) -> bool:
         return True
     last = metadata.row_group(metadata.num_row_groups - 1).column(metadata.num_columns - 1)
     pages_end = (last.dictionary_page_offset or last.data_page_offset) + last.total_compressed_size
-    has_damaged_seal = _footer_offset(content) - pages_end == _SEAL_BYTES
-    return not has_damaged_seal
+    has_damaged_checksum = _footer_offset(content) - pages_end == _CHECKSUM_BLOCK_BYTES
+    return not has_damaged_checksum
 
 
 def _footer_offset(content: bytes) -> int:

@@ -12,6 +12,6 @@ from experiments.suite.expansion import repeats as repeats
 from experiments.suite.expansion import run_id_of as run_id_of
 from experiments.suite.expansion import run_of as run_of
 from experiments.suite.parsing import RUNS_MAX as RUNS_MAX
+from experiments.suite.parsing import built_in_suites as built_in_suites
 from experiments.suite.parsing import load_suite as load_suite
 from experiments.suite.parsing import parse as parse
-from experiments.suite.parsing import shipped_suites as shipped_suites

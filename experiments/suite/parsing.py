@@ -41,7 +41,7 @@ from experiments.suite.value_lists import with_commas_restored
 RUNS_MAX = 100_000
 
 
-def shipped_suites() -> dict[str, Path]:
+def built_in_suites() -> dict[str, Path]:
     """Return the path of each suite of this package, by name."""
     paths = Path(__file__).parent.with_name("suites").rglob("*.toml")
     return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
@@ -76,8 +76,8 @@ def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[
 
 def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
     """Return a suite, and the first conflict between settings in each case that has one."""
-    shipped = shipped_suites()
-    path = shipped.get(path_or_name, expand_home(path_or_name))
+    built_in = built_in_suites()
+    path = built_in.get(path_or_name, expand_home(path_or_name))
     try:
         text = decode(path.read_bytes())
         # The revision says which release's meaning the settings have, unless the file states it.
@@ -93,7 +93,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
         conflicts = _first_conflicts(suite)
         return suite, {case: f"{path_or_name}: {conflict}" for case, conflict in conflicts.items()}
     except FileNotFoundError as error:
-        hint = f"{did_you_mean(path_or_name, shipped)}; `paxoscope list` shows the shipped suites"
+        hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the shipped suites"
         raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
     except InputError as error:
         raise InputError(f"{path_or_name}: {error}") from error

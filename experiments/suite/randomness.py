@@ -18,7 +18,7 @@ def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     even an election that nobody wins may matter. Nothing is known about a protocol of the user's
     own, so it counts as random.
     """
-    protocol = PROTOCOLS.shipped().get(config.protocol)
+    protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None:
         return True
     is_raft = protocol.specification == "raft"

@@ -450,7 +450,7 @@ def describe_type(key: str) -> str:
     """Return which values a setting that users choose can have."""
     match KINDS[key]:
         case IntType() | FloatType() as kind:
-            return _number_of(key, kind).in_words
+            return _number_of(key, kind).text
         case LiteralType(values=values):
             return " or ".join(map(str, values))
         case _:
@@ -490,7 +490,7 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
 def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield what the runs of a duet would have to share: cores, files, or the moment of the end."""
     obstacles = {
-        "modelled hosts": config.is_limited,
+        "modelled hosts": config.is_modelled,
         "an external system": is_system(config.protocol),
         "faults": bool(config.faults),
         "slow_hosts": bool(config.slow_hosts),
@@ -654,14 +654,14 @@ def _backend_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield "run_length", "must be fixed with faults or with backend = null_actor"
     if config.run_length == "until_steady" and config.backend != "simulation":
         yield "run_length", "must be fixed or as_needed, unless backend = simulation"
-    if config.backend == "null_actor" and config.is_limited:
+    if config.backend == "null_actor" and config.is_modelled:
         yield "backend", "a null actor cannot have host limits: leave out the profile"
     required_by_reason: dict[str, Mapping[str, Value]] = {}
     if not find_protocol(config.protocol).is_replicated:
         required_by_reason[f"with protocol = {config.protocol}"] = _UNREPLICATED_SETTINGS
     if config.backend == "null_actor":
         required_by_reason["with backend = null_actor"] = _NULL_ACTOR_SETTINGS
-    if not config.is_limited:
+    if not config.is_modelled:
         required_by_reason["unless the hosts have limits"] = {"dilation": 1}
     for reason, settings in required_by_reason.items():
         for key, value in settings.items():

@@ -55,21 +55,21 @@ def check_settings(settings: Mapping[str, Value]) -> None:
 
 def is_settable(key: str) -> bool:
     """Return whether a setting has self-contained values beside its default."""
-    return not isinstance(KINDS[key], StrType) or key in _LANGUAGES or bool(shipped_names(key))
+    return not isinstance(KINDS[key], StrType) or key in _LANGUAGES or bool(built_in_names(key))
 
 
-def shipped_names(key: str) -> Collection[str]:
+def built_in_names(key: str) -> Collection[str]:
     """Return the names of what ships with Paxoscope and a setting can select, if anything."""
     if key == "protocol":
-        protocols = sorted(PROTOCOLS.shipped().values(), key=lambda protocol: protocol.rank)
-        return [*(protocol.name for protocol in protocols), *SYSTEMS.shipped()]
+        protocols = sorted(PROTOCOLS.built_in().values(), key=lambda protocol: protocol.rank)
+        return [*(protocol.name for protocol in protocols), *SYSTEMS.built_in()]
     if key == "service":
-        return SERVICES.shipped()
+        return SERVICES.built_in()
     return IMPLIED.get(key, ())
 
 
 def _check_text(key: str, text: str) -> None:
-    names = shipped_names(key)
+    names = built_in_names(key)
     is_empty = not names and text in ("", "none")
     if text in names or is_empty or (key in _LANGUAGES and _LANGUAGES[key](text)):
         return
@@ -98,9 +98,9 @@ def _has_only_closed_options(text: str) -> bool:
     Such a switch may lift a safeguard, for example against listening on all interfaces.
     """
     open_options: set[str] = set()
-    for protocol in PROTOCOLS.shipped().values():
+    for protocol in PROTOCOLS.built_in().values():
         open_options.update(_options_except(protocol.options, (BoolType, *_CLOSED_TYPES)))
-    for system in SYSTEMS.shipped().values():
+    for system in SYSTEMS.built_in().values():
         open_options.update(_options_except(system.options, _CLOSED_TYPES))
     return open_options.isdisjoint(plain(text).replace("=", " ").split())
 

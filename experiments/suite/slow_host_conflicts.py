@@ -30,9 +30,9 @@ def _lack_of(config: WorkloadConfig, resource: Resource) -> str:
     """
     if resource == "disk" and not (config.models_disk and config.crash_model == "full"):
         return "needs a modelled disk, such as disk = ssd, and crash_model = full"
-    if resource == "cpu" and config.is_limited and not config.models_cpu:
+    if resource == "cpu" and config.is_modelled and not config.models_cpu:
         return "needs a modelled CPU, such as profile = srds12"
     has_link = config.egress_mbit_s or config.ingress_mbit_s
-    if resource == "link" and config.is_limited and not has_link:
+    if resource == "link" and config.is_modelled and not has_link:
         return "needs a modelled link, such as profile = ethernet-100mbit"
     return ""

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from experiments.suite.definition import split_description
-from experiments.suite.parsing import shipped_suites
+from experiments.suite.parsing import built_in_suites
 
 
 class Subject(NamedTuple):
@@ -48,11 +48,11 @@ _OTHERS = Subject("Other suites")
 @cache
 def suites_by_subject() -> dict[str, dict[str, str]]:
     """Return, by the title of each subject, the first line of each suite's description by name."""
-    shipped = shipped_suites()
+    built_in = built_in_suites()
     first_names = [name for subject in SUBJECTS for name in subject.names]
     grouped: dict[str, dict[str, str]] = {subject.title: {} for subject in SUBJECTS}
-    for name in dict.fromkeys([*first_names, *shipped]):
-        path = shipped[name]
+    for name in dict.fromkeys([*first_names, *built_in]):
+        path = built_in[name]
         subject = next((subject for subject in SUBJECTS if subject.has(path)), _OTHERS)
         summary, _ = split_description(tomllib.loads(path.read_text("utf-8"))["description"])
         grouped.setdefault(subject.title, {})[name] = summary

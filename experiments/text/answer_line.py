@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from typing import Any, assert_never
 
 from actors.notation.formatting import format_three_digits, listed
-from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Gain, Lead
+from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Lead, Speedup
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.ratio import TIE, Ratio
-from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, THROUGHPUT
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
 
@@ -20,8 +20,8 @@ def answer_line(table: ComparisonTable, answer: Answer) -> str:
     writer = _Writer(table)
     form = answer.form
     match form:
-        case Gain():
-            text = writer.gain(form)
+        case Speedup():
+            text = writer.speedup(form)
         case Lead():
             text = writer.lead(form)
         case Enough():
@@ -47,7 +47,7 @@ class _Writer:
         self._subject = table.question.subject
         self._measure = table.question.measure
 
-    def gain(self, form: Gain) -> str:
+    def speedup(self, form: Speedup) -> str:
         (row, ratio), *others = form.ends
         verb = "reaches" if self._measure == THROUGHPUT else "has"
         baseline = self._names.contender(self._table.contenders[0])
@@ -58,7 +58,7 @@ class _Writer:
         for end, last in others:
             place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
             text += f", and {self._ratio(last)} {place}"
-        if self._measure == WAIT and not others:
+        if self._measure == DOWNTIME and not others:
             text += _downtime_parts(row, self._marking)
         return text
 
@@ -153,7 +153,7 @@ def _downtime_parts(row: Row, marking: Marking) -> str:
     """Return the election and client retry times of a row and its baseline, if all are known."""
     assert row.baseline is not None
     parts = []
-    for measure in WAIT_PARTS:
+    for measure in DOWNTIME_PARTS:
         own, base = row.cell(measure), row.baseline.cell(measure)
         if not (own.has_number and base.has_number):
             return ""

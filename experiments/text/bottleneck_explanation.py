@@ -22,8 +22,8 @@ from experiments.metrics.bottlenecks.unequal_hosts import utilization_by_host
 from experiments.metrics.host_usage import follow_leader, usage_by_role
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.schema.bottleneck import Cause, cause_of, is_peak, is_unsustainable
-from experiments.schema.bottleneck_names import doubt_in_words, limit_in_words
-from experiments.schema.rows import Run, is_real
+from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
+from experiments.schema.rows import Run, is_external
 
 _NOTABLE_SHARE = 0.1
 """A host that waited for its quota or its link for less of the time is not mentioned."""
@@ -57,21 +57,24 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
         reason = "faults were injected" if run["faults"] else "no request was answered"
         return BottleneckSummary(f"The bottleneck is unknown, because {reason}", sentences)
     if cause_of(run) is Cause.UNDETERMINED and (doubt := doubt_about(run)):
-        reason = doubt_in_words(doubt)
+        reason = describe_doubt(doubt)
         return BottleneckSummary(f"The bottleneck is unknown, because {reason}", sentences)
-    limit = limit_in_words(run)
+    bottleneck = describe_bottleneck(run)
     if is_peak(run):
-        return BottleneckSummary(f"The run reached its peak: it saturated {limit}", sentences)
+        return BottleneckSummary(f"The run reached its peak: it saturated {bottleneck}", sentences)
     if cause_of(run) is Cause.LAGGING_FOLLOWER:
-        return BottleneckSummary(f"The throughput is unsustainable: the run had {limit}", sentences)
+        return BottleneckSummary(
+            f"The throughput is unsustainable: the run had {bottleneck}", sentences
+        )
     if is_unsustainable(run):
         headline = (
-            f"The throughput is unsustainable: the run saturated {limit}, and a replica fell behind"
+            f"The throughput is unsustainable: the run saturated {bottleneck}, "
+            "and a replica fell behind"
         )
         return BottleneckSummary(headline, sentences)
     if capacities and not run["tuned"]:  # `tuned` is empty unless the peak was searched for.
         sentences.append("To find the peak, run the suite with --peak.")
-    headline = f"The run stayed below its peak: it was limited by {limit}"
+    headline = f"The run stayed below its peak: it was limited by {bottleneck}"
     return BottleneckSummary(headline, sentences)
 
 
@@ -79,7 +82,7 @@ def _describe_real_limits(run: Run) -> Iterator[str]:
     """Describe the signs of saturation that the utilization of a real host does not show."""
     if run.get("throttled_share", 0.0) >= _NOTABLE_SHARE:
         yield f"A host was throttled by its CPU quota {run['throttled_share']:.0%} of the time."
-    elif cause_of(run) is Cause.CPU and has_real_hosts(run) and not is_real(run):
+    elif cause_of(run) is Cause.CPU and has_real_hosts(run) and not is_external(run):
         yield "An actor is single-threaded, so it can use at most one core."
     if run.get("congested_share", 0.0) >= _NOTABLE_SHARE:
         yield f"A host's link was congested {run['congested_share']:.0%} of the time."

@@ -23,12 +23,12 @@ from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.ratio import TIE_SHARE
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.result_checks import RULES, RuleSummary, group_by_rule
 from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RUN_LONGER
 from experiments.schema import suite_order
-from experiments.schema.bottleneck import Cause, Kind, cause_of
+from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
 from experiments.text.tags import rule_name
@@ -98,14 +98,14 @@ def footnotes(caveats: Sequence[Caveat]) -> list[Footnote]:
     return [Footnote(mark, list(group)) for mark, group in groupby(caveats, attrgetter("mark"))]
 
 
-def sweep_caveats(study: Study, table: ComparisonTable) -> list[Caveat]:
+def sweep_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
     """Return the caveats that apply to the whole sweep."""
-    rules, total = tagged_warnings(table), len(study.runs)
+    rules, total = tagged_warnings(table), len(sweep.runs)
     if not any(row.is_below_peak for row in table.rows):  # Otherwise a lower bound states them.
-        counts = study.warnings["rule"].value_counts()
+        counts = sweep.warnings["rule"].value_counts()
         rules += [name for name in _LIMITING_SETTING_RULES if 2 * counts.get(name, 0) > total]
     caveats = []
-    for summary in _summaries(study, rules):
+    for summary in _summaries(sweep, rules):
         is_partial = summary.runs < total
         caveat = _of_warning(summary, names_points=is_partial)
         extent = f" in {summary.runs:,} of {total:,} runs" if is_partial else ""
@@ -114,7 +114,7 @@ def sweep_caveats(study: Study, table: ComparisonTable) -> list[Caveat]:
 
 
 def marked_caveats(
-    study: Study,
+    sweep: Sweep,
     table: ComparisonTable,
     rows: Sequence[Row],
     columns: Sequence[ColumnMarks],
@@ -125,7 +125,7 @@ def marked_caveats(
     marked = {key: cells for key, cells in _marked_cells(rows, columns).items() if key not in known}
     names = [reason.cause for reason in marked if isinstance(reason.cause, str)]
     measures = {cell.measure for cells in marked.values() for cell in cells}
-    summaries = {each.name: each for each in _summaries(study, names, measures)}
+    summaries = {each.name: each for each in _summaries(sweep, names, measures)}
     baseline = suite_order.baseline(table.points)
     on_headings = {reason for column in columns for reason in column.shared}
     caveats = []
@@ -136,7 +136,7 @@ def marked_caveats(
             caveat = _of_warning(summaries[reason.cause], names_points=is_ambiguous)
         else:
             points = [cell.point for cell in marked[reason]]
-            caveat = _of_basis(reason.cause, reason.mark, points, study, table)
+            caveat = _of_basis(reason.cause, reason.mark, points, sweep, table)
         if baseline and all(cell.point.get(FOLDER) == baseline for cell in marked[reason]):
             caveat = caveat._replace(fix=None)  # A fix reruns the current sweep, which is fine.
         caveats.append(caveat._replace(scope=scope, reason=reason))
@@ -156,25 +156,25 @@ def _marked_cells(rows: Sequence[Row], columns: Sequence[ColumnMarks]) -> dict[R
 
 
 def _summaries(
-    study: Study, rules: Collection[str], measures: Collection[str] = ()
+    sweep: Sweep, rules: Collection[str], measures: Collection[str] = ()
 ) -> list[RuleSummary]:
     """Summarise some rules' warnings, at each run's highest percentile among `measures`."""
     if not rules:
         return []
-    found = study.warnings
+    found = sweep.warnings
     found = found[found["rule"].isin(list(rules)) & found["percentile"].isin(["", *measures])]
     identity = found.columns.intersection(["folder", "run_id", "rule"])
-    return group_by_rule(found.drop_duplicates(list(identity), keep="last"), study.runs)
+    return group_by_rule(found.drop_duplicates(list(identity), keep="last"), sweep.runs)
 
 
 def _of_warning(summary: RuleSummary, *, names_points: bool) -> Caveat:
     affected = summary.affected if names_points else ""
-    detail = joined(f"{summary.words}.", affected, summary.rule.remedy)
+    detail = joined(f"{summary.message}.", affected, summary.rule.manual_fix)
     return Caveat(rule_name(summary.name), detail, summary.fix, [summary.name])
 
 
 def _of_basis(
-    basis: Basis, mark: str, points: Sequence[Point], study: Study, table: ComparisonTable
+    basis: Basis, mark: str, points: Sequence[Point], sweep: Sweep, table: ComparisonTable
 ) -> Caveat:
     match basis:
         case Basis.BELOW_PEAK:
@@ -184,7 +184,7 @@ def _of_basis(
             caveat = Caveat("lower bound", detail, _outlast_waits(points), [UNANSWERED])
         case Basis.UNSUSTAINABLE:
             detail = "A replica kept falling behind, so this throughput is an upper bound."
-            fix = next((each.fix for each in _summaries(study, ABOUT_LAG) if each.fix), None)
+            fix = next((each.fix for each in _summaries(sweep, ABOUT_LAG) if each.fix), None)
             caveat = Caveat("not sustainable", detail, fix, list(ABOUT_LAG))
         case Basis.BOUNDED_BASELINE:
             bound = "an upper" if mark == AT_LEAST else "a lower"
@@ -204,7 +204,7 @@ def _of_basis(
 
 def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, Fix | None]:
     """Return why some points missed their peak, and how to reach it."""
-    if all(cause_of(point).kind is Kind.HARNESS for point in points):
+    if all(cause_of(point).kind is CauseKind.HARNESS for point in points):
         detail = "The machine or the load generator saturated before any host did."
         return f"{detail} Use modelled hosts or more machines.", None
     if any(cause_of(point) is Cause.OFFERED_RATE for point in points):

@@ -54,7 +54,7 @@ class PairText(NamedTuple):
 
 def pair_text(pair: SweepPair) -> PairText:
     """Describe how a sweep differs from its baseline."""
-    found = differences(pair.baseline.study.runs, pair.current.study.runs)
+    found = differences(pair.baseline.sweep.runs, pair.current.sweep.runs)
     matched, total = pair.point_counts
     if pair.obstacle:
         remark = pair.obstacle

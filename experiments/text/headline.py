@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from experiments.analysis.comparison_table.answer import answer
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.text import tags
 from experiments.text.answer_line import answer_line
 from experiments.text.caveats import sweep_caveats
@@ -31,14 +31,14 @@ class Headline(NamedTuple):
         return "; ".join([*self.further_conditions, *(tag.text for tag in self.tags)])
 
 
-def headline(study: Study, table: ComparisonTable | None) -> Headline:
+def headline(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     """Return the head of a study. It has no `table` if it has no points."""
-    title, _ = study.description
-    about_runs = list(tags.about_runs(study))
+    title, _ = sweep.description
+    about_runs = list(tags.about_runs(sweep))
     if table is None:
         return Headline(title, about_runs, (), "")
     about_runs += [
-        Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(study, table)
+        Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(sweep, table)
     ]
     found = answer(table)
     line = answer_line(table, found) if found else ""

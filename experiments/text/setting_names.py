@@ -167,7 +167,7 @@ def _value_text(key: str, value: Any) -> str:
         return AUTO
     if key == "slow_hosts":
         with suppress(ValueError):  # Stored results can hold any text.
-            return ", ".join(each.in_words for each in parse_slow_hosts(value))
+            return ", ".join(each.text for each in parse_slow_hosts(value))
     if isinstance(value, str):
         return _name_text(key, value)
     return _number_text(key, value)

@@ -12,7 +12,7 @@ import msgspec
 
 from experiments import __version__
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.schema.validity import OK, is_valid
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.presentations import protocol_name
@@ -42,20 +42,20 @@ class Summary(msgspec.Struct, frozen=True):
     unsafe: int = 0
 
 
-def summarize(study: Study, stamp: str) -> Summary:
+def summarize(sweep: Sweep, stamp: str) -> Summary:
     """Return the summary of a study."""
-    runs = study.runs
-    table = None if study.points.empty else study.table()
+    runs = sweep.runs
+    table = None if sweep.points.empty else sweep.table()
     failed = int((runs["outcome"] != OK).sum())
     protocols = [each[0] for each in table.contenders] if table else runs["protocol"]
     return Summary(
         stamp=stamp,
-        title=study.suite_description[0],
+        title=sweep.suite_description[0],
         started_at=str(runs["started_at"].max()),
         protocols=", ".join(map(protocol_name, dict.fromkeys(protocols))),
         varied=_varied(table) if table else "",
         where="; ".join(tags.places(runs)),
-        answer=headline(study, table).answer,
+        answer=headline(sweep, table).answer,
         runs=len(runs),
         failed=failed,
         unsafe=int((~is_valid(runs)).sum()) - failed,

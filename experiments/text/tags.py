@@ -10,7 +10,7 @@ from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.regions import placement
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.metrics.host_usage import has_single_leader
@@ -147,17 +147,17 @@ def _unless_all(limits: "pd.Series[float]") -> str:
     return " in some runs" if limits.hasnans else ""
 
 
-def about_runs(study: Study) -> Iterator[Tag]:
+def about_runs(sweep: Sweep) -> Iterator[Tag]:
     """Yield where the runs of a study took place, and how they ended."""
-    runs = study.runs
+    runs = sweep.runs
     valid = runs[is_valid(runs)]
     yield from map(Tag, places(valid))
     if (dilation := valid["dilation"][valid["backend"] != "simulation"].max()) > 1:
         yield Tag(f"up to {dilation:g}{TIMES} time dilation")
-    if study.p99_ms_max < math.inf:
-        yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {study.p99_ms_max:g} ms")
-    yield from _outcomes(runs, is_undecided=_UNDECIDED in set(study.warnings["rule"]))
-    if earlier := len(study.all_runs) - len(runs):
+    if sweep.p99_ms_max < math.inf:
+        yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {sweep.p99_ms_max:g} ms")
+    yield from _outcomes(runs, is_undecided=_UNDECIDED in set(sweep.warnings["rule"]))
+    if earlier := len(sweep.all_runs) - len(runs):
         yield Tag(f"{counted(earlier, 'earlier run')} excluded")
 
 

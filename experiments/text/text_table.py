@@ -12,11 +12,11 @@ import pandas as pd
 from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.guarantees import Loss, guarantees
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.metrics.bottlenecks.detection import better_options
-from experiments.schema.bottleneck import Bound, Kind, busiest_resource, is_peak
+from experiments.schema.bottleneck import Bound, CauseKind, busiest_resource, is_peak
 from experiments.schema.bottleneck_names import LOAD_CAUSES, NOT_SATURATED, short_name
-from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import BEST
 from experiments.schema.rows import Point
 from experiments.suite.definition import PERCENTILES
@@ -27,7 +27,7 @@ from experiments.text.names import Names, RatioOf
 
 Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
 
-_AFTER_FAULTS = (*WAIT_PARTS, "recovery_s", "catch_up_s")
+_AFTER_FAULTS = (*DOWNTIME_PARTS, "recovery_s", "catch_up_s")
 
 
 class Text(NamedTuple):
@@ -87,14 +87,14 @@ class TextTable(NamedTuple):
 
 
 def text_table(
-    study: Study, table: ComparisonTable, rows_max: int, *, percentile: str = ""
+    sweep: Sweep, table: ComparisonTable, rows_max: int, *, percentile: str = ""
 ) -> TextTable:
     """Return up to so many rows of a study's table, with the median and a `percentile`.
 
     That is a name such as "p95", by default that of the study.
     """
     rows = table.rows[:rows_max]
-    columns = list(_Columns(table, rows, PERCENTILES[percentile or study.percentile]))
+    columns = list(_Columns(table, rows, PERCENTILES[percentile or sweep.percentile]))
     measure = table.question.measure
     values = (each.cell(measure).estimate.value for row in rows for each in (row, *row.loads))
     longest = max(filter(math.isfinite, values), default=0.0)
@@ -110,9 +110,9 @@ def text_table(
         return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
 
     marks = [column.marks for column in columns if column.marks]
-    marked = marked_caveats(study, table, rows, marks)
+    marked = marked_caveats(sweep, table, rows, marks)
     loads = [each for row in rows for each in row.loads]
-    of_loads = marked_caveats(study, table, loads, marks, stated=marked)
+    of_loads = marked_caveats(sweep, table, loads, marks, stated=marked)
     texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
     return TextTable(
         columns,
@@ -120,7 +120,7 @@ def text_table(
         further_rows=len(table.rows) - len(rows),
         footnotes=footnotes(marked),
         footnotes_of_loads=footnotes(of_loads),
-        caveats=[*sweep_caveats(study, table), *marked],
+        caveats=[*sweep_caveats(sweep, table), *marked],
     )
 
 
@@ -153,16 +153,16 @@ class _Columns:
             ratios = (ratio_of(each) for row in rows for each in (row, *row.loads))
             if any(ratio and ratio.has_number for ratio in ratios):
                 yield self._ratio(base, ratio_of)
-        for measure in _AFTER_FAULTS if main == WAIT else ():
+        for measure in _AFTER_FAULTS if main == DOWNTIME else ():
             if any(row.cell(measure).estimate.value >= 0 for row in rows):
-                yield self._measure(measure, "part" if measure in WAIT_PARTS else "detail")
+                yield self._measure(measure, "part" if measure in DOWNTIME_PARTS else "detail")
         if main != THROUGHPUT:
             yield self._measure(THROUGHPUT)
         has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
         if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
             yield Column(Text("Load"), "load", self._load)
-        if main != WAIT and any(row.limit.cause for row in rows):
-            yield Column(Text("Bottleneck"), "limit", _limit)
+        if main != DOWNTIME and any(row.bottleneck.cause for row in rows):
+            yield Column(Text("Bottleneck"), "limit", _bottleneck)
         for measure in dict.fromkeys([MEDIAN, self._percentile]):
             if measure != main:
                 yield self._measure(measure)
@@ -178,7 +178,7 @@ class _Columns:
         notes = [own_settings, self._names.tuned(row) if row.highest["peak_role"] == BEST else ""]
         remarks = []
         if row.baseline and (row.highest["groups"] != 1 or row.baseline.highest["groups"] != 1):
-            remarks.append(Loss(guarantees(row.highest), guarantees(row.baseline.highest)).in_words)
+            remarks.append(Loss(guarantees(row.highest), guarantees(row.baseline.highest)).text)
         if is_peak(row.highest) and (options := better_options(row.highest)):
             remarks.append(f"{options} may be faster")
         return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
@@ -234,12 +234,12 @@ class _Columns:
         return Column(heading, "ratio", write, marks=marks)
 
 
-def _limit(row: Row) -> Text:
+def _bottleneck(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
-    cause, share = row.limit.cause, row.highest["busiest_share"]
+    cause, share = row.bottleneck.cause, row.highest["busiest_share"]
     busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
     if cause in LOAD_CAUSES:
         return Text(NOT_SATURATED, busiest)
-    is_setting = cause.kind is Kind.SETTING and cause in KINDS
-    name = setting_names.noun(cause) if is_setting else short_name(row.limit)
-    return Text(name, "" if cause.kind is Kind.RESOURCE else busiest)
+    is_setting = cause.kind is CauseKind.SETTING and cause in KINDS
+    name = setting_names.noun(cause) if is_setting else short_name(row.bottleneck)
+    return Text(name, "" if cause.kind is CauseKind.RESOURCE else busiest)

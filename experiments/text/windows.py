@@ -25,7 +25,7 @@ def window_sizes(row: RunOrPoint) -> str:
 
 def _used(row: RunOrPoint) -> list[str]:
     """Return the window settings that a protocol uses. External systems may ignore them all."""
-    protocol = PROTOCOLS.shipped().get(row["protocol"])
+    protocol = PROTOCOLS.built_in().get(row["protocol"])
     if row["protocol"] in SYSTEMS.known() or (protocol and not protocol.is_replicated):
         return []
     return ["window", "dissemination_window"] if protocol and protocol.orders_ids else ["window"]

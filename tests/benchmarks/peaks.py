@@ -27,7 +27,7 @@ from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.model.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import carry_out, row_of
+from experiments.runner.sweep import execute, row_of
 from experiments.schema.rows import Run, cell
 from experiments.suite import RunSpec, Suite, parse
 from experiments.suite.run_config import RunConfig
@@ -80,7 +80,7 @@ def best_capacity_rps(config: RunConfig) -> float:
 
 def measure(suite: Suite, run: RunSpec) -> Run:
     """Simulate a run in this process, and return its row."""
-    return row_of(suite, run, carry_out(partial(simulate, run.config)), {"cores": 1})
+    return row_of(suite, run, execute(partial(simulate, run.config)), {"cores": 1})
 
 
 def search(task: tuple[int, str]) -> Found:

@@ -39,7 +39,7 @@ def main() -> None:
     profile = cProfile.Profile()
     if arguments.profile:
         profile.enable()
-    for protocol in PROTOCOLS.shipped():
+    for protocol in PROTOCOLS.built_in():
         for replicas in (3, 5, 7):
             measure(protocol, replicas, arguments.faults, arguments.requests, arguments.seconds)
     if arguments.profile:

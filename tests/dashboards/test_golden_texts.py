@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from dashboards.summary import findings_of
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
 from experiments.cli.result_table import print_result
 from experiments.storage import store
@@ -26,9 +26,9 @@ RELEASED = Path(__file__).parents[1] / "released"
 Golden = Callable[[str, str], None]
 
 
-def table_of(study: Study) -> str:
+def table_of(sweep: Sweep) -> str:
     screen = io.StringIO()
-    print_result(Terminal(file=screen, width=130), study)
+    print_result(Terminal(file=screen, width=130), sweep)
     return "\n".join(line.rstrip() for line in screen.getvalue().splitlines())
 
 
@@ -46,7 +46,7 @@ def test_released_results_read_as_in_their_golden_file(
     folder = Path(shutil.copytree(RELEASED / name, tmp_path / name))
     runs = store.runs(folder)
     sections = {
-        f"Table: {case}": table_of(Study(rows, folder)) for case, rows in runs.groupby("case")
+        f"Table: {case}": table_of(Sweep(rows, folder)) for case, rows in runs.groupby("case")
     }
     sections["Warnings"] = "\n".join(
         f"{each.name}: {each.text}"
@@ -60,5 +60,5 @@ def test_a_comparison_of_peaks_reads_as_in_its_golden_file(golden: Golden) -> No
     """The released results have no peaks."""
     runs = at_peak(runs_of(clients=(3, 1000, 16_000), replicas=(3, 5), repeats=1))
     busiest = runs["protocol"].map({"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"})
-    study = Study(runs.assign(busiest_resource=busiest))
-    golden("peaks.txt", as_file({"Table": table_of(study), "Findings": repr(findings_of(study))}))
+    sweep = Sweep(runs.assign(busiest_resource=busiest))
+    golden("peaks.txt", as_file({"Table": table_of(sweep), "Findings": repr(findings_of(sweep))}))

@@ -5,7 +5,7 @@ from dashboards.findings import Findings, find
 
 from experiments.analysis.estimates.points import aggregate_repeats
 from tests.support.facts import facts, numbers
-from tests.support.sweeps import gain_by_hosts, sweep_of
+from tests.support.sweeps import speedup_by_hosts, sweep_of
 
 
 def findings_of(runs: pd.DataFrame) -> Findings:
@@ -13,7 +13,7 @@ def findings_of(runs: pd.DataFrame) -> Findings:
 
 
 def test_each_row_is_a_fact_and_the_comparison_has_the_largest_gain() -> None:
-    found = findings_of(sweep_of(gain_by_hosts, replicas=[3, 5]))
+    found = findings_of(sweep_of(speedup_by_hosts, replicas=[3, 5]))
     assert facts(found.sentence) == ["100", "S-Paxos", "2.0", "JPaxos", "3", "4.0", "5"]
     assert [(fact.settings["replicas"], *numbers(fact.value)) for fact in found.facts] == [
         *((3, "300"), (3, "600")),
@@ -24,7 +24,7 @@ def test_each_row_is_a_fact_and_the_comparison_has_the_largest_gain() -> None:
 
 
 def test_without_an_answer_the_sentence_has_the_best_row() -> None:
-    found = findings_of(sweep_of(gain_by_hosts, protocol=["jpaxos"]))
+    found = findings_of(sweep_of(speedup_by_hosts, protocol=["jpaxos"]))
     assert (facts(found.sentence), found.comparison) == (["300", "JPaxos"], None)
 
 

@@ -17,7 +17,7 @@ import pytest
 
 from docs.generator.examples import fences, follow
 from experiments.jobs.submit_reproduction import EVALUATIONS
-from experiments.suite import load_suite, shipped_suites
+from experiments.suite import built_in_suites, load_suite
 from tests.docs.pages import PAGES, ROOT, USERS_PAGES, blocks, name_of, read
 from tests.support.command import Command
 from tests.support.command_parser import ROOT_COMMAND, parse
@@ -115,4 +115,4 @@ def test_every_command_in_a_sentence_exists_with_its_options_and_its_suite() -> 
         options = {e for each in commands[name].params for e in (*each.opts, *each.secondary_opts)}
         assert {*re.findall(r" (--[\w-]+)", rest)} <= {*options, "--help"}, (name, rest)
         if name == "run" and (suite := re.match(r" ([a-z]\w+)(?![\w.])", rest)):
-            assert suite[1] in shipped_suites()
+            assert suite[1] in built_in_suites()

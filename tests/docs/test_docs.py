@@ -141,7 +141,7 @@ def test_every_protocol_has_a_row_with_what_it_supports() -> None:
             _choices(each.crash_models if each.is_replicated else ["crash_stop"], CrashModel),
             _choices(each.reads_from, ReadsFrom),
         ]
-        for name, each in PROTOCOLS.shipped().items()
+        for name, each in PROTOCOLS.built_in().items()
     }
 
 

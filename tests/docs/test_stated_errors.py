@@ -9,17 +9,17 @@ from experiments.model.model_errors import (
     Origin,
     Situation,
     Statistic,
-    shipped_validation,
+    built_in_validation,
 )
 from tests.docs.pages import ROOT
 
 SPAN = re.compile(r"[+-]\d+%(?: to [+-]\d+%)?")
 COUNT = re.compile(r"\d+ of \d+ peaks of (?:external systems|our own protocols)")
 
-PEAKS = shipped_validation().peak_errors(Origin.EXTERNAL)
-OWN_PEAKS = shipped_validation().peak_errors(Origin.OWN)
-MEANS = shipped_validation().latency_errors(Statistic.MEAN)
-FAULTS = shipped_validation().fault_errors()
+PEAKS = built_in_validation().peak_errors(Origin.EXTERNAL)
+OWN_PEAKS = built_in_validation().peak_errors(Origin.OWN)
+MEANS = built_in_validation().latency_errors(Statistic.MEAN)
+FAULTS = built_in_validation().fault_errors()
 
 STATED = {
     "README.md": [],
@@ -47,5 +47,5 @@ STATED = {
 def test_a_page_states_the_count_and_the_errors_of_the_scorecard(page: str) -> None:
     text = " ".join((ROOT / page).read_text(encoding="utf-8").split())
     assert SPAN.findall(text) == [errors.span for errors in STATED[page]]
-    assert COUNT.findall(text) == COUNT.findall(shipped_validation().sentence)
+    assert COUNT.findall(text) == COUNT.findall(built_in_validation().sentence)
     assert len(COUNT.findall(text)) == 2

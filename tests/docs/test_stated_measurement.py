@@ -6,13 +6,13 @@ import pytest
 
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
-from experiments.reproduction.real_hosts.stored import shipped_measurement
+from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES
 from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
 from experiments.text.numbers import spelled_out_times
 from tests.docs.pages import read, rows, section
 
-SHIPPED = shipped_measurement()
+BUILT_IN = built_in_measurement()
 ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated hosts").split(
     "\n### "
 )
@@ -20,7 +20,7 @@ ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated ho
 
 def test_the_findings_have_its_peaks_and_ratios() -> None:
     table = rows(ON_PEAKS)
-    peaks = peak_rows(SHIPPED.points)
+    peaks = peak_rows(BUILT_IN.points)
     assert [list(row[-4:]) for row in table] == [
         [hosts, of_jpaxos[3].split()[0], rate.split()[0], gain]
         for of_jpaxos, (_, hosts, _, rate, gain, *_) in zip(peaks[::2], peaks[1::2], strict=True)
@@ -28,7 +28,7 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
 
 
 def test_the_findings_have_its_latency_breakdown() -> None:
-    points = SHIPPED.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
+    points = BUILT_IN.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
     stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
     for phase in PHASES:
         assert stated[phase.label] == [f"{ms:.2f}" for ms in points[phase.column]]
@@ -36,8 +36,8 @@ def test_the_findings_have_its_latency_breakdown() -> None:
 
 @pytest.mark.parametrize("page", ["../README.md", "explanations/findings.md"])
 def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
-    most_hosts = SHIPPED.hardware.hosts_max
-    ratios = (ratios_by_hosts(SHIPPED.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
+    most_hosts = BUILT_IN.hardware.hosts_max
+    ratios = (ratios_by_hosts(BUILT_IN.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
     stated = re.findall(r"\d\.\d times", read(page))[:2]
     assert stated == [
         spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios

@@ -2,9 +2,9 @@
 
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
-from dashboards.figures.selection.illustrations import further_figures
+from dashboards.figures.selection.choices import further_figures
 from dashboards.report import suite_report
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.text.headline import count_words
 from paxoscope._results import Results
 from tests.dashboards.app.browsing import open_site
@@ -57,7 +57,7 @@ def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
     with open_site(browser, results.folder.parent) as site:
         site.page.set_viewport_size(SCREEN)
         page = site.open("/")
-        study = Study(results.runs, results.folder)
-        if further_figures(study, study.table()):  # They arrive later, and must not count.
+        sweep = Sweep(results.runs, results.folder)
+        if further_figures(sweep, sweep.table()):  # They arrive later, and must not count.
             expect(page.locator("#further-figures .gtitle").first).to_be_attached()
         assert_first_screen(page)

@@ -17,11 +17,11 @@ from experiments.extras.advice.advise import advise
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.computing import tuned_config
 from experiments.extras.advice.design import Design, UnderLoad
-from experiments.extras.advice.model_error import latency_gain_min
+from experiments.extras.advice.model_error import latency_speedup_min
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.recommendation import cheap_designs, with_needed_guarantees
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import limit_of
+from experiments.runner.sweep import with_bottleneck
 from experiments.suite.run_config import RunConfig
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import Settings
@@ -49,7 +49,7 @@ def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float
 
 @cache  # Each design is compared with the same rivals.
 def _simulated_p99_ms(config: RunConfig) -> float:
-    run = limit_of(config, simulate(config))
+    run = with_bottleneck(config, simulate(config))
     assert (run["outcome"], run["safety"]) == ("ok", "ok")
     return math.inf if run["overloaded"] else run["latency_ms_p99"]
 
@@ -69,7 +69,7 @@ def gains_little_over_a_setting(advice: Advice, design: Design) -> bool:
     def worst_ms(each: Design) -> float:
         return max(p99_ms(question, each, state, load_rps) for state in each.under_load)
 
-    similar_ms = CLEARLY * latency_gain_min(question) * worst_ms(design)
+    similar_ms = CLEARLY * latency_speedup_min(question) * worst_ms(design)
     return any(worst_ms(rival) <= similar_ms for rival in cheap_designs(question, advice.designs))
 
 

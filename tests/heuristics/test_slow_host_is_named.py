@@ -2,7 +2,7 @@
 
 import pytest
 
-from experiments.schema.bottleneck import Cause, Limit
+from experiments.schema.bottleneck import Bottleneck, Cause
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import PATIENT, Settings, row, steady
 from tests.support.simulated import point
@@ -13,7 +13,7 @@ def wrong_diagnosis(load: Settings) -> str | None:
     host = int(settings["slow_hosts"].split()[0])
     run = row(point(**steady(settings, round_trips=40)))
     assert (run["outcome"], run["safety"]) == ("ok", "ok"), settings
-    limit = Limit.of(run)
+    limit = Bottleneck.of(run)
     if limit.cause is Cause.LAGGING_FOLLOWER:
         return None if limit.host == host else f"host {limit.host} is said to lag"
     if run["throughput_rps"] > 1.15 * run["capacity_rps"]:

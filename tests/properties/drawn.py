@@ -15,7 +15,7 @@ from msgspec.inspect import LiteralType
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate, simulate_with_cause
-from experiments.runner.sweep import carry_out, pending_runs, row_of, run_all
+from experiments.runner.sweep import execute, pending_runs, row_of, run_all
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter, Row
 from experiments.suite import Suite, parse, run_of
@@ -173,7 +173,7 @@ def stored(folder: Path, base: Settings, repeats: int = 1, **parts: Any) -> tupl
 def row(config: RunConfig, *, with_cause: bool = False) -> Row:
     """Simulate a run, and return its row."""
     measure = partial(simulate_with_cause if with_cause else simulate, config)
-    return row_of(SUITE, run_of(SUITE, config), carry_out(measure), {"cores": 1})
+    return row_of(SUITE, run_of(SUITE, config), execute(measure), {"cores": 1})
 
 
 def steady(settings: Settings, round_trips: int = 20) -> Settings:

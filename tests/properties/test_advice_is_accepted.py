@@ -35,8 +35,8 @@ def test_every_proposed_value_is_accepted(draw: Draw) -> None:
     for _ in range(1000):
         key, words = draw.choice(NUMERIC), draw.choices(WORDS, k=draw.randint(1, 3))
         text = draw.choice(FORMS).format(draw.choice((",", ", ")).join(words))
-        for proposal in proposals(key, text):
-            assert read(key, proposal), (key, text)
+        for fix_recipe in proposals(key, text):
+            assert read(key, fix_recipe), (key, text)
             followed += 1
     assert followed > 50
 
@@ -50,5 +50,5 @@ def test_every_proposed_value_is_accepted(draw: Draw) -> None:
     ],
 )
 def test_the_lists_of_python_get_advice_with_their_values(text: str, values: list[int]) -> None:
-    (proposal,) = proposals("clients", text)
-    assert read("clients", proposal) == values
+    (fix_recipe,) = proposals("clients", text)
+    assert read("clients", fix_recipe) == values

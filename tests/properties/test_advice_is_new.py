@@ -19,7 +19,7 @@ from tests.support.sweeps import sweep_of
 
 PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0"}
 WITH_PROPOSALS = [
-    name for name, rule in RULES.items() if rule.proposal and rule.severity != "error"
+    name for name, rule in RULES.items() if rule.fix_recipe and rule.severity != "error"
 ]
 
 

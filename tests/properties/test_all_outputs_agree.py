@@ -15,7 +15,7 @@ from dashboards.report.run_table import run_table
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.regressions import compare
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.runner.tuning import Trial
 from experiments.text.text_table import text_table
 from paxoscope._results import Results
@@ -27,9 +27,9 @@ P99 = "latency_ms_p99"
 def shown(results: Results) -> dict[str, str]:
     """Return the 99th percentile of a single point in each output, as plain text."""
     runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
-    study = Study(runs, results.folder)
-    table = study.table(measure="throughput_rps")  # A latency table has one row per region.
-    first_screen = text_table(study, table, 1)
+    sweep = Sweep(runs, results.folder)
+    table = sweep.table(measure="throughput_rps")  # A latency table has one row per region.
+    first_screen = text_table(sweep, table, 1)
     at = [column.measure for column in first_screen.columns].index(P99)
     report = run_table(runs, results.warnings)
     rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)
@@ -41,7 +41,7 @@ def shown(results: Results) -> dict[str, str]:
         "its LaTeX": _cell(runs_page.as_text(rows, columns, "tex"), "p99"),
         "its CSV": AT_LEAST * bool(csv.get("p99 (ms), is lower bound"))
         + format_significant(csv["p99 (ms)"]),
-        "paper": _cell(latex_with_notes(study, table), "Latency p99|99th percentile latency"),
+        "paper": _cell(latex_with_notes(sweep, table), "Latency p99|99th percentile latency"),
         "compare": compare(runs, runs)[f"{P99}_b_text"][0],
     }
     return {name: _plain(text, csv["p99 (ms)"]) for name, text in texts.items()}

@@ -14,10 +14,10 @@ import pytest
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import most_serious
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline
 from tests.properties.drawn import Draw, stored
-from tests.support.sweeps import gain_by_hosts, study_of, sweep_of, without_noise
+from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
 
 PROTOCOLS = {"JPaxos": "jpaxos", "S-Paxos": "spaxos", "Raft": "raft"}
 MEASURES = {
@@ -159,7 +159,7 @@ def drawn_axes(draw: Draw, values_max: int) -> dict[str, list[Any]]:
     return {"protocol": draw.sample([*PROTOCOLS.values()], draw.choice((1, 2, 2, 2, 3))), **axes}
 
 
-def drawn_study(draw: Draw) -> Study:
+def drawn_sweep(draw: Draw) -> Sweep:
     """Return a sweep whose curves rise or fall to a plateau. Some points have no peak."""
     axes = drawn_axes(draw, 4)
     slopes = {(name, key): draw.choice((0.5, 1, 2)) for name in axes["protocol"] for key in axes}
@@ -176,16 +176,16 @@ def drawn_study(draw: Draw) -> Study:
         return {"throughput_rps": 4321 * size, **latencies, **others}
 
     runs = sweep_of(results, **axes).assign(faults=draw.choice(("", "", "", "1 kill host 0")))
-    return Study(runs if draw.chance(0.2) else without_noise(runs))
+    return Sweep(runs if draw.chance(0.2) else without_noise(runs))
 
 
 def reader_of(table: ComparisonTable) -> Reader:
     return Reader(as_frame(table), as_frame(table, by_load=True))
 
 
-def form_of(study: Study, measure: str = "") -> str:
-    table = study.table(measure=measure)
-    line = headline(study, table).answer
+def form_of(sweep: Sweep, measure: str = "") -> str:
+    table = sweep.table(measure=measure)
+    line = headline(sweep, table).answer
     try:
         return line and reader_of(table).read(line)
     except (AssertionError, ValueError) as error:
@@ -196,7 +196,7 @@ def form_of(study: Study, measure: str = "") -> str:
 @pytest.mark.system
 def test_every_form_of_an_answer_is_in_its_table(draw: Draw) -> None:
     measures = ("", "", "", "latency_ms_p99")
-    forms = {form_of(drawn_study(draw), draw.choice(measures)) for _ in range(SWEEPS)}
+    forms = {form_of(drawn_sweep(draw), draw.choice(measures)) for _ in range(SWEEPS)}
     assert forms - {""}, "some sweep has an answer"
 
 
@@ -209,11 +209,11 @@ def test_the_answer_of_a_simulated_sweep_is_in_its_table(draw: Draw, tmp_path: P
     _, results = stored(
         tmp_path, base | {"warmup_s": 0.3, "duration_s": 1.5}, axes=axes, cases=cases
     )
-    if form_of(Study(results.runs, results.folder)):
+    if form_of(Sweep(results.runs, results.folder)):
         Reader(results.table(), results.table(by_load=True)).read(results.findings.sentence)
 
 
-def by_window(**rates: list[float]) -> Study:
+def by_window(**rates: list[float]) -> Sweep:
     def results(protocol: str, window: int) -> dict[str, Any]:
         return {"throughput_rps": rates[protocol][window - 1]}
 
@@ -221,10 +221,10 @@ def by_window(**rates: list[float]) -> Study:
 
 
 @pytest.mark.parametrize(
-    ("study", "form", "right", "wrong"),
+    ("sweep", "form", "right", "wrong"),
     [
-        (study_of(gain_by_hosts, replicas=[3, 5]), "gain", "S-Paxos", "JPaxos"),
-        (study_of(gain_by_hosts, replicas=[3, 5]), "gain", "4.0", "4.1"),
+        (study_of(speedup_by_hosts, replicas=[3, 5]), "gain", "S-Paxos", "JPaxos"),
+        (study_of(speedup_by_hosts, replicas=[3, 5]), "gain", "4.0", "4.1"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "S-Paxos", "JPaxos"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "2", "1"),
         (by_window(jpaxos=[1.0, 5.0, 5.0]), "enough", "2", "3"),
@@ -232,10 +232,10 @@ def by_window(**rates: list[float]) -> Study:
     ],
 )
 def test_the_reader_accepts_each_form_and_refuses_it_with_one_wrong_word(
-    study: Study, form: str, right: str, wrong: str
+    sweep: Sweep, form: str, right: str, wrong: str
 ) -> None:
-    assert form_of(study) == form
-    line = headline(study, study.table()).answer
+    assert form_of(sweep) == form
+    line = headline(sweep, sweep.table()).answer
     swapped = re.sub(rf"\b({right}|{wrong})\b", lambda m: wrong if m[0] == right else right, line)
     with pytest.raises(AssertionError):
-        reader_of(study.table()).read(swapped)
+        reader_of(sweep.table()).read(swapped)

@@ -100,7 +100,7 @@ def figures_of(points: pd.DataFrame, view: View) -> Iterator[go.Figure]:
     for name, entry in CATALOGUE.items():
         # The figure of the best settings says that its markers differ in many, and not how.
         is_of_sweep = entry.takes_view and entry.takes_points and name != "best_settings"
-        if is_of_sweep and not entry.suits_suite and entry.suits(points):
+        if is_of_sweep and not entry.applies_to_suite and entry.applies_to(points):
             yield entry.plot(points, view=view)
 
 

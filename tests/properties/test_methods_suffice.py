@@ -59,7 +59,7 @@ def test_the_methods_have_the_settings_of_groups() -> None:
 @pytest.mark.sampled(every=17)
 @pytest.mark.parametrize("key", [k for k in HostLimits.__struct_fields__ if k not in _NOT_MODELLED])
 def test_each_limit_of_hosts_is_in_words(key: str) -> None:
-    """If this fails, give the field `InWords` and a trait, or a sentence in `about_hosts`."""
+    """If this fails, give the field `MethodsPhrase` and a trait, or a sentence in `about_hosts`."""
     settings = {"profile": "srds12", "crash_model": "full", "warmup_s": 0, "duration_s": 0.1}
     text = paragraph(row(point(**settings, clients=1)) | {key: 37})
     assert {"37", "74"} & {*numbers(text)}, "its value, or that of a round trip"

@@ -14,7 +14,7 @@ from dashboards.export.tables import result_table
 from dashboards.report.run_table import run_table
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.regressions import compare
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.extras.calibration import measured
 from experiments.suite.run_config import KINDS, THROTTLES, Trait, settings_with
@@ -31,7 +31,7 @@ def pooling(results: Results) -> list[str]:
     tables = {
         "points": results.points,
         "report": run_table(runs, results.warnings).rows,
-        "paper": result_table(Study(runs).table()),
+        "paper": result_table(Sweep(runs).table()),
         "comparison": results.table(by_load=True),
         "dashboard": table_rows(ResultIndex(results.folder.parent), [results.folder.name]),
         "compare": compare(runs, runs),

@@ -8,7 +8,7 @@ import pandas as pd
 
 from experiments.metrics.run_result import RunResult
 from experiments.runner.events import Ended, RunEvent, Started
-from experiments.runner.sweep import carry_out
+from experiments.runner.sweep import execute
 from experiments.schema.tables import (
     COUNTERS_COLUMNS,
     EVENTS_COLUMNS,
@@ -77,4 +77,4 @@ class FakeBackend:
         for run in runs:
             yield Started(run)
             self.ran.append(run.config)
-            yield Ended(run, carry_out(partial(self._behave, run.config)))
+            yield Ended(run, execute(partial(self._behave, run.config)))

@@ -20,7 +20,7 @@ class Recorder(SweepObserver):
     def started(self, run: RunSpec) -> None:
         self.reports.append(("started", run.run_id))
 
-    def repeated(self, run: RunSpec, reason: str) -> None:
+    def retried(self, run: RunSpec, reason: str) -> None:
         self.reports.append((reason, run.run_id))
 
     def finished(self, run: RunSpec, row: Row) -> None:

@@ -6,7 +6,7 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from tests.support.results.result_set import at_peak, runs_of
 
 
@@ -24,7 +24,7 @@ def sweep_of(
     return pd.DataFrame(rows)
 
 
-def gain_by_hosts(protocol: str, replicas: int = 3, **_: Any) -> dict[str, Any]:
+def speedup_by_hosts(protocol: str, replicas: int = 3, **_: Any) -> dict[str, Any]:
     """Give S-Paxos 2, 4 and 6 times the throughput of JPaxos with 3, 5 and 7 hosts."""
     rates = {"jpaxos": 600.0 / (replicas - 1), "pigpaxos": 450.0, "spaxos": 600.0}
     return {"throughput_rps": rates[protocol]}
@@ -51,6 +51,6 @@ def without_noise(runs: pd.DataFrame) -> pd.DataFrame:
 
 def study_of(
     results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
-) -> Study:
+) -> Sweep:
     """Return the study of a `sweep_of` that has no noise."""
-    return Study(without_noise(sweep_of(results, **axes)))
+    return Sweep(without_noise(sweep_of(results, **axes)))

@@ -117,17 +117,17 @@ class LoadAttacks(AttackSteps):
         """
         at_s = self._rng.uniform(0.0, self._timeout_s / 4)
         self.faults_s = at_s + 6 * self._timeout_s
-        harm: Callable[[], None]
+        fault_kind: Callable[[], None]
         if self._rng.random() < 0.5:
             delay_s = self._rng.uniform(0.5, 0.7) * self._timeout_s
-            harm = partial(self._system.slow, LEADER, None, delay_s)
+            fault_kind = partial(self._system.slow, LEADER, None, delay_s)
             words = f"slow host {LEADER} by {delay_s * 1e3:g} ms"
         else:
-            harm = partial(self._system.cut, STAND_IN, LEADER, one_way=True)
+            fault_kind = partial(self._system.cut, STAND_IN, LEADER, one_way=True)
             words = f"cut host {STAND_IN} from host {LEADER} one-way"
 
         def act() -> None:
-            harm()
+            fault_kind()
             if self._leads(STAND_IN)() and self._has_leader:
                 self.leader_must_stay = Interval(self._world.now, self.faults_s)
                 # After three timeouts, the new leader's peers have reported whom they suspect.

@@ -104,30 +104,33 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         self.leader_must_stay = Interval(2 * PHASE_S, inf)
 
     @EXTRA.add(
-        crash_model="full", suspect_timeout_ms=120, retransmit_timeout_ms=20, suits=_may_use_raft
+        crash_model="full",
+        suspect_timeout_ms=120,
+        retransmit_timeout_ms=20,
+        applies_to=_may_use_raft,
     )
     def split_votes(self) -> Iterator[Fault]:
         """Random faults, with fast elections and votes that must survive restarts (full)."""
         return self._swarm()
 
     @EXTRA.add(
-        **SMALL_FRAMES, crash_model="crash_stop", network=timely_network, suits=_may_use_raft
+        **SMALL_FRAMES, crash_model="crash_stop", network=timely_network, applies_to=_may_use_raft
     )
     def terms(self) -> Iterator[Fault]:
         """A candidate crashes, and leaves a bare majority in different terms."""
         return self._draw_attacks(self._minority_in_a_later_term)
 
-    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, suits=_uses_mencius)
+    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, applies_to=_uses_mencius)
     def skips(self) -> Iterator[Fault]:
         """An owner restarts after a skip, and gets requests before any other message (full)."""
         return self._draw_attacks(self._restart_after_skip)
 
-    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, suits=_uses_mencius)
+    @EXTRA.add(**SMALL_FRAMES, crash_model="full", network=timely_network, applies_to=_uses_mencius)
     def fills(self) -> Iterator[Fault]:
         """Replicas restart after voting for a revoker, and then promise the next one (full)."""
         return self._draw_attacks(self._revokers_in_turn)
 
-    @EXTRA.add(**SMALL_FRAMES, network=timely_network, suits=_uses_mencius, is_encoded=True)
+    @EXTRA.add(**SMALL_FRAMES, network=timely_network, applies_to=_uses_mencius, is_encoded=True)
     def revokers(self) -> Iterator[Fault]:
         """Two replicas revoke an owner in turn, whose suggestions do not fit a frame."""
         return self._draw_attacks(self._revokers_in_turn)
@@ -139,7 +142,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         regions=regions_in_turn,
         **BACKPRESSURE,
         network=backpressure_network,
-        suits=_can_form_groups,
+        applies_to=_can_form_groups,
     )
     def groups(self) -> Iterator[Fault]:
         """Several groups share the hosts, which crash, pause and lose their links."""
@@ -151,13 +154,13 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         **MANY_KEYS,
         **BACKPRESSURE,
         network=backpressure_network,
-        suits=_can_form_groups,
+        applies_to=_can_form_groups,
     )
     def groups_restarts(self) -> Iterator[Fault]:
         """Several groups share the hosts and their journals, and hosts restart."""
         return chain(self.full(), self._disturbances())
 
-    @EXTRA.add(**MANY_INSTANCES, network=timely_network, suits=_may_use_raft)
+    @EXTRA.add(**MANY_INSTANCES, network=timely_network, applies_to=_may_use_raft)
     def late_answers(self) -> Iterator[Fault]:
         """Answers reach a leader terms later, after its log was truncated and has grown again."""
         if self._down_max == 1:
@@ -168,7 +171,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         **MANY_INSTANCES | {"retained_log_bytes_max": 1, "journal_bytes_max": 1},
         crash_model=("crash_stop", "full"),
         network=timely_network,
-        suits=_orders_ids_by_paxos,
+        applies_to=_orders_ids_by_paxos,
     )
     def out_of_sequence(self) -> Iterator[Fault]:
         """Snapshots and checkpoints are taken while batches are ordered out of sequence."""
@@ -190,7 +193,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         **TWO_GROUPS,
         lagging_replicas="leave_behind",  # Waiting for the slow host would pause the replies.
         network=steady_network,
-        suits=_can_form_groups,
+        applies_to=_can_form_groups,
     )
     def balancing(self) -> Iterator[Fault]:
         """A group's preferred leader is slow or unreachable, or the transfer back to it fails."""
@@ -198,7 +201,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
             return self._failed_transfer()
         return self._unfit_successor()
 
-    @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, suits=_can_form_groups)
+    @EXTRA.add(**STEADY_LOAD, **TWO_GROUPS, network=steady_network, applies_to=_can_form_groups)
     def successor(self) -> Iterator[Fault]:
         """A group's preferred leader crashes permanently during a leadership transfer."""
         return self._successor_crashes()
@@ -246,7 +249,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         crash_model=("epoch", "full"),
         network=timely_network,
         outlasts_limits=True,
-        suits=lambda protocol: protocol.orders_ids,
+        applies_to=lambda protocol: protocol.orders_ids,
     )
     def starved(self) -> Iterator[Fault]:
         """A host learns decisions but cannot fetch their batches, during restarts and elections."""

@@ -7,7 +7,7 @@ from itertools import chain, permutations
 from math import inf
 
 from actors.checker.faults import FAULTS_S, Draw, Fault
-from actors.checker.nemesis.harms import Kind
+from actors.checker.nemesis.fault_kinds import Kind
 from actors.checker.nemesis.swarm import SwarmFaults
 from actors.protocols.messages import RecoveryQuery, Replies, SnapshotQuery
 from actors.protocols.spaxos.messages import BatchQuery
@@ -120,8 +120,10 @@ class RandomFaults(SwarmFaults):
         replica, others = NodeId("replica", host), other_replicas(host, len(self._hosts))
         links = f"from {replica}", lambda _: {(replica, other) for other in others}
         for kind in (BatchQuery, RecoveryQuery):
-            harm = self._filter(links, [kind], 1.0, inf, loses=True)
-            yield Fault(0.0, f"lose all {kind.__name__} from {replica}", partial(harm.begin, host))
+            fault_kind = self._filter(links, [kind], 1.0, inf, loses=True)
+            yield Fault(
+                0.0, f"lose all {kind.__name__} from {replica}", partial(fault_kind.begin, host)
+            )
 
     # --- Links that stay cut ---
 

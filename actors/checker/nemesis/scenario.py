@@ -20,7 +20,7 @@ class Scenario(NamedTuple):
     settings: Settings
     """The settings that override the usual ones. Of a tuple, one value is drawn."""
     network: Callable[[random.Random], Network] = any_network
-    suits: Callable[[Protocol], bool] = lambda _: True
+    applies_to: Callable[[Protocol], bool] = lambda _: True
     """Returns whether a protocol runs this extra scenario by default."""
     is_encoded: bool = False
     """Whether every case encodes its messages, and checks that they fit into a frame."""

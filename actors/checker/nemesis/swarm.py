@@ -13,7 +13,7 @@ from functools import cached_property, partial
 from typing import Literal, NamedTuple
 
 from actors.checker.faults import FAULTS_S, WAIT_MAX_S, Fault, always
-from actors.checker.nemesis.harms import TYPES_MAX, Harm, Harms, Kind
+from actors.checker.nemesis.fault_kinds import TYPES_MAX, FaultKind, FaultKinds, Kind
 from actors.checker.nemesis.message_filters import LastLinks, MessageType, types_in_use
 from actors.protocols.types import ReplicaId
 
@@ -36,7 +36,7 @@ class Mix(NamedTuple):
     """The faults begin within this time, or then wait for their trigger."""
 
 
-class SwarmFaults(Harms):
+class SwarmFaults(FaultKinds):
     """Draws independent faults."""
 
     def _swarm(self) -> Iterator[Fault]:
@@ -83,7 +83,7 @@ class SwarmFaults(Harms):
         return links
 
     def _fault(
-        self, harm: Harm, trigger: MessageType | None, at_s: float, length_s: float
+        self, fault_kind: FaultKind, trigger: MessageType | None, at_s: float, length_s: float
     ) -> Fault:
         host = self._draw_host()
         victims: list[Victim] = [host, host, "the leader"]
@@ -93,11 +93,11 @@ class SwarmFaults(Harms):
 
         def act() -> None:
             hit = self._find(victim, trigger, host)
-            harm.begin(hit)
-            if harm.end:
-                self._world.schedule(self._world.now + length_s, partial(harm.end, hit))
+            fault_kind.begin(hit)
+            if fault_kind.end:
+                self._world.schedule(self._world.now + length_s, partial(fault_kind.end, hit))
 
-        words = harm.words.format(f"host {victim}" if isinstance(victim, int) else victim)
+        words = fault_kind.words.format(f"host {victim}" if isinstance(victim, int) else victim)
         if trigger is None:
             return Fault(at_s, words, act, always)
         return Fault(

@@ -161,7 +161,7 @@ class Router:
 
         self._requests_per_frame = config.requests_per_frame
         is_first_actor = requests.client_actor == 0
-        self._aligns_frames = config.is_limited and not is_first_actor
+        self._aligns_frames = config.is_modelled and not is_first_actor
         """Whether `_send_to` shortens the first frame to a host. Only until the first reply."""
 
         self._own_hosts = HostChoice(requests.client_actor, config, hosts)

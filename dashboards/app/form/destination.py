@@ -18,7 +18,7 @@ from dashboards.app.form.origins import Origin
 from experiments.errors import InputError
 from experiments.schema.validity import OK
 from experiments.storage import store, trash
-from experiments.suite import Suite, shipped_suites
+from experiments.suite import Suite, built_in_suites
 from experiments.suite.run_config import Value
 
 NAME_LENGTH_MAX = 60
@@ -64,8 +64,8 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
             former = origins.stored(folder, name).suite
             if extends(suite, former):
                 return Destination(name, former.name, _finished_ids(folder), folder)
-    is_of_other_suite = name in shipped_suites() and not has_same_points(
-        origins.shipped(name).suite, suite
+    is_of_other_suite = name in built_in_suites() and not has_same_points(
+        origins.built_in(name).suite, suite
     )
     if name in reserved or is_of_other_suite:
         raise InputError(f"{name} is reserved for a shipped suite; choose another name")
@@ -80,7 +80,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
 
 def free_name(origin: Origin, suite: Suite, root: Path) -> str:
     """Return the name of a new folder for a suite that was made from `origin`."""
-    if origin.kind == "suite" and suite == origins.shipped(origin.name).suite:
+    if origin.kind == "suite" and suite == origins.built_in(origin.name).suite:
         stem = origin.name
     else:
         words = re.finditer(r"\w+", _with_marks_as_letters(origin.name))
@@ -88,7 +88,7 @@ def free_name(origin: Origin, suite: Suite, root: Path) -> str:
             : NAME_LENGTH_MAX - 10
         ].strip("-")
         stem = re.sub(r"-\d{1,2}$", "", stem) or origins.EXAMPLE.name
-        if origin.kind != "folder" or stem in shipped_suites():
+        if origin.kind != "folder" or stem in built_in_suites():
             stem = f"my-{stem}"
     names = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
     # A deleted sweep keeps its name, so that its links never show another one.

@@ -32,7 +32,7 @@ def reading(result: Review, key: str) -> Reading:
     values = result.values.get(key, [])
     typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
     if key == "profile":
-        typed = [_profile_in_words(value) for value in values]
+        typed = [_describe_profile(value) for value in values]
     if key in SUITE_FIELDS:
         return Reading(
             typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
@@ -50,10 +50,10 @@ def reading(result: Review, key: str) -> Reading:
     return Reading(typed, " ".join(remarks).strip())
 
 
-def _profile_in_words(name: Value) -> str:
+def _describe_profile(name: Value) -> str:
     """Return the main limits of a profile, whose name may say little."""
     config = msgspec.convert(implied({"profile": name}), RunConfig)
-    if not config.is_limited:
+    if not config.is_modelled:
         return "no modelled limits"
     links = (
         with_unit("egress_mbit_s", config.egress_mbit_s) if config.egress_mbit_s else "unlimited"
@@ -93,7 +93,7 @@ def _default_value(point: RunConfig, key: str) -> str:
     return "until steady" if point.run_length == "until_steady" else f"at most {value}"
 
 
-def runs_in_words(suite: Suite) -> str:
+def runs_text(suite: Suite) -> str:
     """Return the number of runs of a suite, such as "12 runs"."""
     if suite.peak:
         return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
@@ -102,7 +102,7 @@ def runs_in_words(suite: Suite) -> str:
     return counted(size.count_runs(suite), "run")
 
 
-def factors_in_words(suite: Suite) -> str:
+def describe_factors(suite: Suite) -> str:
     """Return what multiplies to the runs of a suite, or "" if it has only one."""
     times = " \N{MULTIPLICATION SIGN} "
     if any(key in case for case in suite.cases.values() for key in suite.axes):
@@ -111,7 +111,7 @@ def factors_in_words(suite: Suite) -> str:
         ]
     else:
         factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
-        factors += [_axis_in_words(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
+        factors += [_describe_axis(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
     if (loads := size.count_loads(suite)) > 1:
         factors.append(f"up to {loads} loads")
     if suite.runs_per_point > suite.repeats:
@@ -121,13 +121,13 @@ def factors_in_words(suite: Suite) -> str:
     return times.join(factors)
 
 
-def _axis_in_words(key: str, count: int) -> str:
+def _describe_axis(key: str, count: int) -> str:
     if key == "protocol":
         return f"{count} protocols"
     return f"{count} values of {FIELDS[key].label.lower()}"
 
 
-def time_in_words(suite: Suite, destination: Destination, time_s: float) -> str:
+def time_text(suite: Suite, destination: Destination, time_s: float) -> str:
     """Return the expected time, given the result of `size.checked_time_s`."""
     duration = f"About {format_duration(time_s)} on this machine"
     if not destination.finished_ids:

@@ -13,7 +13,7 @@ from experiments.errors import InputError, brief
 from experiments.suite import AUTO, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
 from experiments.suite.run_config import DECLARED, KINDS, Value, setting_unit
-from experiments.suite.self_contained import is_settable, read_self_contained, shipped_names
+from experiments.suite.self_contained import built_in_names, is_settable, read_self_contained
 from experiments.text import setting_names
 
 Entry = str | Sequence[str]
@@ -39,7 +39,7 @@ class Field(NamedTuple):
 
 def _setting_field(key: str) -> Field:
     kind = KINDS[key]
-    choices = kind.values if isinstance(kind, LiteralType) else shipped_names(key)
+    choices = kind.values if isinstance(kind, LiteralType) else built_in_names(key)
     return Field(setting_names.heading(key), DECLARED[key].description, tuple(map(str, choices)))
 
 

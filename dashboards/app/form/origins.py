@@ -16,7 +16,7 @@ from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage import store
-from experiments.suite import Suite, cases, load_suite, shipped_suites
+from experiments.suite import Suite, built_in_suites, cases, load_suite
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
 
@@ -89,9 +89,9 @@ EXAMPLE = Origin(
 """What a new form holds: a small comparison that can be started as it is."""
 
 
-def shipped(name: str) -> Origin:
+def built_in(name: str) -> Origin:
     """Return a shipped suite by its name, never by a path. Raise InputError."""
-    if name not in shipped_suites():
+    if name not in built_in_suites():
         raise InputError(f"{name}: no such suite; `paxoscope list` shows the shipped suites")
     return Origin("suite", name, load_suite(name))
 

@@ -84,7 +84,7 @@ def review(
         chosen = destination.choose(name, result.suite, root, reserved)
         change = hardware_change(root / chosen.folder, result.suite)
         if change and not change.is_only_cpu:
-            raise InputError(f"{name} ran on {change.before.in_words}; choose another name")
+            raise InputError(f"{name} ran on {change.before.text}; choose another name")
         result.destination = chosen
     except InputError as error:
         result.errors[NAME] = str(error)

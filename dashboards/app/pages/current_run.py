@@ -202,7 +202,7 @@ def _state_of_run(progress: Progress) -> Iterator[Any]:
 
 def _tiles(run: CurrentRun, last: ProgressSample) -> Sequence[Any]:
     """Return tiles with the latest metrics of a run, and with its time."""
-    # `in_words` formats a measure of a finished run, where a missing value is nan and not None. So
+    # `text` formats a measure of a finished run, where a missing value is nan and not None. So
     # the sample is converted to that form.
     values = {key: getattr(last, key) for key in MAIN_MEASURES}
     sample_as_run = as_run(pd.Series(values, dtype=float))

@@ -17,7 +17,7 @@ import msgspec
 from dash import Dash, Input, Output, State, ctx, dcc, html, no_update
 
 from actors.notation.formatting import format_duration
-from dashboards.advice.limit_curves import ALONG, limit_curves
+from dashboards.advice.capacity_curves import ALONG, capacity_curves
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.background import Task
@@ -167,7 +167,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
             computed = _computed(msgspec.json.encode(design_form.parse_question(values)))
         except InputError:
             return no_update, _OUTDATED
-        return limit_curves(computed.advice, along) if along in ALONG else no_update, ""
+        return capacity_curves(computed.advice, along) if along in ALONG else no_update, ""
 
 
 @lru_cache(maxsize=64)

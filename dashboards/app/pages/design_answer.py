@@ -14,8 +14,8 @@ from dashboards.figures.style import theme
 from experiments.extras.advice import candidates
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import Design
-from experiments.extras.advice.design_table import LIMIT, PEAK, TextTable
-from experiments.extras.advice.words import explain
+from experiments.extras.advice.design_table import LIMIT, PEAK, DesignTable
+from experiments.extras.advice.phrases import explain
 from experiments.schema.variants import Variant
 
 _LESSON_ON_LOAD = "2"
@@ -74,10 +74,10 @@ def number_components(advice: Advice) -> Iterator[Any]:
         yield html.Div([html.H2(texts.title), rows], className="card")
 
 
-def _without_columns_of_bars(texts: TextTable) -> TextTable:
+def _without_columns_of_bars(texts: DesignTable) -> DesignTable:
     shown = [index for index, heading in enumerate(texts.headings) if heading not in _IN_BARS]
     headings, *rows = [[row[index] for index in shown] for row in [texts.headings, *texts.rows]]
-    return TextTable(texts.title, headings, rows)
+    return DesignTable(texts.title, headings, rows)
 
 
 def _bar(advice: Advice, design: Design, highest_rps: float, *, is_recommended: bool) -> Any:

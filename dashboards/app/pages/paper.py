@@ -34,7 +34,7 @@ from dashboards.report.html import render_macro
 from dashboards.reproduction import reproduction_report
 from dashboards.reproduction.claim_evidence import HEIGHT_PIXELS, draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost
-from dashboards.reproduction.claim_table import Side, Table
+from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
 from experiments.storage.reproduction_files import SCORECARD, Score, read_scores
@@ -167,7 +167,7 @@ def _folded_sections(name: str, opening: Opening) -> Iterator[Any]:
         yield html.Details([html.Summary(html.H3("Warnings")), html.Ul(items)])
 
 
-def _table(name: str, table: Table) -> Any:
+def _table(name: str, table: ClaimTable) -> Any:
     components = TemplateComponents()
     markup = render_macro(
         "claims.html",

@@ -23,16 +23,16 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.distribution import latency_cdf
 from dashboards.figures.host_usage import usage_of_hosts
-from dashboards.figures.selection.illustrations import Illustration
+from dashboards.figures.selection.choices import FigureChoice
 from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
 from dashboards.report import cards
 from experiments.analysis.estimates.cell import Cell
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import LOADS
 from experiments.analysis.warnings.result_checks import at_percentile
-from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, WAIT
+from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.rows import Point, cell, points_in, runs_in
 from experiments.suite.definition import PERCENTILES
 from experiments.text.numbers import cell_text, interval_text, measure_heading
@@ -66,25 +66,25 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
     """Return the panel's title and body, or None if the chosen point does not exist."""
     sweeps = choices.folders
     choices = choices.of_point(results)
-    study = results.study(choices.folder)
-    point_of_run = dict(zip(study.runs["run_id"], study.runs["point"], strict=True))
+    sweep = results.sweep(choices.folder)
+    point_of_run = dict(zip(sweep.runs["run_id"], sweep.runs["point"], strict=True))
     point_id = point_of_run.get(choices.point, choices.point)
-    if point_id not in study.points.index:
+    if point_id not in sweep.points.index:
         return None
-    (point,) = points_in(study.points.loc[[point_id]])
-    runs = study.runs[study.runs["point"] == point_id]
-    percentile = PERCENTILES[choices.percentile or study.percentile]
-    warnings = at_percentile(study.warnings[study.warnings["point"] == point_id], percentile)
-    own = Study(runs, study.folder)
+    (point,) = points_in(sweep.points.loc[[point_id]])
+    runs = sweep.runs[sweep.runs["point"] == point_id]
+    percentile = PERCENTILES[choices.percentile or sweep.percentile]
+    warnings = at_percentile(sweep.warnings[sweep.warnings["point"] == point_id], percentile)
+    own = Sweep(runs, sweep.folder)
     drawn = results.cached(
         ("point", point_id),
         [choices.folder],
-        lambda: [cards.draw(each, own) for each in _illustrations(own.points)],
+        lambda: [cards.draw(each, own) for each in _figure_choices(own.points)],
     )
     settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
     facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
-    sweep = f", {choices.folder}" if len(sweeps) > 1 else ""
-    return title_of(study, point) + sweep, [
+    suffix = f", {choices.folder}" if len(sweeps) > 1 else ""
+    return title_of(sweep, point) + suffix, [
         html.Div(list(_tiles(point, percentile)), className="tiles"),
         html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
         *_folded_warnings(warnings),
@@ -118,9 +118,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
         return shown or ("Point not found", [note("The comparison table has no such point.")])
 
 
-def title_of(study: Study, point: Point) -> str:
+def title_of(sweep: Sweep, point: Point) -> str:
     """Name a point by its protocol, hosts and load, and every other setting that varies."""
-    question = study.table().question
+    question = sweep.table().question
     varied = [*question.contender.companions, *question.varied]
     keys = [key for key in varied if key not in _IN_POINT_NAME]
     settings = [phrase(key, cell(point, key), [point["service"]]) for key in keys]
@@ -128,7 +128,7 @@ def title_of(study: Study, point: Point) -> str:
 
 
 def _tiles(point: Point, percentile: str) -> Iterator[Any]:
-    measures = [THROUGHPUT, MEDIAN, percentile, *([WAIT] if point["faults"] else [])]
+    measures = [THROUGHPUT, MEDIAN, percentile, *([DOWNTIME] if point["faults"] else [])]
     measures += [cost for cost in _COSTS if math.isfinite(cell(point, cost))]
     for measure in dict.fromkeys(measures):
         number = Cell.of(point, measure)
@@ -140,7 +140,7 @@ def _tiles(point: Point, percentile: str) -> Iterator[Any]:
 
 def _facts(point: Point) -> Iterator[tuple[str, Any]]:
     if point["limited_by"]:
-        yield "Bottleneck", short_name(Limit.of(point))
+        yield "Bottleneck", short_name(Bottleneck.of(point))
     if math.isfinite(point["capacity_rps"]):
         capacity = format_si(point["capacity_rps"], "requests/s")
         yield "Computed capacity", f"{capacity} ({point['bottleneck']})"
@@ -155,11 +155,11 @@ def _folded_warnings(warnings: pd.DataFrame) -> Iterator[Any]:
         yield alert if is_serious else html.Details([html.Summary("Notes"), alert])
 
 
-def _illustrations(points: pd.DataFrame) -> Iterator[Illustration]:
+def _figure_choices(points: pd.DataFrame) -> Iterator[FigureChoice]:
     if has_breakdown(points):
-        yield Illustration(latency_breakdown, {"by_host": True})
-    yield Illustration(latency_cdf)
-    yield Illustration(usage_of_hosts)
+        yield FigureChoice(latency_breakdown, {"by_host": True})
+    yield FigureChoice(latency_cdf)
+    yield FigureChoice(usage_of_hosts)
 
 
 def _run_links(folder: str, point_id: str, runs: pd.DataFrame) -> Iterator[Any]:

@@ -7,33 +7,33 @@ from dash import ALL, ClientsideFunction, Dash, Input, State, dcc, html
 
 from dashboards.app import export
 from dashboards.app.components import bare_graph, error_alert, figure_help, switch
-from dashboards.app.figure_code import illustration_code
+from dashboards.app.figure_code import choice_code
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.illustrations import Illustration, further_figures
+from dashboards.figures.selection.choices import FigureChoice, further_figures
 from dashboards.report import cards
 from dashboards.report.cards import Card
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 
 
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:
     """Return the cards of the chosen folder. They follow the first screen's selectors."""
-    study = results.study(*choices.folders)
+    sweep = results.sweep(*choices.folders)
     components = []
-    for each in further_figures(study, study.table(), choices.percentile):
+    for each in further_figures(sweep, sweep.table(), choices.percentile):
         card = _draw(results, choices.folders, each)
         printed = facts_of(card.figure).get("printed", ()) if isinstance(card, Card) else ()
         if where := choices.values_among(printed):
             narrowed = _draw(results, choices.folders, each.with_options(where=where))
             card = narrowed if isinstance(narrowed, Card) else card
-        components.append(component(card, study, choices.switches))
+        components.append(component(card, sweep, choices.switches))
     return components
 
 
 def component(
-    card: Card | Failure, study: Study, switches: Mapping[str, str], *, is_in_panel: bool = False
+    card: Card | Failure, sweep: Sweep, switches: Mapping[str, str], *, is_in_panel: bool = False
 ) -> Any:
     """Return a card with its switch, help and export menu. `switches` are a link's positions."""
     if isinstance(card, Failure):
@@ -44,7 +44,7 @@ def component(
     faces: dict[str, Any] = {
         position: {
             "figure": face.figure,
-            "code": illustration_code(study, face.illustration, names_runs=is_in_panel),
+            "code": choice_code(sweep, face.choice, names_runs=is_in_panel),
         }
         for position, face in card.faces.items()
     }
@@ -71,6 +71,6 @@ def connect(app: Dash) -> None:
     )
 
 
-def _draw(results: ResultIndex, names: list[str], illustration: Illustration) -> Card | Failure:
-    key = "card", illustration.plot.__name__, repr(illustration.options)
-    return results.cached(key, names, lambda: cards.draw(illustration, results.study(*names)))
+def _draw(results: ResultIndex, names: list[str], choice: FigureChoice) -> Card | Failure:
+    key = "card", choice.plot.__name__, repr(choice.options)
+    return results.cached(key, names, lambda: cards.draw(choice, results.sweep(*names)))

@@ -18,9 +18,9 @@ from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.schema.measures import WAIT
+from experiments.schema.measures import DOWNTIME
 from experiments.schema.phases import PHASE_COLUMNS
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite.definition import MAIN_MEASURES
@@ -114,18 +114,18 @@ class Choices(NamedTuple):
             if format_value(value) == self.where.get(each["setting"])
         }
 
-    def table(self, study: Study) -> ComparisonTable:
+    def table(self, sweep: Sweep) -> ComparisonTable:
         """Return the comparison table of a study that has points."""
-        usual = study.table()
+        usual = sweep.table()
         subject = self.subject if self.subject in usual.question.subjects else ""
-        measure = self.measure if self.measure in _measures(study, usual.question) else ""
-        return study.table(subject, measure) if subject or measure else usual
+        measure = self.measure if self.measure in _measures(sweep, usual.question) else ""
+        return sweep.table(subject, measure) if subject or measure else usual
 
 
-def table_selectors(study: Study, table: ComparisonTable) -> list[Any]:
+def table_selectors(sweep: Sweep, table: ComparisonTable) -> list[Any]:
     """Return the selectors of the main measure and, if there is a choice, of the subject."""
     question = table.question
-    measures = {each: measure_heading(each) for each in _measures(study, question)}
+    measures = {each: measure_heading(each) for each in _measures(sweep, question)}
     selectors = [selector("measure", "Compare", measures, question.measure)]
     if len(question.subjects) > 1:
         subjects = {key: Names(table).heading(key) for key in question.subjects}
@@ -170,10 +170,10 @@ def _id(parameter: Any, shown: Any) -> dict[str, Any]:
     return {"parameter": parameter, "shown": shown}
 
 
-def _measures(study: Study, question: Question) -> list[str]:
+def _measures(sweep: Sweep, question: Question) -> list[str]:
     """Return the main measures that say something about the points of a study."""
-    points = study.points
+    points = sweep.points
     is_known = points[list(MAIN_MEASURES)].notna().any()
     is_known[list(PHASE_COLUMNS)] = (points[list(PHASE_COLUMNS)] > 0).any()
-    is_known[WAIT] = bool(is_known[WAIT] and points["faults"].any())
+    is_known[DOWNTIME] = bool(is_known[DOWNTIME] and points["faults"].any())
     return [each for each in MAIN_MEASURES if is_known[each] or each == question.measure]

@@ -8,14 +8,14 @@ from dash import html
 
 from actors.notation.formatting import format_value
 from dashboards.app.components import bare_graph, error_alert
-from dashboards.app.figure_code import illustration_code
+from dashboards.app.figure_code import choice_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.report import first_screen
-from dashboards.report.first_screen import Place
+from dashboards.report.first_screen import FigureSlot
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.text import setting_names
 
@@ -23,7 +23,7 @@ from experiments.text import setting_names
 class Drawn(NamedTuple):
     """A figure of the first screen, and the program that draws it again."""
 
-    place: Place
+    place: FigureSlot
     figure: go.Figure | Failure
     code: str
 
@@ -46,7 +46,7 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
     Settings that have panels stay as they are. Values that no point has are ignored.
     """
     figures = []
-    for place in first_screen.places(results.study(*choices.folders), table.question):
+    for place in first_screen.places(results.sweep(*choices.folders), table.question):
         takes_percentile = "percentile" in CATALOGUE[place.name].choices
         options = {"percentile": choices.percentile} if takes_percentile else {}
         drawn = _draw(results, choices.folders, place, options)
@@ -87,13 +87,13 @@ def _selectors(figures: Iterable[Drawn]) -> list[Any]:
 
 
 def _draw(
-    results: ResultIndex, names: list[str], place: Place, options: Mapping[str, Any]
+    results: ResultIndex, names: list[str], place: FigureSlot, options: Mapping[str, Any]
 ) -> Drawn:
-    illustration = place.illustration.with_options(**options)
+    choice = place.choice.with_options(**options)
 
     def compute() -> Drawn:
-        study = results.study(*names)
-        figure = first_screen.draw(illustration, study)
-        return Drawn(place, figure, illustration_code(study, illustration))
+        sweep = results.sweep(*names)
+        figure = first_screen.draw(choice, sweep)
+        return Drawn(place, figure, choice_code(sweep, choice))
 
-    return results.cached(("first screen", place.name, repr(illustration.options)), names, compute)
+    return results.cached(("first screen", place.name, repr(choice.options)), names, compute)

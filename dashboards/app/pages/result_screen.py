@@ -28,13 +28,13 @@ class Screen:
         self._results = results
         self._name = name
         chosen = choices or Choices(name)
-        self._study = results.study(*chosen.folders)
-        self._chosen = chosen._replace(percentile=chosen.percentile or self._study.percentile)
+        self._sweep = results.sweep(*chosen.folders)
+        self._chosen = chosen._replace(percentile=chosen.percentile or self._sweep.percentile)
         self._choices = self._chosen if choices else None
-        self.table = None if self._study.points.empty else self._chosen.table(self._study)
+        self.table = None if self._sweep.points.empty else self._chosen.table(self._sweep)
         self.percentile = self._chosen.percentile
         self._texts = (
-            text_table(self._study, self.table, ROWS_MAX, percentile=self.percentile)
+            text_table(self._sweep, self.table, ROWS_MAX, percentile=self.percentile)
             if self.table
             else None
         )
@@ -44,7 +44,7 @@ class Screen:
 
     def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
-        parts = [head(headline(self._study, self.table), actions, self._address_of), *remarks]
+        parts = [head(headline(self._sweep, self.table), actions, self._address_of), *remarks]
         if self.table is not None:
             parts += [result_figures.card(self.figures, self._choices), self._table_card()]
         return html.Div(parts, className="result")
@@ -62,7 +62,7 @@ class Screen:
     @cached_property
     def _settings_to_fix(self) -> set[str]:
         """The settings that the sweep's own caveats would change. Repeats help on either side."""
-        own = self._results.study(self._name)
+        own = self._results.sweep(self._name)
         if own.points.empty:
             return set()
         texts = text_table(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
@@ -74,8 +74,8 @@ class Screen:
     def _table_card(self) -> Any:
         assert self.table is not None
         assert self._texts is not None
-        selectors = table_selectors(self._study, self.table) if self._choices else []
-        name_of = partial(point_panel.title_of, self._study) if self._choices else None
+        selectors = table_selectors(self._sweep, self.table) if self._choices else []
+        name_of = partial(point_panel.title_of, self._sweep) if self._choices else None
         table = render_table(self._texts, self._address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.
         markup: Any = {"data-markup": table}

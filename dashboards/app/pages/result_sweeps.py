@@ -46,7 +46,7 @@ def note(results: ResultIndex, name: str) -> Iterator[Any]:
 def baseline_bar(pair: SweepPair) -> Any:
     """Return the line that names the baseline, and what has changed since."""
     name, baseline = pair.current.name, pair.baseline.name
-    title, _ = pair.baseline.study.description
+    title, _ = pair.baseline.sweep.description
     differences, remark = pair_text(pair)
     label: Any = {"aria-label": "Comparison"}
     links = [

@@ -37,7 +37,7 @@ from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.illustrations import Illustration
+from dashboards.figures.selection.choices import FigureChoice
 from dashboards.summary import findings_of
 from experiments.extras.advice.answer import Advice, stored_advice
 from experiments.text.headline import Headline
@@ -83,7 +83,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     @app.callback(Output("further-figures", "children"), Input("further-query", "data"))
     def show_further_figures(query: str) -> list[Any]:
         choices = Choices.of_link(results, query).drawable(results)
-        if results.problem(choices.folder) or results.study(*choices.folders).points.empty:
+        if results.problem(choices.folder) or results.sweep(*choices.folders).points.empty:
             raise PreventUpdate
         return result_cards.below_table(results, choices)
 
@@ -99,7 +99,7 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
         files["Table (CSV)"] = table_address(name, "csv", *shown)
         files["Table (LaTeX)"] = table_address(name, "tex", *shown)
     drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
-    graphs = {each.name: each.place.illustration.plot.title for each in drawn}
+    graphs = {each.name: each.place.choice.plot.title for each in drawn}
     if len(results.names()) > 1:
         actions = [*actions, result_sweeps.compare_button(name)]
     actions = [*actions, *form_links.change_button(results, name), export.page_menu(files, graphs)]
@@ -108,10 +108,10 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
         remarks.append(result_sweeps.baseline_bar(pair))
     yield screen.layout(actions, remarks)
 
-    study = results.study(name, baseline)
-    warnings = screen.unstated(study.shown(study.warnings))
+    sweep = results.sweep(name, baseline)
+    warnings = screen.unstated(sweep.shown(sweep.warnings))
     is_error = warnings["severity"] == "error"
-    yield warnings_alert(warnings[is_error], study.all_runs)
+    yield warnings_alert(warnings[is_error], sweep.all_runs)
     # They come with a request of their own, so that they do not delay the first screen.
     yield dcc.Store(id="further-query", data=query)
     yield html.Div(id="further-figures")
@@ -122,8 +122,8 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
 def _of_advice(
     results: ResultIndex, name: str, advice: Advice, actions: Sequence[Any]
 ) -> Iterator[Any]:
-    study = results.study(name)
-    findings = findings_of(study)
+    sweep = results.sweep(name)
+    findings = findings_of(sweep)
     menu = export.page_menu({"Report (HTML)": report_address(name)}, {})
     texts = Headline(findings.sentence, [Tag(advice.hosts)], (), "")
     yield html.Div(result_screen.head(texts, [*actions, menu]), className="result")
@@ -134,14 +134,14 @@ def _of_advice(
         yield from (dmc.Text(text, size="sm") for text in [*advice.notes, *advice.assumption_notes])
     else:  # The advice of earlier releases has a figure in place of its tables.
         code = figure_code({results.path(name): ""}, findings.plot.__name__)
-        figure = Illustration(findings.plot).draw(study)
+        figure = FigureChoice(findings.plot).draw(sweep)
         yield explained_graph("findings", findings.plot, figure, code)
-    warnings = study.shown(study.all_warnings)
+    warnings = sweep.shown(sweep.all_warnings)
     yield from _foot(results, [name], warnings[~warnings["rule"].isin(_RULES_COVERED_BY_ADVICE)])
 
 
 def _foot(results: ResultIndex, names: list[str], warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield the folded warnings, and a link to the runs."""
-    if alert := warnings_alert(warnings, results.study(*names).all_runs):
+    if alert := warnings_alert(warnings, results.sweep(*names).all_runs):
         yield html.Details([html.Summary("Warnings"), alert], className="card", id="warnings")
     yield link("See the runs", f"/runs{RunsState(folders=tuple(names)).to_query()}")

@@ -52,7 +52,7 @@ from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PE
 from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
 from experiments.metrics.host_usage import usage_by_run
 from experiments.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
-from experiments.schema.measures import MEASURES, THROUGHPUT, WAIT, WAIT_PARTS
+from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, THROUGHPUT
 from experiments.schema.points import POINT
 from experiments.schema.rows import Run, as_run
 from experiments.schema.validity import is_undecided, is_valid
@@ -68,7 +68,7 @@ _TABLES = ("timeline", "latency", "counters", "events")
 
 _CPU = "cpu_us_per_request"
 _TILES = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99", "latency_ms_p999", _CPU)
-_TILES_OF_FAULTS = (WAIT, "recovery_s", "catch_up_s")
+_TILES_OF_FAULTS = (DOWNTIME, "recovery_s", "catch_up_s")
 """The measures at the top of the page: for every run, and in addition for a run with faults."""
 
 _TILES_IN_ONE_ROW_MAX = 6
@@ -194,14 +194,14 @@ def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
         measures += _TILES_OF_FAULTS
     # After a failover, the longest wait is split into parts, such as the time without a leader and
     # the time until the client retries. Otherwise these are nan, and the comparison is False.
-    has_wait_parts = run["retry_wait_s"] >= 0
-    if has_wait_parts:
-        measures += WAIT_PARTS
+    has_downtime_parts = run["retry_wait_s"] >= 0
+    if has_downtime_parts:
+        measures += DOWNTIME_PARTS
     tiles = []
     for measure in measures:
         text = cpu_per_request(run) if measure == _CPU else measure_with_unit(run, measure)
         tiles.append(tile(MEASURES[measure].label, text, *_badge(warnings, measure)))
-    tiles.append(tile("Safety", _safety_in_words(run)))
+    tiles.append(tile("Safety", _describe_safety(run)))
     columns_if_wide = len(tiles) if len(tiles) <= _TILES_IN_ONE_ROW_MAX else 4
     columns = {"base": 2, "sm": 3, "lg": columns_if_wide}  # By the width of the screen.
     yield dmc.SimpleGrid(tiles, cols=columns, spacing="sm")
@@ -209,7 +209,7 @@ def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
         yield alert
 
 
-def _safety_in_words(run: Run) -> str:
+def _describe_safety(run: Run) -> str:
     if run["safety"] == "":
         return "not checked"
     if run["safety"] != "ok":
@@ -240,7 +240,7 @@ def _figures(
     counters = tables_over_time["counters"]
     events = tables_over_time["events"]
 
-    def graph_of(name: str, plot: theme.Plot[...], *arguments: object) -> Any:
+    def graph_of(name: str, plot: theme.FigureType[...], *arguments: object) -> Any:
         """Return the graph of a plot with its Python code, or an alert if drawing fails."""
         label_by_folder = {path: ""}  # Labels tell folders apart, so a single one needs none.
         code = figure_code(label_by_folder, plot.__name__, [run["run_id"]])

@@ -145,7 +145,7 @@ def _task_card(
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
-    if tasks.has_shipped_points(results.root / name):  # It may have got more repeats.
+    if tasks.has_built_in_points(results.root / name):  # It may have got more repeats.
         with suppress(InputError):
             task = tasks.task_of_folder(name, results.root)
     if conflict := tasks.conflict(task, results.root):

@@ -257,7 +257,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
             time_s = size.checked_time_s(result.suite, result.destination)
         except InputError as error:
             return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True
-        text = explanations.time_in_words(result.suite, result.destination, time_s)
+        text = explanations.time_text(result.suite, result.destination, time_s)
         return [dmc.Text(text, fw=600), *notices], bool(running) or not time_s
 
 
@@ -335,10 +335,10 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
     if result.suite is None:
         yield dmc.Text("Not ready yet", fz="xl", fw=700)
     else:
-        yield dmc.Text(explanations.runs_in_words(result.suite), fz="xl", fw=700)
-        yield note(explanations.factors_in_words(result.suite))
+        yield dmc.Text(explanations.runs_text(result.suite), fz="xl", fw=700)
+        yield note(explanations.describe_factors(result.suite))
     for key in result.errors:
-        yield dmc.Text(_error_in_words(result, key, form), size="sm", className="form-error")
+        yield dmc.Text(_describe_error(result, key, form), size="sm", className="form-error")
     for text in explanations.notes(form.origin, result):
         yield note(text, mt=6)
 
@@ -361,7 +361,7 @@ def _hardware_alert(results: ResultIndex, form: _Form) -> Iterator[Any]:
         yield dmc.Alert(dmc.Stack(parts, gap=6), title="Different hardware", color="yellow", mt=8)
 
 
-def _error_in_words(result: Review, key: str, form: _Form) -> str:
+def _describe_error(result: Review, key: str, form: _Form) -> str:
     error = result.errors[key]
     if key == WHOLE_SWEEP:
         return error

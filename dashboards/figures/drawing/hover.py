@@ -8,7 +8,7 @@ import pandas as pd
 
 from dashboards.figures.drawing.curves import LATENCIES, Curve
 from dashboards.figures.style import setting_labels, theme
-from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.rows import Point, RunOrPoint
@@ -47,7 +47,7 @@ def hover_text(
     if measure in MEASURES and measure not in (THROUGHPUT, *latencies):
         facts[MEASURES[measure].label] = measure_with_unit(row, measure)
     if row["limited_by"]:
-        facts["Bottleneck"] = short_name(Limit.of(row))
+        facts["Bottleneck"] = short_name(Bottleneck.of(row))
     parts = dict.fromkeys([*name.split(", "), *setting_labels.hosts_and_load(row)])
     return theme.hover(", ".join(parts), {**facts, **further})
 

@@ -13,7 +13,7 @@ from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.layout import Layout
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.schema.bottleneck import Bound, Limit
+from experiments.schema.bottleneck import Bottleneck, Bound
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import Point, points_in
@@ -38,7 +38,7 @@ def throughput_lines(
 
 def _bound(point: Point) -> Bound:
     """Return a marker's bound. A throughput at a load that the user chose is no lower bound."""
-    bound = Limit.of(point).bound
+    bound = Bottleneck.of(point).bound
     stands_for_peak = point["peak_role"] == AT or point["suite"] in _SUITES_OF_PEAKS
     return "exact" if bound == "at least" and not stands_for_peak else bound
 

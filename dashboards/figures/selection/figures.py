@@ -7,15 +7,15 @@ import plotly.graph_objects as go
 
 from dashboards.figures import headline
 from dashboards.figures.catalogue import CATALOGUE, current_name, entry_of
-from dashboards.figures.compared_pair import largest_gain
+from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.drawing.curves import has_latency
 from dashboards.figures.drawing.view import View
 from dashboards.figures.host_load import host_usage
-from dashboards.figures.selection.illustrations import card_figures, first_figures
+from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.schema.validity import is_valid
 from experiments.storage import store
@@ -43,17 +43,17 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     points = aggregate_repeats(runs)
     if points.empty:
         return []
-    study = Study(runs, folder, points)
+    sweep = Sweep(runs, folder, points)
     plots = []
-    if len(study.points):
-        table = study.table()
-        plots = [each.plot for each in first_figures(study, table.question)]
+    if len(sweep.points):
+        table = sweep.table()
+        plots = [each.plot for each in first_figures(sweep, table.question)]
         plots += [headline.throughput, headline.latency]
-        plots += [host_usage] if largest_gain(table) else []
-    plots += of_report(points, study.p99_ms_max)
-    if len(study.points):
-        plots += [each.plot for each in card_figures(study, study.table())]
-    plots += [entry.plot for entry in CATALOGUE.values() if entry.suits(points)]
+        plots += [host_usage] if largest_speedup(table) else []
+    plots += of_report(points, sweep.p99_ms_max)
+    if len(sweep.points):
+        plots += [each.plot for each in card_figures(sweep, sweep.table())]
+    plots += [entry.plot for entry in CATALOGUE.values() if entry.applies_to(points)]
     return list(dict.fromkeys(plot.__name__ for plot in plots))
 
 
@@ -85,7 +85,7 @@ def figure(
     return entry.draw(folder, runs, view, **options)
 
 
-def draw(plot: theme.Plot[...], folder: Path, runs: pd.DataFrame) -> go.Figure:
+def draw(plot: theme.FigureType[...], folder: Path, runs: pd.DataFrame) -> go.Figure:
     """Draw a figure from some runs of a result folder. Raises as `figure` does."""
     return entry_of(plot).draw(folder, runs)
 
@@ -97,7 +97,7 @@ def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
     if name in BY_NAME_ONLY:
         return name
     points = aggregate_repeats(runs)
-    if name in CATALOGUE and CATALOGUE[name].suits(points):
+    if name in CATALOGUE and CATALOGUE[name].applies_to(points):
         return name  # This saves the comparison table.
     suitable = names(folder, runs)
     name = current_name(name, suitable) or suitable[0]  # It may be of an earlier release.

@@ -27,57 +27,57 @@ from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.transport_cost import transport_costs
 from experiments.schema.peak_roles import BELOW, without_lower_loads
 
-Plots = Sequence[theme.Plot[...]]
+FigureTypes = Sequence[theme.FigureType[...]]
 
 
-class Question(NamedTuple):
+class FigureQuestion(NamedTuple):
     """A question that an experiment can ask, with the figures that answer it."""
 
     text: str
     """The question itself. It documents the table, and is not shown to users."""
-    figures: Plots = ()
+    figures: FigureTypes = ()
     """The main figures. A study asks this question if one of them suits its points."""
-    asides: Plots = ()
+    asides: FigureTypes = ()
     """Further figures. A report shows those that suit, even if the question is not asked."""
 
 
 QUESTIONS = (
-    Question(
+    FigureQuestion(
         "Which way to offload a leader is best, and what does it give up?",
         figures=[designs],
     ),
-    Question(
+    FigureQuestion(
         "How long do clients wait after a fault?",
         figures=[latency.waits_after_faults, costs_of_broken_links, runs_with_faults],
     ),
-    Question(
+    FigureQuestion(
         "Which protocol has the lowest latency in each region of the world?",
         figures=[latency.latency_by_region, latency.latency_map],
     ),
-    Question(
+    FigureQuestion(
         "What is the latency under a load that does not saturate the hosts?",
         figures=[open_loop.latency_at_equal_load],
         asides=[latency.delays],
     ),
-    Question(
+    FigureQuestion(
         "Do the simulator and real processes reach the computed capacity of the hosts?",
         figures=[capacity_and_throughput],
         asides=[transport_costs],
     ),
-    Question(
+    FigureQuestion(
         "How much throughput does offloading the leader gain?",
         figures=[relief],
     ),
-    Question(
+    FigureQuestion(
         "Which protocol has the highest throughput in each workload?",
         figures=[throughput.throughput_by_workload],
     ),
-    Question(
+    FigureQuestion(
         "How do throughput and latency depend on the way in which reads are served?",
         figures=[tuning.readers],
         asides=[tuning.reads_and_writes],
     ),
-    Question(
+    FigureQuestion(
         "What does a slow host cost its own clients?",
         figures=[service_by_host],
     ),
@@ -94,7 +94,7 @@ GENERAL = (*BY_CLIENTS, usage_of_hosts)
 """The figures for results that ask no specific question."""
 
 
-def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[...]]:
+def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureType[...]]:
     """Yield the figures of a report on these points.
 
     A comparison of designs gets only its own figure, which covers its faults and regions, too. Any
@@ -110,12 +110,16 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
     """
     if points.empty:
         return
-    if designs.suits(points):
+    if designs.applies_to(points):
         yield designs
         return
 
-    main = _suitable_plots(points, [plot for question in QUESTIONS for plot in question.figures])
-    asides = _suitable_plots(points, [plot for question in QUESTIONS for plot in question.asides])
+    main = _applicable_figures(
+        points, [plot for question in QUESTIONS for plot in question.figures]
+    )
+    asides = _applicable_figures(
+        points, [plot for question in QUESTIONS for plot in question.asides]
+    )
     # The figure of the runs with faults is long, so it comes last among these.
     yield from sorted(main + asides, key=lambda plot: plot is runs_with_faults)
 
@@ -130,7 +134,7 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.Plot[..
         yield latency.latency_by_throughput
 
 
-def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
+def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.FigureType[...]]:
     """Return the figures for a paper. The arguments are those of `of_report`.
 
     A paper has the figures of a report, with two changes if these include the `GENERAL` ones. It
@@ -141,16 +145,16 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.Plot[...]]:
     has_general_figures = all(plot in plots for plot in GENERAL if plot not in LATENCY_CURVES)
     if not has_general_figures:
         return plots
-    plots += _suitable_plots(points, [latency_breakdown, latency_cdf])
+    plots += _applicable_figures(points, [latency_breakdown, latency_cdf])
     if has_curves_by_clients(points):
         return plots
-    replacements = _plots_by_hosts_or_request_size(points)
+    replacements = _figures_by_hosts_or_request_size(points)
     if not replacements:
         return plots
     return replacements + [plot for plot in plots if plot not in BY_CLIENTS]
 
 
-def _has_unshown_settings(points: pd.DataFrame, main: Plots) -> bool:
+def _has_unshown_settings(points: pd.DataFrame, main: FigureTypes) -> bool:
     """Return whether there are too many settings for the panels of the general figures."""
     if main or not tuning.has_many_settings(points):
         return False
@@ -171,13 +175,13 @@ def _has_loads_below_peak(points: pd.DataFrame) -> bool:
     return bool((points["peak_role"] == BELOW).any())
 
 
-def _plots_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.Plot[...]]:
+def _figures_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.FigureType[...]]:
     """Return the one figure along both settings if it suits, or else those along one of them."""
-    if throughput.landscape.suits(points):
+    if throughput.landscape.applies_to(points):
         return [throughput.landscape]
     by_one_setting = [throughput.throughput_by_replicas, throughput.throughput_by_request_size]
-    return _suitable_plots(points, by_one_setting)
+    return _applicable_figures(points, by_one_setting)
 
 
-def _suitable_plots(points: pd.DataFrame, plots: Plots) -> list[theme.Plot[...]]:
-    return [plot for plot in plots if plot.suits(points)]
+def _applicable_figures(points: pd.DataFrame, plots: FigureTypes) -> list[theme.FigureType[...]]:
+    return [plot for plot in plots if plot.applies_to(points)]

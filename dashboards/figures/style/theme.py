@@ -124,7 +124,7 @@ PLAIN_TICKS = ",~g"
 WHOLE_TICKS = "d"
 """The tick format for small counts."""
 
-PROTOCOLS = {name: (look.label, look.colour) for name, look in presentations.shipped().items()}
+PROTOCOLS = {name: (look.label, look.colour) for name, look in presentations.built_in().items()}
 """The label and the colour of each protocol that comes with Paxoscope, by its name.
 
 The first colours are of Okabe and Ito's palette, which readers with colour vision deficiencies can
@@ -170,7 +170,7 @@ def short_name(protocol: str) -> str:
 
 def _groups_suffix(protocol: str) -> str:
     """Return what follows the name of a protocol with groups, such as " (5 groups)", or ""."""
-    groups = Variant.named(protocol).groups_in_words
+    groups = Variant.named(protocol).groups_text
     return f" ({groups})" if groups else ""
 
 
@@ -238,7 +238,7 @@ def measured_in_lines(point: RunOrPoint, measure: str, unit: str = "") -> str:
     return measure_text(point, measure, unit).replace(" (", "<br>(")
 
 
-# --- Plots and their figures --------------------------------------------------------------------
+# --- Figure types and figures -------------------------------------------------------------------
 
 
 ERROR_BARS = (
@@ -248,7 +248,7 @@ ERROR_BARS = (
 """The sentence that ends the description of a figure with error bars."""
 
 
-Suits = Callable[[pd.DataFrame], bool]
+AppliesTo = Callable[[pd.DataFrame], bool]
 """A function that says whether a figure applies to some points."""
 
 
@@ -256,7 +256,7 @@ def _never(_points: pd.DataFrame) -> bool:
     return False
 
 
-class Plot(Generic[P]):
+class FigureType(Generic[P]):
     """A function that draws a figure from tables, with a title and a description for readers."""
 
     __name__: str
@@ -267,7 +267,7 @@ class Plot(Generic[P]):
         title: str,
         description: str,
         caption: str = "",
-        suits: Suits = _never,
+        applies_to: AppliesTo = _never,
     ) -> None:
         update_wrapper(self, draw)
         self._draw = draw
@@ -276,7 +276,7 @@ class Plot(Generic[P]):
         """How to read the figure, whatever it has drawn. `describe` adds its marks."""
         self.caption = caption or f"{title}."
         """The caption for a paper. `dashboards.export.captions` fills in the names in braces."""
-        self.suits = suits
+        self.applies_to = applies_to
         """Returns whether the figure applies to a table of points, which is never empty."""
 
     def describe(self, figure: go.Figure) -> str:
@@ -292,10 +292,14 @@ class Plot(Generic[P]):
 
 
 def plot(
-    title: str, description: str, caption: str = "", suits: Suits = _never
-) -> Callable[[Callable[P, go.Figure]], Plot[P]]:
-    """Return a decorator that makes a function a `Plot`."""
-    return lambda draw: Plot(draw, title, description, caption, suits)
+    title: str,
+    description: str,
+    caption: str = "",
+    applies_to: AppliesTo = _never,
+    suits: AppliesTo | None = None,
+) -> Callable[[Callable[P, go.Figure]], FigureType[P]]:
+    """Return a decorator that makes a `FigureType`. `suits` is the old name of `applies_to`."""
+    return lambda draw: FigureType(draw, title, description, caption, suits or applies_to)
 
 
 def has_error_bars(figure: go.Figure) -> bool:

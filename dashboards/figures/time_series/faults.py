@@ -65,7 +65,7 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
     "no client gets a reply. Hover over a triangle for details.",
     caption=f"Throughput and latency over time, in {1000 * BIN_S:g} ms bins. {{faults}} Vertical "
     f"lines mark events. {{worst_runs}}",
-    suits=_has_any_fault,
+    applies_to=_has_any_fault,
 )
 def runs_with_faults(
     runs: pd.DataFrame,

@@ -16,7 +16,7 @@ from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import events_in_window
 from experiments.metrics.measurement_window import measured_window, replies_by_bin
-from experiments.schema.measures import WAIT
+from experiments.schema.measures import DOWNTIME
 from experiments.schema.rows import Run, runs_in
 from experiments.suite.run_config import BIN_S
 
@@ -38,7 +38,7 @@ def has_partitions(points: pd.DataFrame) -> bool:
     f"Bottom: throughput in the last {AFTER_S:g} s, relative to pre-fault throughput.",
     caption="Effect of partial partitions: leader changes (top), downtime (middle), and "
     f"throughput in the last {AFTER_S:g} s relative to pre-fault throughput (bottom).",
-    suits=has_partitions,
+    applies_to=has_partitions,
 )
 def costs_of_broken_links(
     runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame, view: View = AUTOMATIC
@@ -52,7 +52,7 @@ def costs_of_broken_links(
     )
     layout = place_settings(points, view, x="case", directions=("columns",))
     changes = replace(Axis.of("leader_changes"), ticks=theme.WHOLE_TICKS)
-    measures = [facets.Shown(y) for y in (changes, Axis.of(WAIT), _RECOVERED)]
+    measures = [facets.Shown(y) for y in (changes, Axis.of(DOWNTIME), _RECOVERED)]
     numbers = {"leader_changes": "changes_label", _RECOVERED.column: "recovered_label"}
     figure = facets.bars(costs_of_broken_links.title, layout, measures, numbers=numbers)
     # Leader changes are whole numbers, so their axis has whole steps, at most about four.

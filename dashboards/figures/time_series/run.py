@@ -1,6 +1,6 @@
 """Plots one run over time: its clients in the left column, its hosts in the right, and its faults.
 
-The section Panels computes the lines of each `Panel`, and the section Drawing adds them to the
+The section Panels computes the lines of each `TimePanel`, and the section Drawing adds them to the
 figure. The data comes from the tables `timeline`, `latency`, `counters` and `events`.
 """
 
@@ -49,7 +49,7 @@ _HEADROOM = 1.18
 _Floats = NDArray[np.float64]
 
 
-class Panel(NamedTuple):
+class TimePanel(NamedTuple):
     """The lines and the y axis of a panel."""
 
     title: str
@@ -119,7 +119,7 @@ def _mark_events_and_phases(
 
 def _client_panels(
     run: "pd.Series[Any]", timeline: pd.DataFrame, latency: pd.DataFrame, counters: pd.DataFrame
-) -> list[Panel]:
+) -> list[TimePanel]:
     """Return the left column: throughput, latency, unanswered requests, and the backlog."""
     replies = replies_by_bin(timeline, 0.0, float(timeline["time_s"].max()))
     middles_s = (np.arange(len(replies)) + 0.5) * BIN_S
@@ -131,15 +131,17 @@ def _client_panels(
         for rank, name in enumerate(PERCENTILES)
     ]
     return [
-        Panel(
+        TimePanel(
             Axis.of(THROUGHPUT).in_two_lines.title,
             theme.SI_TICKS,
             [throughput.update(showlegend=False)],
             run["capacity_rps"],
         ),
-        Panel("Latency<br>(ms)", theme.PLAIN_TICKS, latencies, is_log=True),
-        Panel("Pending<br>(requests)", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)),
-        Panel("Ordering<br>backlog", theme.PLAIN_TICKS, _backlog_lines(run, counters)),
+        TimePanel("Latency<br>(ms)", theme.PLAIN_TICKS, latencies, is_log=True),
+        TimePanel(
+            "Pending<br>(requests)", theme.SI_TICKS, _unanswered_lines(run, timeline, counters)
+        ),
+        TimePanel("Ordering<br>backlog", theme.PLAIN_TICKS, _backlog_lines(run, counters)),
     ]
 
 
@@ -188,15 +190,15 @@ def _host_counters(counters: pd.DataFrame) -> pd.DataFrame:
     return counters[counters["host"] >= 0]
 
 
-def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[Panel]:
+def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[TimePanel]:
     """Return the right column: the CPU, the network and the send queues of each host."""
     used = usage_by_host(counters, *measured_window(as_run(run)))
     leads = dict(zip(used["host"], used["leads"], strict=True))  # Whether each host is a leader.
     capacities = own_capacities(as_run(run))  # They are inf for resources without a limit.
 
-    def rate_panel(title: str, counter: str, factor: float, capacity: float) -> Panel:
+    def rate_panel(title: str, counter: str, factor: float, capacity: float) -> TimePanel:
         lines = _host_lines(run, leads, _rates_by_host(counters, counter, factor, end_s))
-        return Panel(title, theme.PLAIN_TICKS, lines, capacity)
+        return TimePanel(title, theme.PLAIN_TICKS, lines, capacity)
 
     cores = capacities["cpu_cores"]
     is_modelled = np.isfinite(cores) and not has_real_hosts(as_run(run))
@@ -212,7 +214,9 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
     queued = {
         host: _gauge(counters[counters["host"] == host], "queued_bytes", "sum") for host in leads
     }
-    panels.append(Panel("Send queue<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued)))
+    panels.append(
+        TimePanel("Send queue<br>(bytes)", theme.SI_TICKS, _host_lines(run, leads, queued))
+    )
 
     with_lines = [panel for panel in panels if panel.lines]
     for panel in with_lines[1:]:  # The first of them has the legend for all.
@@ -221,7 +225,9 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
     return panels
 
 
-def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tuple[Panel, Panel]]:
+def _group_panels(
+    run: "pd.Series[Any]", counters: pd.DataFrame
+) -> Iterator[tuple[TimePanel, TimePanel]]:
     """Yield a row of panels if the run has several groups.
 
     The left panel shows how many groups have a leader, and the right one how many each host leads.
@@ -231,8 +237,8 @@ def _group_panels(run: "pd.Series[Any]", counters: pd.DataFrame) -> Iterator[tup
         total = _dashed_lines(run, {"all hosts": led.sum(axis=1)})
         by_host = _dashed_lines(run, {f"host {host}": led[host] for host in led})
         yield (
-            Panel("Groups with<br>a leader", theme.WHOLE_TICKS, total),
-            Panel("Groups led", theme.WHOLE_TICKS, by_host),
+            TimePanel("Groups with<br>a leader", theme.WHOLE_TICKS, total),
+            TimePanel("Groups led", theme.WHOLE_TICKS, by_host),
         )
 
 
@@ -268,7 +274,7 @@ def _cumulative_counter(actor: pd.DataFrame, column: str, edges_s: _Floats) -> _
 # --- Drawing ------------------------------------------------------------------------------------
 
 
-def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: float) -> None:
+def _add_panel(figure: go.Figure, panel: TimePanel, row: int, column: int, end_s: float) -> None:
     """Draw a panel with a legend of its own, and with its capacity if its lines come near that."""
     number = 2 * (row - 1) + column
     legend = f"legend{number}" if number > 1 else "legend"
@@ -288,7 +294,7 @@ def _add_panel(figure: go.Figure, panel: Panel, row: int, column: int, end_s: fl
     figure.update_layout({legend: legend_above(figure, row, column)})
 
 
-def _axis(panel: Panel, positive_values: _Floats, highest: float) -> dict[str, Any]:
+def _axis(panel: TimePanel, positive_values: _Floats, highest: float) -> dict[str, Any]:
     if panel.is_log:
         return theme.padded_log_axis(panel.title, positive_values, panel.ticks)
     axis = theme.linear_axis(panel.title, panel.ticks)

@@ -1,7 +1,7 @@
 """Decides which line answers a sweep, if any. `experiments.text.answer_line` writes it.
 
-There are four forms: `Gain`, `Lead`, `Enough` and `Cost`. The list is closed. A sweep that none of
-them fits is answered by its figure and its table.
+There are four forms: `Speedup`, `Lead`, `Enough` and `Cost`. The list is closed. A sweep that none
+of them fits is answered by its figure and its table.
 
 A form reads a *section* of the table: the rows that differ only in the protocol and the subject.
 If one further setting varies, the line is about its first value, provided that the sections of all
@@ -17,7 +17,7 @@ from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.ratio import Ratio, Verdict, compare, ranked
 from experiments.analysis.estimates.speedups import falls_short_of_peak
 from experiments.analysis.variation import is_quantity
-from experiments.schema.bottleneck import Kind, Limit, is_unsustainable
+from experiments.schema.bottleneck import Bottleneck, CauseKind, is_unsustainable
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 
 _PROTOCOLS_IN_COST_MAX = 3
@@ -30,7 +30,7 @@ class Compared(NamedTuple):
     ratio: Ratio
 
 
-class Gain(NamedTuple):
+class Speedup(NamedTuple):
     """The ratio of a protocol to the first one, at one or both ends of the subject."""
 
     ends: Sequence[Compared]
@@ -80,7 +80,7 @@ class Cost(NamedTuple):
         )
 
 
-Form = Gain | Lead | Enough | Cost
+Form = Speedup | Lead | Enough | Cost
 
 
 class Answer(NamedTuple):
@@ -127,10 +127,10 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     """Return the forms that suit the subject, the most telling first."""
     subject = table.question.subject
     if subject == table.question.load:  # More load is expected to change the measure.
-        return _gain, _lead, _enough, _tie
+        return _speedup, _lead, _enough, _tie
     if subject and all(is_quantity(subject, value) for value in table.values(subject)):
-        return _lead, _gain, _enough, _cost, _tie
-    return _cost, _gain, _tie
+        return _lead, _speedup, _enough, _cost, _tie
+    return _cost, _speedup, _tie
 
 
 def _is_sustainable(ratio: Ratio) -> bool:
@@ -148,14 +148,14 @@ def _skips_clear_ratio(section: _Section) -> bool:
     return any(each and each.verdict.is_clear and not _is_sustainable(each) for each in ratios)
 
 
-def _gain(section: _Section) -> Gain | None:
+def _speedup(section: _Section) -> Speedup | None:
     """Of the protocols that clearly differ from the first, compare the one that ends best."""
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
     differing = [each for each in others if any(c.ratio.verdict.is_clear for c in each)]
     return _at_ends(differing, section.measure)
 
 
-def _tie(section: _Section) -> Gain | None:
+def _tie(section: _Section) -> Speedup | None:
     """State a tie only if no protocol differs clearly anywhere."""
     if _skips_clear_ratio(section):
         return None
@@ -165,7 +165,7 @@ def _tie(section: _Section) -> Gain | None:
     return _at_ends([each for each in others if each], section.measure)
 
 
-def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Gain | None:
+def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Speedup | None:
     """Return the ends of the curve that ends best. No row may go against what they say."""
     if not curves:
         return None
@@ -177,7 +177,7 @@ def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Gain | None:
     known = [each for each in ends if each.ratio.verdict != Verdict.INCONCLUSIVE]
     stated = {each.ratio.verdict for each in known}
     clear = {each.ratio.verdict for each in compared if each.ratio.verdict.is_clear}
-    return Gain(known) if known and clear <= stated else None
+    return Speedup(known) if known and clear <= stated else None
 
 
 def _lead(section: _Section) -> Lead | None:
@@ -270,7 +270,7 @@ def _is_telling(ratio: Ratio, main_measure: str) -> bool:
 def _is_queueing(latency: Cell) -> bool:
     """Return whether clients queue at a saturated resource: latency = clients / throughput."""
     point = latency.point
-    is_saturated = Limit.of(point).cause.kind in (Kind.RESOURCE, Kind.HARNESS)
+    is_saturated = Bottleneck.of(point).cause.kind in (CauseKind.RESOURCE, CauseKind.HARNESS)
     return is_saturated and point["clients"] > point["replicas"]
 
 

@@ -38,7 +38,7 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
     # The points have the values that a search has chosen, in place of their placeholders.
     columns = {key: cell(row.highest, key) for key in (*varied, *question.contender.keys, load)}
     columns[f"latency_at_{load}"] = cell(row.cell(MEDIAN).point, load)
-    columns["limited_by"] = row.limit.name
+    columns["limited_by"] = row.bottleneck.name
     columns |= _ratio_columns("vs_protocol", table.against_protocol(row))
     columns |= _ratio_columns("vs_first", table.against_first(row))
     cells = [row.cell(measure) for measure in measures]

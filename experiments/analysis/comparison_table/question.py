@@ -9,7 +9,7 @@ from experiments.analysis.comparison_table.dimensions import Dimension, find_dim
 from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
 from experiments.schema import suite_order
-from experiments.schema.measures import MEDIAN, P99, THROUGHPUT, WAIT
+from experiments.schema.measures import DOWNTIME, MEDIAN, P99, THROUGHPUT
 from experiments.schema.peak_roles import BEST, as_asked, without_lower_loads
 from experiments.schema.points import CHOSEN
 from experiments.schema.variants import with_variants
@@ -100,7 +100,7 @@ def _usual_measure(points: pd.DataFrame) -> str:
     if (points["peak_role"] == BEST).all():
         return THROUGHPUT
     if points["faults"].any():
-        return WAIT
+        return DOWNTIME
     if points["regions"].any():
         return MEDIAN
     if points["arrival_rate_rps"].all():

@@ -19,8 +19,8 @@ from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
-from experiments.schema.bottleneck import Limit
-from experiments.schema.measures import MEASURES, WAIT
+from experiments.schema.bottleneck import Bottleneck
+from experiments.schema.measures import DOWNTIME, MEASURES
 from experiments.schema.peak_roles import AT, BEST, as_asked
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell, points_in
@@ -65,9 +65,9 @@ class Row:
         return str(self.contender[0])
 
     @property
-    def limit(self) -> Limit:
+    def bottleneck(self) -> Bottleneck:
         """What limited its highest throughput."""
-        return Limit.of(self.highest)
+        return Bottleneck.of(self.highest)
 
     def cell(self, measure: str) -> Cell:
         """Return a latency at its lowest load, or any other measure at its highest throughput."""
@@ -167,7 +167,7 @@ class ComparisonTable:
             has_loads = len(points) > 1
             is_highest = has_loads or self.question.has_common_loads
             is_below_peak = (
-                self.question.measure != WAIT
+                self.question.measure != DOWNTIME
                 and (is_highest or bool(highest["tuned"]))
                 and falls_short_of_peak(highest, is_one_of_several_loads=is_highest)
             )

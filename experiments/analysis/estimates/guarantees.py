@@ -24,7 +24,7 @@ class Guarantees(NamedTuple):
     @classmethod
     def of(cls, variant: Variant, replicas: int) -> "Guarantees":
         """Return what a protocol with its groups guarantees on so many hosts."""
-        PROTOCOLS.shipped()  # This imports the protocols, which `quorums_of` does not.
+        PROTOCOLS.built_in()  # This imports the protocols, which `quorums_of` does not.
         config = Config(**variant._asdict(), replicas=replicas)
         return cls(quorums_of(config).crashes_tolerated, config.group_count == 1)
 
@@ -54,7 +54,7 @@ class Loss(NamedTuple):
         return self.tolerates_fewer_crashes or self.loses_total_order
 
     @property
-    def in_words(self) -> str:
+    def text(self) -> str:
         """The lost guarantees, to follow the name of the design; empty if there are none."""
         clauses = []
         if self.tolerates_fewer_crashes:

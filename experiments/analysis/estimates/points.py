@@ -22,12 +22,12 @@ METRICS = tuple(measures.MEASURES)
 """The metrics of a point, each over its repeats."""
 
 
-LIMIT = ("limited_by", "busiest_resource", "busiest_share")
+BOTTLENECK_COLUMNS = ("limited_by", "busiest_resource", "busiest_share")
 """The columns that record what limited a run (see `experiments.schema.bottleneck`)."""
 
 
 def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return one row for each point: `POINT`, capacity, `LIMIT`, and the `medians` of `METRICS`.
+    """Return a row per point: its settings, capacity, bottleneck, and the `medians` of `METRICS`.
 
     `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
     out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
@@ -59,7 +59,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
 
 def summarise(groups: Sequence[Sequence[Run]]) -> list[Point]:
     """Return the `medians` of `METRICS` for each group of valid runs. An empty one has nan."""
-    empty_point = dict.fromkeys(METRICS, math.nan) | dict.fromkeys(LIMIT, "")
+    empty_point = dict.fromkeys(METRICS, math.nan) | dict.fromkeys(BOTTLENECK_COLUMNS, "")
     runs = pd.DataFrame(
         [{**run, "group": number} for number, group in enumerate(groups) for run in group]
     )
@@ -148,7 +148,7 @@ def _reach_with_precision(
 def _with_caveats(
     points: pd.DataFrame, rows: pd.DataFrame, point_id: "pd.Series[int]"
 ) -> pd.DataFrame:
-    """Return points with the `LIMIT` of their repeats, and with their caveats about latencies.
+    """Add the bottleneck of the repeats, and their caveats about latencies, to each point.
 
     `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point has
     the `outage` of any repeat. It is `overloaded` if half of them are. Then it has no latencies.
@@ -167,11 +167,13 @@ def _with_caveats(
         if key in rows:
             points[key] = rows[key].groupby(point_id).agg(aggregation)
     # The limit is that of the repeat with the median throughput.
-    if set(LIMIT) <= set(rows.columns):
+    if set(BOTTLENECK_COLUMNS) <= set(rows.columns):
         rates = rows["throughput_rps"].groupby(point_id)
         ranks, repeats = rates.rank(method="first", na_option="bottom"), rates.transform("size")
         is_median = ranks == (repeats + 1) // 2
-        points[list(LIMIT)] = rows.loc[is_median, list(LIMIT)].set_axis(point_id[is_median])
+        points[list(BOTTLENECK_COLUMNS)] = rows.loc[is_median, list(BOTTLENECK_COLUMNS)].set_axis(
+            point_id[is_median]
+        )
         if "follower_lag_share" in rows:  # Either of two middle repeats can inflate the median.
             lags = rows["follower_lag_share"].where(is_median | (ranks == repeats // 2 + 1))
             points["follower_lag_share"] = lags.groupby(point_id).max()

@@ -13,7 +13,7 @@ from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.duets import measure_to_compare
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.noise import Noise, ends_of_ratio
-from experiments.schema.measures import THROUGHPUT, WAIT, quotient
+from experiments.schema.measures import DOWNTIME, THROUGHPUT, quotient
 from experiments.schema.rows import RunOrPoint, as_point, cell
 
 TIE_SHARE = 0.1
@@ -73,7 +73,7 @@ class Ratio(NamedTuple):
     def if_measured(cls, cell: Cell, base: Cell) -> Self | None:
         """Like `of`, but return None if a number is missing or its point had no reply."""
         has_no_reply = 0 in (cell.point.get(THROUGHPUT), base.point.get(THROUGHPUT))
-        if has_no_reply and cell.measure != WAIT:  # Downtime measures just that.
+        if has_no_reply and cell.measure != DOWNTIME:  # Downtime measures just that.
             return None
         is_missing = any(not (c.has_number or c.estimate.is_overloaded) for c in (cell, base))
         return None if is_missing else cls.of(cell, base)

@@ -1,7 +1,7 @@
 """Compares peak throughputs, and picks the point that stands for a protocol's peak.
 
-`Limit.bound` says whether a throughput is a peak, or a lower or upper bound on it. A speedup with a
-bound is a bound as well, or says nothing about the peaks.
+`Bottleneck.bound` says whether a throughput is a peak, or a lower or upper bound on it. A speedup
+with a bound is a bound as well, or says nothing about the peaks.
 """
 
 import math
@@ -12,7 +12,7 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import AnyRow, Ratio
 from experiments.schema.bottleneck import (
     BURST_FACTOR,
-    Limit,
+    Bottleneck,
     is_peak,
     is_unsustainable,
     measures_latency,
@@ -25,7 +25,7 @@ from experiments.schema.rows import Point, RunOrPoint, as_point
 def peak_cell(row: RunOrPoint) -> Cell:
     """Return the throughput of a run or a point, as a bound unless it is a peak."""
     estimate = Estimate.stored(row, THROUGHPUT)
-    return Cell(as_point(row), THROUGHPUT, estimate._replace(bound=Limit.of(row).bound))
+    return Cell(as_point(row), THROUGHPUT, estimate._replace(bound=Bottleneck.of(row).bound))
 
 
 def speedup(row: RunOrPoint, baseline: RunOrPoint) -> Ratio:
@@ -76,6 +76,6 @@ def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) 
     has_no_limits = point["backend"] == "simulation" and not point["busiest_resource"]
     if point["faults"] or has_no_limits or point["peak_role"] == BEST:
         return False
-    if Limit.of(point).bound != "at least":
+    if Bottleneck.of(point).bound != "at least":
         return False
     return is_one_of_several_loads or not measures_latency(point)

@@ -75,7 +75,7 @@ def two_digits(value: float, to_whole: Callable[[float], int] = math.ceil) -> fl
     return int(rounded) if rounded.is_integer() else rounded
 
 
-class Proposal(NamedTuple):
+class FixRecipe(NamedTuple):
     """The settings that a rule proposes. Each has a fixed value or a `Target`."""
 
     action: str

@@ -15,7 +15,7 @@ from actors.notation.formatting import joined
 from experiments.analysis.variation import matching
 from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.affected_points import PointNames
-from experiments.analysis.warnings.fixes import Fix, Proposal
+from experiments.analysis.warnings.fixes import Fix, FixRecipe
 from experiments.analysis.warnings.rule import Rule, Severity
 from experiments.analysis.warnings.rules import MIXED_FRAMES, RULES, TOO_SHORT
 from experiments.analysis.warnings.run_facts import ROUNDING, facts_by_scope, frame_limits
@@ -45,7 +45,7 @@ class RuleSummary(NamedTuple):
     rule: Rule
     runs: int
     """The number of runs."""
-    words: str
+    message: str
     """The warning about these runs together, without its last full stop."""
     points: str = ""
     """The names of the points of these runs; empty if they are unknown or need no name."""
@@ -54,7 +54,7 @@ class RuleSummary(NamedTuple):
     @property
     def advice(self) -> str:
         """What to do. Any options come last."""
-        return joined(self.rule.remedy, self.fix.text if self.fix else "")
+        return joined(self.rule.manual_fix, self.fix.text if self.fix else "")
 
     @property
     def affected(self) -> str:
@@ -64,7 +64,7 @@ class RuleSummary(NamedTuple):
     @property
     def text(self) -> str:
         """The whole warning: the observation, the affected points and the advice."""
-        return joined(f"{self.words}.", self.affected, self.advice)
+        return joined(f"{self.message}.", self.affected, self.advice)
 
 
 def check_results(runs: pd.DataFrame) -> pd.DataFrame:
@@ -81,10 +81,10 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
         if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.
             continue
         found = table[is_found].reset_index(drop=True)
-        needed = {"run_id", "percentile", *folder, *templates.columns(rule.words)}
-        inputs = rule.proposal.inputs(found) if rule.proposal else {}
+        needed = {"run_id", "percentile", *folder, *templates.columns(rule.message)}
+        inputs = rule.fix_recipe.inputs(found) if rule.fix_recipe else {}
         for facts in found[sorted(needed)].assign(**inputs).to_dict("records"):
-            words = templates.of_run(rule.words, facts)
+            words = templates.of_run(rule.message, facts)
             row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
             rows.append((*row, *(facts[column] for column in folder)))
     # The dtype `str` would turn `Words` into plain text.
@@ -108,7 +108,7 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
     if not limits:
         affected_runs = affected_runs.head(0)
     rule = RULES[MIXED_FRAMES]
-    warning = templates.of_run(rule.words, {"frame_limits": limits})
+    warning = templates.of_run(rule.message, {"frame_limits": limits})
     words = pd.Series([warning] * len(affected_runs), affected_runs.index, object)
     return affected_runs.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
 
@@ -138,13 +138,13 @@ def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> l
 
 def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.DataFrame) -> bool:
     """Return whether every affected run has an unaffected counterpart with the fix applied."""
-    proposal, fix = summary.rule.proposal, summary.fix
-    if not (fix and isinstance(proposal, Proposal) and fix.change.keys() <= set(POINT)):
+    fix_recipe, fix = summary.rule.fix_recipe, summary.fix
+    if not (fix and isinstance(fix_recipe, FixRecipe) and fix.change.keys() <= set(POINT)):
         return False
     is_affected = runs["run_id"].isin(warnings["run_id"])
     is_fixed = is_valid(runs) & ~is_affected
     for key, value in fix.change.items():
-        is_fixed &= proposal.is_met(key, runs[key], value)
+        is_fixed &= fix_recipe.is_met(key, runs[key], value)
     if not is_fixed.any():
         return False
     affected, fixed = as_asked(runs[is_affected]), as_asked(runs[is_fixed])
@@ -155,13 +155,13 @@ def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.D
 
 def _strictest_fix(summary: RuleSummary, summaries: Sequence[RuleSummary]) -> Fix | None:
     """Return a fix that also satisfies other warnings with its action, so one rerun clears all."""
-    proposal, fix = summary.rule.proposal, summary.fix
-    if not (fix and isinstance(proposal, Proposal)):
+    fix_recipe, fix = summary.rule.fix_recipe, summary.fix
+    if not (fix and isinstance(fix_recipe, FixRecipe)):
         return fix
     change = dict(fix.change)
     for other in (each.fix for each in summaries if each.fix and each.fix.action == fix.action):
         for key in change.keys() & other.change.keys():
-            if not proposal.is_met(key, change[key], other.change[key]):
+            if not fix_recipe.is_met(key, change[key], other.change[key]):
                 change[key] = other.change[key]
     return Fix(fix.action, change)
 
@@ -169,13 +169,13 @@ def _strictest_fix(summary: RuleSummary, summaries: Sequence[RuleSummary]) -> Fi
 def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
     """Return the warnings of one rule as a single one."""
     rule = RULES[name]
-    runs = [warning.facts for warning in warnings if isinstance(warning, templates.Words)]
+    runs = [warning.facts for warning in warnings if isinstance(warning, templates.WarningText)]
     if len(runs) < len(warnings):  # Warnings that were read from a file have only their text.
         return RuleSummary(name, rule, len(warnings), warnings[0])
     count = len(runs)
     if rule.counts_points:
         # Each run counts as its share of a point.
         count = math.ceil(sum(1 / run["repeats"] for run in runs) - ROUNDING)
-    words = templates.of_group(rule.words, runs, count)
-    fix = rule.proposal.fix(runs) if rule.proposal else None
+    words = templates.of_group(rule.message, runs, count)
+    fix = rule.fix_recipe.fix(runs) if rule.fix_recipe else None
     return RuleSummary(name, rule, len(runs), words, fix=fix)

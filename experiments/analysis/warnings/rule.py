@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from experiments.analysis.warnings.fixes import PeakSearch, Proposal
+from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch
 from experiments.schema.measures import MEAN_LATENCY
 from experiments.schema.phases import PHASE_COLUMNS
 
@@ -32,11 +32,11 @@ class Rule(NamedTuple):
     """When the rule applies, in words for the manual."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
     """Returns to which rows of its `scope` the rule applies."""
-    words: str
+    message: str
     """What was observed, and what that means for the result, as a template of `wording`."""
-    remedy: str = ""
+    manual_fix: str = ""
     """What to do, as far as no option does it."""
-    proposal: Proposal | PeakSearch | None = None
+    fix_recipe: FixRecipe | PeakSearch | None = None
     """Computes the options that remove the cause."""
     concerns: tuple[str, ...] = ()
     """The prefixes of the columns that may mislead; empty if all may."""
@@ -48,7 +48,7 @@ class Rule(NamedTuple):
     @property
     def is_about_peak(self) -> bool:
         """Whether the rule only explains why a throughput is below the peak."""
-        return isinstance(self.proposal, PeakSearch)
+        return isinstance(self.fix_recipe, PeakSearch)
 
     @property
     def is_specific(self) -> bool:

@@ -7,10 +7,11 @@ manual's page of warnings is generated from it. The fields of a `Rule` are:
 - `condition`: when the rule applies, in words for that page.
 - `finds`: the same condition as a function, which selects rows of the table.
 - `scope`: the rows that `finds` is given. By default these are the valid runs.
-- `words`: the template of the warning. `{column:format}` is a value of the selected runs,
+- `message`: the template of the warning. `{column:format}` is a value of the selected runs,
   `{column.first}` that of the first one, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
   picks the singular or the plural. The module `wording` has the details.
-- `proposal`: the settings that fix the cause. `remedy` is any advice that no option expresses.
+- `fix_recipe`: the settings that fix the cause. `manual_fix` is any advice that no option
+  expresses.
 - `concerns`: the prefixes of the columns that may mislead.
 
 The column `limited_by` names what limited a run.
@@ -21,7 +22,7 @@ from collections.abc import Callable, Mapping
 import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
-from experiments.analysis.warnings.fixes import PeakSearch, Proposal, Target
+from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
 from experiments.analysis.warnings.rule import Rule
 from experiments.analysis.warnings.run_facts import SAMPLES_MIN
 from experiments.metrics import offered_load
@@ -49,7 +50,7 @@ RUN_LONGER = "Run longer"
 _HEADROOM = 1.25
 """A proposed value clears its threshold by this factor, so that noise does not undo the fix."""
 
-_SIMULATE = Proposal(
+_SIMULATE = FixRecipe(
     "Use the simulator",
     {
         "backend": "simulation",
@@ -57,24 +58,24 @@ _SIMULATE = Proposal(
         "network_delay_ms": Target(lambda runs: runs["network_delay_ms"].map({0: 0.1})),
     },
 )
-_ONE_NODE_PER_HOST = Proposal("Require one node per host", {"placement": "strict_spread"})
+_ONE_NODE_PER_HOST = FixRecipe("Require one node per host", {"placement": "strict_spread"})
 _LONGER_CLIENT_TIMEOUT = Target(lambda runs: 4 * runs["client_timeout_ms"])
-_OFFER_LESS = Proposal(
+_OFFER_LESS = FixRecipe(
     "Offer less load",
     {"arrival_rate_rps": Target(lambda runs: runs["throughput_rps"] / _HEADROOM, is_maximum=True)},
 )
-_SPREAD_CLIENTS = Proposal(
+_SPREAD_CLIENTS = FixRecipe(
     "Add client processes",
     {"client_actors": Target(lambda runs: (2 * runs["client_actors"]).clip(upper=runs["clients"]))},
 )
 
 
-def _run_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> Proposal:
-    return Proposal(RUN_LONGER, {"duration_s": Target(needed_s)})
+def _run_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> FixRecipe:
+    return FixRecipe(RUN_LONGER, {"duration_s": Target(needed_s)})
 
 
-def _warm_up_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> Proposal:
-    return Proposal("Warm up longer", {"warmup_s": Target(needed_s)})
+def _warm_up_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> FixRecipe:
+    return FixRecipe("Warm up longer", {"warmup_s": Target(needed_s)})
 
 
 def _needed_warmup_s(runs: pd.DataFrame) -> "pd.Series[float]":
@@ -90,9 +91,9 @@ _ABOUT_INVALID_RUNS = {
     "invalid-run": Rule(
         condition="The run failed.",
         finds=lambda runs: (runs["outcome"] != "ok") & ~runs["was_too_slow"],
-        words="{runs} failed and {count:is|are} excluded from the results. {count:Error|First "
+        message="{runs} failed and {count:is|are} excluded from the results. {count:Error|First "
         "error}: {outcome.first}",
-        remedy="Fix the cause and run the same command again. Only failed runs are repeated.",
+        manual_fix="Fix the cause and run the same command again. Only failed runs are repeated.",
         severity="error",
         scope="invalid runs",
     ),
@@ -100,9 +101,9 @@ _ABOUT_INVALID_RUNS = {
         condition="The run violated safety. It is not repeated, because it proves a bug.",
         # An invalid run that has not failed must have violated safety.
         finds=lambda runs: runs["outcome"] == "ok",
-        words="{runs} violated safety and {count:is|are} excluded from the results. "
+        message="{runs} violated safety and {count:is|are} excluded from the results. "
         "{count:Violation|First violation}: {safety.first}",
-        remedy="Fix the bug in the protocol, system or service, and rerun into a new result "
+        manual_fix="Fix the bug in the protocol, system or service, and rerun into a new result "
         "folder. Non-linearizable histories are stored under unsafe/ in the result folder.",
         severity="error",
         scope="invalid runs",
@@ -111,10 +112,10 @@ _ABOUT_INVALID_RUNS = {
         condition="The machine was too slow to model the hosts in real time, or it stalled for 5% "
         "of the measurement window.",
         finds=lambda runs: runs["was_too_slow"],
-        words="This machine was too slow for {runs}, which {count:is|are} excluded from the "
+        message="This machine was too slow for {runs}, which {count:is|are} excluded from the "
         "results. {count:Error|First error}: {outcome.first}",
-        remedy="Close other programs before you retry on Ray.",
-        proposal=_SIMULATE,
+        manual_fix="Close other programs before you retry on Ray.",
+        fix_recipe=_SIMULATE,
         severity="error",
         scope="invalid runs",
     ),
@@ -124,17 +125,17 @@ _ABOUT_FAULTS = {
     "outage": Rule(
         condition="The service was down after a fault.",
         finds=lambda runs: runs["outage"] != "",
-        words="The service was down in {runs}: {outage.first}",
-        remedy="Read these numbers as describing the outage, not normal operation.",
+        message="The service was down in {runs}: {outage.first}",
+        manual_fix="Read these numbers as describing the outage, not normal operation.",
     ),
     "replica-behind": Rule(
         condition="After a fault, a live replica had not caught up when the measurement window "
         "ended.",
         finds=lambda runs: runs["replicas_behind"] != "",
-        words="When the load ended, {replicas_behind} had not caught up, so another crash could "
+        message="When the load ended, {replicas_behind} had not caught up, so another crash could "
         "have stalled the service",
-        remedy="A replica needs spare capacity and time to catch up.",
-        proposal=_run_longer(lambda runs: 2 * runs["duration_s"]),
+        manual_fix="A replica needs spare capacity and time to catch up.",
+        fix_recipe=_run_longer(lambda runs: 2 * runs["duration_s"]),
         concerns=("catch_up",),
     ),
     "costly-catch-up": Rule(
@@ -144,9 +145,9 @@ _ABOUT_FAULTS = {
             (runs["repair_cost_s"] >= 1)
             & ((runs["catch_up_s"] >= runs["repair_cost_s"] / 2) | (runs["replicas_behind"] != ""))
         ),
-        words="A returning replica's catch-up lowered throughput for {repair_cost_s:.1f} s, so "
+        message="A returning replica's catch-up lowered throughput for {repair_cost_s:.1f} s, so "
         "downtime and recovery include the cost of the repair",
-        remedy="To measure the fault alone, remove the repair from the schedule.",
+        manual_fix="To measure the fault alone, remove the repair from the schedule.",
         concerns=("recovery", "unavailability"),
     ),
     "late-retry": Rule(
@@ -157,9 +158,9 @@ _ABOUT_FAULTS = {
             # A few round trips to find the new leader take as long with any timeout.
             & (1e3 * runs["retry_wait_s"] > 3 * runs["latency_ms_p50"])
         ),
-        words="A client retried {retry_wait_s:.2f} s after the election, so the "
+        message="A client retried {retry_wait_s:.2f} s after the election, so the "
         "{unavailability_s:.2f} s downtime depends on the {client_timeout_ms:,g} ms client timeout",
-        proposal=Proposal(
+        fix_recipe=FixRecipe(
             "Retry sooner",
             {
                 "client_timeout_ms": Target(
@@ -172,8 +173,8 @@ _ABOUT_FAULTS = {
     "short-timeout": Rule(
         condition="A round trip plus a disk sync takes at least `suspect_timeout_ms`.",
         finds=lambda runs: runs["timeout_conflict"] != "",
-        words="Healthy hosts may suspect each other: {timeout_conflict.first}",
-        proposal=Proposal(
+        message="Healthy hosts may suspect each other: {timeout_conflict.first}",
+        fix_recipe=FixRecipe(
             "Raise the timeout",
             {
                 "suspect_timeout_ms": Target(
@@ -185,9 +186,9 @@ _ABOUT_FAULTS = {
     "skipped-fault": Rule(
         condition="A fault targeted the leader while there was none.",
         finds=lambda runs: runs["skipped_faults"] > 0,
-        words="There was no leader to target, so {skipped_faults:.0f} scheduled "
+        message="There was no leader to target, so {skipped_faults:.0f} scheduled "
         "{skipped_faults:fault was|faults were} skipped",
-        remedy="Inject the fault later, or target a host by number.",
+        manual_fix="Inject the fault later, or target a host by number.",
     ),
 }
 
@@ -207,9 +208,9 @@ ABOUT_LAG = {
         condition="A follower of an external system kept falling behind: `limited_by` is `lagging "
         "follower`.",
         finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & are_real(runs),
-        words="A follower received {follower_lag_share:.0%} less data than it needed, so the "
+        message="A follower received {follower_lag_share:.0%} less data than it needed, so the "
         "throughput is an upper bound",
-        proposal=Proposal(
+        fix_recipe=FixRecipe(
             "Reduce the load",
             {
                 "clients": Target(
@@ -225,17 +226,17 @@ ABOUT_LAG = {
         "slowest replica executed over 10% fewer requests than the fastest while a link was "
         "saturated.",
         finds=lambda runs: _lags_with(runs, "leave_behind"),
-        words="A replica kept falling behind, so the throughput is an upper bound. It executed "
+        message="A replica kept falling behind, so the throughput is an upper bound. It executed "
         "{follower_lag_share:.0%} fewer requests than the fastest",
-        proposal=Proposal("Wait for stragglers", {"lagging_replicas": "wait"}),
+        fix_recipe=FixRecipe("Wait for stragglers", {"lagging_replicas": "wait"}),
         concerns=("throughput",),
     ),
     "growing-lag": Rule(
         condition="The protocol waits for stragglers, but backpressure had not set in when the "
         "measurement began.",
         finds=lambda runs: _lags_with(runs, "wait"),
-        words="A replica was still falling behind, so the throughput is an upper bound",
-        proposal=_warm_up_longer(lambda runs: 2 * (runs["warmup_s"] + runs["duration_s"])),
+        message="A replica was still falling behind, so the throughput is an upper bound",
+        fix_recipe=_warm_up_longer(lambda runs: 2 * (runs["warmup_s"] + runs["duration_s"])),
         concerns=("throughput",),
     ),
 }
@@ -247,19 +248,19 @@ _ABOUT_THE_MEASUREMENT = {
         condition=f"For most of the window, over {STARVED_SHARE_MAX:.0%} of the waiting clients "
         f"had a request that took over {STARVED_FACTOR} times the 99th percentile.",
         finds=lambda runs: runs["starved_share"] > STARVED_SHARE_MAX,
-        words="{starved_share:.0%} of the waiting clients were starved, and sent too few requests "
-        "to show in the percentiles",
-        remedy="Check the throughput and latency per serving host.",
+        message="{starved_share:.0%} of the waiting clients were starved, and sent too few "
+        "requests to show in the percentiles",
+        manual_fix="Check the throughput and latency per serving host.",
         concerns=("latency_ms_p",),
         scope="latencies",
     ),
     "lag": Rule(
         condition="On Ray, modelled hosts received messages late by more than 10% of the median "
         "latency.",
-        finds=lambda runs: runs["is_limited"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
-        words="This machine delivered messages {lag_ms:.2f} ms late on average, inflating the "
+        finds=lambda runs: runs["is_modelled"] & (runs["lag_ms"] > 0.1 * runs["latency_ms_p50"]),
+        message="This machine delivered messages {lag_ms:.2f} ms late on average, inflating the "
         "{latency_ms_p50:.2f} ms median latency",
-        proposal=_SIMULATE,
+        fix_recipe=_SIMULATE,
         concerns=("latency",),
         scope="latencies",
     ),
@@ -273,17 +274,18 @@ _ABOUT_THE_MEASUREMENT = {
             | (runs["loading_share"] > 0.01)
             | (runs["keys_to_load"] > runs["throughput_rps"] * runs["warmup_s"])
         ),
-        words="The warm-up lasted only {warmup_s:g} s, so the results may include start-up effects",
-        proposal=_warm_up_longer(_needed_warmup_s),
+        message="The warm-up lasted only {warmup_s:g} s, so the results may include start-up "
+        "effects",
+        fix_recipe=_warm_up_longer(_needed_warmup_s),
     ),
     TOO_SHORT: Rule(
         condition="Fewer than 10 requests were slower than a percentile, or the measurement window "
         "is shorter than 10 times that percentile. On Ray, the window must also last 1 s, because "
         "one stall of the machine delays many requests. Runs with faults or overload are exempt.",
         finds=lambda runs: runs["samples"] < SAMPLES_MIN,
-        words="The {percentile_name} rests on {samples:.0f} independent tail "
+        message="The {percentile_name} rests on {samples:.0f} independent tail "
         "{samples:sample|samples} instead of 10, so it may be noise",
-        proposal=_run_longer(lambda runs: _HEADROOM * runs["needed_s"]),
+        fix_recipe=_run_longer(lambda runs: _HEADROOM * runs["needed_s"]),
         concerns=("latency",),
         scope="percentiles",
     ),
@@ -298,8 +300,8 @@ _ABOUT_THE_MEASUREMENT = {
                 | ((runs["p99_error_share"] > WINDOW_ERROR_MAX) & runs["p99_interval_share"].isna())
             )
         ),
-        words="The results had not converged after {duration_s:g} s, so a longer run may differ",
-        proposal=_run_longer(lambda runs: 4 * runs["duration_s"]),
+        message="The results had not converged after {duration_s:g} s, so a longer run may differ",
+        fix_recipe=_run_longer(lambda runs: 4 * runs["duration_s"]),
         concerns=("throughput", "latency"),
         scope="latencies",
     ),
@@ -309,17 +311,17 @@ _ABOUT_THE_MEASUREMENT = {
         finds=lambda runs: (
             (runs["compaction_cycle_s"] > runs["duration_s"]) & (runs["faults"] == "")
         ),
-        words="Log compaction stalls the replicas about every {compaction_cycle_s:,.1f} s, but the "
-        "measurement lasted {duration_s:g} s, so long-run tail latency may be far higher",
-        proposal=_run_longer(lambda runs: CYCLES_MIN * runs["compaction_cycle_s"]),
+        message="Log compaction stalls the replicas about every {compaction_cycle_s:,.1f} s, but "
+        "the measurement lasted {duration_s:g} s, so long-run tail latency may be far higher",
+        fix_recipe=_run_longer(lambda runs: CYCLES_MIN * runs["compaction_cycle_s"]),
         concerns=("throughput", "latency"),
     ),
     "no-replies": Rule(
         condition="No reply arrived during the measurement window of a run without faults.",
         finds=lambda runs: (runs["throughput_rps"] == 0) & (runs["faults"] == ""),
-        words="No reply arrived during the {duration_s:g} s measurement, so there is no result to "
-        "compare",
-        proposal=_run_longer(
+        message="No reply arrived during the {duration_s:g} s measurement, so there is no result "
+        "to compare",
+        fix_recipe=_run_longer(
             lambda runs: (
                 _HEADROOM * SAMPLES_MIN * runs[["duration_s", "unavailability_s"]].max(axis=1)
             )
@@ -329,9 +331,9 @@ _ABOUT_THE_MEASUREMENT = {
     "few-batches": Rule(
         condition="One batch can hold more than 10% of the measured requests.",
         finds=lambda runs: runs["batch_share"] > BATCH_SHARE_MAX,
-        words="One batch holds up to {batch_share.max:.0%} of the measured requests, so the "
+        message="One batch holds up to {batch_share.max:.0%} of the measured requests, so the "
         "throughput may be off by that much",
-        proposal=_run_longer(
+        fix_recipe=_run_longer(
             lambda runs: _HEADROOM * runs["duration_s"] * runs["batch_share"] / BATCH_SHARE_MAX
         ),
         concerns=("throughput", "cpu"),
@@ -339,9 +341,9 @@ _ABOUT_THE_MEASUREMENT = {
     "few-repeats": Rule(
         condition="A point has fewer than 3 valid runs. Deterministic simulations are exempt.",
         finds=lambda runs: (runs["repeats"] < REPEATS_MIN) & runs["is_random"],
-        words="{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so small "
+        message="{points} {count:has|have} only {repeats} {repeats:repeat|repeats}, so small "
         "differences may be run-to-run noise",
-        proposal=Proposal("Add repeats", {"repeats": Target(lambda _: REPEATS_MIN)}),
+        fix_recipe=FixRecipe("Add repeats", {"repeats": Target(lambda _: REPEATS_MIN)}),
         severity="note",
         counts_points=True,
     ),
@@ -349,18 +351,18 @@ _ABOUT_THE_MEASUREMENT = {
         condition="A client process used at least 85% of a core.",
         # `limited_by` is not used: busy clients inflate the latency whatever limits the run.
         finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE,
-        words="A client process used {cpu_cores_busiest_client_actor:.0%} of a core, so the load "
+        message="A client process used {cpu_cores_busiest_client_actor:.0%} of a core, so the load "
         "generator may be the bottleneck",
-        proposal=_SPREAD_CLIENTS,
+        fix_recipe=_SPREAD_CLIENTS,
         concerns=("throughput", "latency"),
     ),
     "saturated-client-link": Rule(
         condition="`limited_by` is `client link`.",
         finds=lambda runs: runs["limited_by"] == Cause.CLIENT_LINK,
-        words="A client node's link was {client_link_share:.0%} utilized, so the load generator is "
-        "the bottleneck",
-        remedy="Add client nodes to the cluster.",
-        proposal=_SPREAD_CLIENTS,
+        message="A client node's link was {client_link_share:.0%} utilized, so the load generator "
+        "is the bottleneck",
+        manual_fix="Add client nodes to the cluster.",
+        fix_recipe=_SPREAD_CLIENTS,
         concerns=("throughput", "latency"),
     ),
     "busy-machine": Rule(
@@ -368,9 +370,9 @@ _ABOUT_THE_MEASUREMENT = {
         "modelled CPU.",
         # The kernel takes a few percent, and so does Ray on other machines than the command's.
         finds=lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
-        words="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which may "
-        "have lowered throughput",
-        remedy="Close them and rerun into a new result folder.",
+        message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
+        "may have lowered throughput",
+        manual_fix="Close them and rerun into a new result folder.",
         concerns=("throughput", "latency"),
     ),
 }
@@ -385,29 +387,30 @@ _ABOUT_THE_LOAD = {
             # Without writes, nothing ever fills the store.
             & ((runs["kv_writes"] != "mixed") | (runs["kv_get_fraction"] == 1))
         ),
-        words="{missed_read_share:.0%} of reads missed, and their short replies may inflate "
+        message="{missed_read_share:.0%} of reads missed, and their short replies may inflate "
         "throughput",
-        remedy="Use equally fast clients, so that none reads keys that another has yet to write.",
-        proposal=Proposal("Preload the store", {"kv_writes": "put"}),
+        manual_fix="Use equally fast clients, so that none reads keys that another has yet to "
+        "write.",
+        fix_recipe=FixRecipe("Preload the store", {"kv_writes": "put"}),
         concerns=("throughput", "latency"),
     ),
     "filling-store": Rule(
         condition="More than 3% of requests missed because the store started empty and was still "
         "filling.",
         finds=lambda runs: runs["filling_share"] > FILLING_SHARE_MAX,
-        words="About {filling_share:.0%} of requests missed because the store was still filling, "
+        message="About {filling_share:.0%} of requests missed because the store was still filling, "
         "which may inflate throughput. Filling takes about {filling_rounded:,.0f} requests, or "
         "{filling_s:,.1f} s",
-        proposal=_warm_up_longer(lambda runs: _HEADROOM * runs["filling_s"]),
+        fix_recipe=_warm_up_longer(lambda runs: _HEADROOM * runs["filling_s"]),
         concerns=("throughput", "latency"),
     ),
     "unanswered-requests": Rule(
         condition="Enough requests were unanswered at the end to make a percentile a lower bound.",
         finds=lambda runs: runs["is_cut_short"],
-        words="The load ended with {unanswered:,.0f} {unanswered:request|requests} unanswered, so "
-        "p{lower_bound_percentile.min:g} and higher percentiles are lower bounds",
-        remedy="Make sure that the fault ends.",
-        proposal=_run_longer(lambda runs: 2 * runs["duration_s"]),
+        message="The load ended with {unanswered:,.0f} {unanswered:request|requests} unanswered, "
+        "so p{lower_bound_percentile.min:g} and higher percentiles are lower bounds",
+        manual_fix="Make sure that the fault ends.",
+        fix_recipe=_run_longer(lambda runs: 2 * runs["duration_s"]),
         concerns=("latency",),
         scope="latencies",
     ),
@@ -418,9 +421,9 @@ _ABOUT_THE_LOAD = {
         finds=lambda runs: (
             (runs["overload_sign"] == offered_load.RATE_MISSED) & ~runs["is_cut_short"]
         ),
-        words="Throughput reached only {answered_share:.1%} of the offered {arrival_rate_rps:,.0f} "
-        "requests/s, so latency grows without bound",
-        proposal=_OFFER_LESS,
+        message="Throughput reached only {answered_share:.1%} of the offered "
+        "{arrival_rate_rps:,.0f} requests/s, so latency grows without bound",
+        fix_recipe=_OFFER_LESS,
         concerns=("latency",),
     ),
     offered_load.GROWING_QUEUE: Rule(
@@ -430,18 +433,18 @@ _ABOUT_THE_LOAD = {
         finds=lambda runs: (
             (runs["overload_sign"] == offered_load.GROWING_QUEUE) & (runs["faults"] == "")
         ),
-        words="Requests in flight grew from {in_flight_first_third.min:,.0f} to "
+        message="Requests in flight grew from {in_flight_first_third.min:,.0f} to "
         "{in_flight_last_third.max:,.0f}, so latency has no steady state",
-        proposal=_OFFER_LESS,
+        fix_recipe=_OFFER_LESS,
         concerns=("latency",),
     ),
     offered_load.ABOVE_CAPACITY: Rule(
         condition="The offered load exceeds the computed capacity, but too slightly for the queue "
         "to grow visibly.",
         finds=lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
-        words="The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
+        message="The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
         "{capacity_rps:,.0f}, so latency grows without bound",
-        proposal=_OFFER_LESS,
+        fix_recipe=_OFFER_LESS,
         concerns=("latency",),
     ),
 }
@@ -455,10 +458,10 @@ _ABOUT_INCIDENTS = {
             & (runs["system_version"] == "")  # Only a real system, such as etcd, has a version.
             & ((runs["retried"] > 0) | (runs["dropped"] > 0))
         ),
-        words="Hosts dropped {dropped:,.0f} {dropped:message|messages} and clients retried "
+        message="Hosts dropped {dropped:,.0f} {dropped:message|messages} and clients retried "
         "{retried:,.0f} {retried:request|requests} without any fault, so tail latency includes "
         "timeouts",
-        proposal=Proposal(
+        fix_recipe=FixRecipe(
             "Allow more queueing",
             {
                 "queue_bytes_max": Target(
@@ -473,28 +476,28 @@ _ABOUT_INCIDENTS = {
     "lost-operations": Rule(
         condition="Operations of an external system failed or timed out in a run without faults.",
         finds=lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
-        words="{lost_operations:,.0f} {lost_operations:operation|operations} failed or timed out "
+        message="{lost_operations:,.0f} {lost_operations:operation|operations} failed or timed out "
         "without any fault, so tail latency includes retries. Most frequent error: "
         "{frequent_error.first}",
-        remedy="Fix any errors other than timeouts first.",
-        proposal=Proposal("Raise the timeout", {"client_timeout_ms": _LONGER_CLIENT_TIMEOUT}),
+        manual_fix="Fix any errors other than timeouts first.",
+        fix_recipe=FixRecipe("Raise the timeout", {"client_timeout_ms": _LONGER_CLIENT_TIMEOUT}),
         concerns=("throughput", "latency"),
     ),
     "weak-verdict": Rule(
         condition="The linearizability check was inconclusive.",
         finds=lambda runs: runs["weakness_of_verdict"] != "",
-        words="The linearizability check was inconclusive, because {weakness_of_verdict.first}",
-        remedy="It works best with unique values and few clients per key.",
-        proposal=Proposal("Write unique values", {"service": "kv", "kv_writes": "put"}),
+        message="The linearizability check was inconclusive, because {weakness_of_verdict.first}",
+        manual_fix="It works best with unique values and few clients per key.",
+        fix_recipe=FixRecipe("Write unique values", {"service": "kv", "kv_writes": "put"}),
         concerns=("safety",),
         severity="note",
     ),
     "changing-leader": Rule(
         condition="The leader changed in a run without faults.",
         finds=lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
-        words="The leader changed {leader_changes:.0f} {leader_changes:time|times} without any "
+        message="The leader changed {leader_changes:.0f} {leader_changes:time|times} without any "
         "fault, and each election stalls requests",
-        proposal=Proposal(
+        fix_recipe=FixRecipe(
             "Raise the timeout",
             {"suspect_timeout_ms": Target(lambda runs: 8 * runs["suspect_timeout_ms"])},
         ),
@@ -504,10 +507,10 @@ _ABOUT_INCIDENTS = {
         condition="At the end of a run with groups, one host led at least two groups more than "
         "another.",
         finds=lambda runs: runs["uneven_leaders"] != "",
-        words="The hosts ended up leading {uneven_leaders} groups. The busiest host saturated, "
+        message="The hosts ended up leading {uneven_leaders} groups. The busiest host saturated, "
         "which cost {imbalance_loss_share:.0%} of the throughput",
-        remedy="A host regains its groups only once it is up and responsive.",
-        proposal=Proposal("Rebalance the leaders", {"group_leaders": "balanced"}),
+        manual_fix="A host regains its groups only once it is up and responsive.",
+        fix_recipe=FixRecipe("Rebalance the leaders", {"group_leaders": "balanced"}),
         concerns=("throughput",),
         severity="note",
     ),
@@ -515,13 +518,13 @@ _ABOUT_INCIDENTS = {
         condition="The actors rejected more than 30 outside connections per second.",
         # A rejection takes 0.3 ms of CPU time, so 30 in a second take 1% of a core.
         finds=lambda runs: runs["rejected_per_s"] > 30,
-        words="Another program opened {rejected_per_s:,.0f} connections/s, and rejecting them took "
-        "CPU time from the run",
-        remedy="Stop that program and rerun into a new result folder.",
+        message="Another program opened {rejected_per_s:,.0f} connections/s, and rejecting them "
+        "took CPU time from the run",
+        manual_fix="Stop that program and rerun into a new result folder.",
     ),
 }
 
-_ABOUT_LIMITS = {
+_ABOUT_BOTTLENECKS = {
     "full-window": Rule(
         condition="A window or backpressure was the bottleneck. Only the highest client count of "
         "each curve is checked.",
@@ -529,9 +532,9 @@ _ABOUT_LIMITS = {
             runs["is_highest_set_load"]
             & runs["limited_by"].isin([*bottleneck.WINDOWS, Cause.BACKPRESSURE])
         ),
-        words="Requests queued behind {limiting_setting}, so the bottleneck is this setting rather "
-        "than the protocol. The busiest resource was {busiest_share:.0%} utilized",
-        proposal=PeakSearch(),
+        message="Requests queued behind {limiting_setting}, so the bottleneck is this setting "
+        "rather than the protocol. The busiest resource was {busiest_share:.0%} utilized",
+        fix_recipe=PeakSearch(),
         concerns=("throughput", "latency"),
     ),
     "clients-in-one-region": Rule(
@@ -542,9 +545,9 @@ _ABOUT_LIMITS = {
             & (runs["clients"] > 1)
             & (runs["client_actors"] == 1)
         ),
-        words="All {clients:,} clients were in host 0's region, which favours a protocol whose "
+        message="All {clients:,} clients were in host 0's region, which favours a protocol whose "
         "leader is there",
-        proposal=Proposal(
+        fix_recipe=FixRecipe(
             "Spread the clients",
             {"client_actors": Target(lambda runs: runs["replicas"].clip(upper=runs["clients"]))},
         ),
@@ -558,9 +561,9 @@ _ABOUT_LIMITS = {
             runs["is_highest_set_load"]
             & runs["limited_by"].isin([Cause.BATCH_SIZE, *bottleneck.DELAYS])
         ),
-        words="The {busiest_resource} was saturated, but per-batch overhead took "
+        message="The {busiest_resource} was saturated, but per-batch overhead took "
         "{batch_loss_share:.0%} of its capacity, so throughput is below the peak",
-        proposal=PeakSearch(),
+        fix_recipe=PeakSearch(),
         concerns=("throughput",),
     ),
     "small-real-batches": Rule(
@@ -570,13 +573,13 @@ _ABOUT_LIMITS = {
         finds=lambda runs: (
             runs["is_highest_set_load"]
             & (runs["limited_by"] == Cause.CPU)
-            & ~runs["is_limited"]
+            & ~runs["is_modelled"]
             & (runs["batch_fill_share"] < 0.25)
             & ~runs["is_on_plateau"]
         ),
-        words="The {busiest_resource} was saturated with batches of only {batch_bytes_mean:,.0f} "
+        message="The {busiest_resource} was saturated with batches of only {batch_bytes_mean:,.0f} "
         "bytes. More clients would fill the batches and may raise throughput",
-        proposal=PeakSearch(),
+        fix_recipe=PeakSearch(),
         concerns=("throughput",),
         severity="note",
     ),
@@ -592,9 +595,9 @@ _ABOUT_LIMITS = {
             & ~runs["is_on_plateau"]
             & ~runs["measures_latency"]
         ),
-        words="{clients:,} clients did not saturate the system, so its peak throughput may be "
+        message="{clients:,} clients did not saturate the system, so its peak throughput may be "
         "higher. The busiest resource was {busiest_share:.0%} utilized",
-        proposal=PeakSearch(),
+        fix_recipe=PeakSearch(),
         concerns=("throughput",),
         severity="note",
     ),
@@ -604,9 +607,9 @@ _ABOUT_LIMITS = {
         finds=lambda runs: (
             runs["is_highest_set_load"] & (runs["doubt"] != "") & ~runs["is_on_plateau"]
         ),
-        words="The bottleneck with {clients:,} clients is unknown, because {doubt.first}. Peak "
+        message="The bottleneck with {clients:,} clients is unknown, because {doubt.first}. Peak "
         "throughput may be higher",
-        proposal=PeakSearch(),
+        fix_recipe=PeakSearch(),
         concerns=("throughput",),
         severity="note",
     ),
@@ -619,9 +622,9 @@ _ABOUT_LIMITS = {
             & (runs["has_peak"] | (runs["limited_by"] != Cause.CLIENTS))
             & ~runs["measures_latency"]
         ),
-        words="The peak search was limited by {limiting_setting}, so its result is a lower bound",
-        remedy="A fixed duration also caps the search.",
-        proposal=PeakSearch(),
+        message="The peak search was limited by {limiting_setting}, so its result is a lower bound",
+        manual_fix="A fixed duration also caps the search.",
+        fix_recipe=PeakSearch(),
         concerns=("throughput",),
     ),
     "unmodelled-disk": Rule(
@@ -632,9 +635,9 @@ _ABOUT_LIMITS = {
             & (runs["faults"] == "")
             & (runs["disk_sync_ms"] + runs["disk_mb_s"] == 0)
         ),
-        words="The simulated disks synced any amount of data within 2 ms, so real disks may give "
+        message="The simulated disks synced any amount of data within 2 ms, so real disks may give "
         "different results",
-        proposal=Proposal("Model a disk", {"disk": "ssd"}),
+        fix_recipe=FixRecipe("Model a disk", {"disk": "ssd"}),
         concerns=("throughput", "latency"),
         severity="note",
     ),
@@ -645,33 +648,33 @@ _ABOUT_COMPARABILITY = {
         condition="Compared runs differ in `requests_per_frame_max`, the limit on requests per "
         "client message.",
         finds=lambda runs: runs["frame_limits"] != "",
-        words="The limit on requests per client message differs ({frame_limits}), so {runs} cannot "
-        "be compared fairly",
-        remedy="Rerun them with the same limit.",
+        message="The limit on requests per client message differs ({frame_limits}), so {runs} "
+        "cannot be compared fairly",
+        manual_fix="Rerun them with the same limit.",
     ),
     "mixed-code": Rule(
         condition="The folder's latest run used a different Paxoscope commit.",
         finds=lambda runs: runs["code"] != runs["latest_code"],
-        words="{runs} used Paxoscope commit {code:.9} and the latest run used {latest_code:.9}, so "
-        "they may not be comparable",
-        remedy="Rerun into a new result folder.",
+        message="{runs} used Paxoscope commit {code:.9} and the latest run used {latest_code:.9}, "
+        "so they may not be comparable",
+        manual_fix="Rerun into a new result folder.",
     ),
     "mixed-placement": Rule(
         condition="The hosts ran on fewer Ray nodes than in other runs with the same `replicas` "
         "and placement.",
         finds=lambda runs: (runs["nodes"] > 0) & (runs["nodes"] < runs["nodes_max"]),
-        words="{runs} had {nodes} Ray {nodes:node|nodes} while others had {nodes_max}, so they are "
-        "not comparable",
-        remedy="Add the missing nodes.",
-        proposal=_ONE_NODE_PER_HOST,
+        message="{runs} had {nodes} Ray {nodes:node|nodes} while others had {nodes_max}, so they "
+        "are not comparable",
+        manual_fix="Add the missing nodes.",
+        fix_recipe=_ONE_NODE_PER_HOST,
     ),
     "shared-nodes": Rule(
         condition="The hosts ran on several Ray nodes, but some shared a node.",
         finds=lambda runs: (runs["nodes"] > 1) & (runs["nodes"] < runs["replicas"]),
-        words="{replicas} hosts shared {nodes} Ray nodes, so some competed for cores and bypassed "
-        "the network",
-        remedy="Add nodes.",
-        proposal=_ONE_NODE_PER_HOST,
+        message="{replicas} hosts shared {nodes} Ray nodes, so some competed for cores and "
+        "bypassed the network",
+        manual_fix="Add nodes.",
+        fix_recipe=_ONE_NODE_PER_HOST,
     ),
 }
 
@@ -681,7 +684,7 @@ RULES: Mapping[str, Rule] = {
     **_ABOUT_THE_MEASUREMENT,
     **_ABOUT_THE_LOAD,
     **_ABOUT_INCIDENTS,
-    **_ABOUT_LIMITS,
+    **_ABOUT_BOTTLENECKS,
     **_ABOUT_COMPARABILITY,
 }
 """Every rule, by its name."""

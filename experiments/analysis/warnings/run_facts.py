@@ -23,10 +23,10 @@ from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings
 from experiments.schema import bottleneck
-from experiments.schema.bottleneck_names import doubt_in_words, limit_in_words
+from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT, varying
-from experiments.schema.rows import Run, is_real, runs_in
+from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.validity import is_undecided, is_valid
 from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
 
@@ -106,12 +106,12 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         "batch_share": np.array([*map(batch_share, rows, configs)], float),
         "batch_fill_share": runs["batch_bytes_mean"] / [*map(_batch_bytes_max, configs)],
         "timeout_conflict": [timeout_conflict(config) for config in configs],
-        "limiting_setting": [limit_in_words(row) for row in rows],
+        "limiting_setting": [describe_bottleneck(row) for row in rows],
         "doubt": [_doubt(row) for row in rows],
         "weakness_of_verdict": [_weakness_of_verdict(row) for row in rows],
         "is_random": were_random(runs),
         # An empty list would not make a column of bools.
-        "is_limited": np.array([config.is_limited for config in configs], bool),
+        "is_modelled": np.array([config.is_modelled for config in configs], bool),
         "models_cpu": np.array([config.models_cpu for config in configs], bool),
         "has_peak": np.array([has_peak(config) for config in configs], bool),
         "measures_latency": np.array([bottleneck.measures_latency(row) for row in rows], bool),
@@ -120,7 +120,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
 
 def _batch_bytes_max(config: RunConfig) -> float:
     """Return the size of a full batch, or nan unless a shipped protocol batches the requests."""
-    protocol = PROTOCOLS.shipped().get(config.protocol)
+    protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None or not protocol.batches_requests:
         return math.nan
     return float(getattr(config, batch_settings(config).size))
@@ -129,7 +129,7 @@ def _batch_bytes_max(config: RunConfig) -> float:
 def _doubt(run: Run) -> str:
     """Return why the limit of a run is undetermined, or "" if it is not."""
     doubt = doubt_about(run) if bottleneck.cause_of(run) is bottleneck.Cause.UNDETERMINED else None
-    return doubt_in_words(doubt) if doubt else ""
+    return describe_doubt(doubt) if doubt else ""
 
 
 def _weakness_of_verdict(run: Run) -> str:
@@ -140,7 +140,7 @@ def _weakness_of_verdict(run: Run) -> str:
         # Older results do not store the reason.
         return NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
     # Results without the waits of writes are from releases whose check was incomplete.
-    had_incomplete_check = is_real(run) and math.isnan(run["write_unavailability_s"])
+    had_incomplete_check = is_external(run) and math.isnan(run["write_unavailability_s"])
     if had_incomplete_check and run["kv_writes"] == "mixed" and run["unknown"] > 0:
         return "values repeat, so a write with an unknown outcome could explain a stale read"
     return ""

@@ -27,7 +27,7 @@ _SUBJECTS = {"runs": "run", "points": "point"}
 """The fields that stand for the group itself, each with its singular."""
 
 
-class Words(str):
+class WarningText(str):
     """The warning about one run. It keeps its `facts`, which the warning about a group needs."""
 
     __slots__ = ("facts",)
@@ -39,9 +39,9 @@ def columns(template: str) -> list[str]:
     return sorted(_fields(template) - {"count", *_SUBJECTS})
 
 
-def of_run(template: str, facts: Facts) -> Words:
+def of_run(template: str, facts: Facts) -> WarningText:
     """Return the warning about one run."""
-    words = Words(of_group(template, [facts], 1))
+    words = WarningText(of_group(template, [facts], 1))
     words.facts = facts
     return words
 

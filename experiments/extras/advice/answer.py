@@ -18,12 +18,12 @@ from experiments.extras.advice.assessment import Assessment
 from experiments.extras.advice.computing import computed_designs
 from experiments.extras.advice.decision import Decision, decide
 from experiments.extras.advice.design import COSTS, Design
-from experiments.extras.advice.design_table import TextTable
+from experiments.extras.advice.design_table import DesignTable
+from experiments.extras.advice.phrases import describe_missed
 from experiments.extras.advice.question import Question, describe
 from experiments.extras.advice.recommendation import missed_needs
 from experiments.extras.advice.results import with_peak_and_costs
 from experiments.extras.advice.what_if import Outcome, Quantity
-from experiments.extras.advice.words import describe_missed
 from experiments.storage.side_files import read_json
 from experiments.storage.store import ResultsError
 
@@ -128,21 +128,21 @@ class Advice(msgspec.Struct, frozen=True):
 
     def _table_row(self, assessment: Assessment, recommended: Design | None) -> dict[str, Any]:
         design = assessment.design
-        gain = design.gain_over(self.designs[0])
+        speedup = design.speedup_over(self.designs[0])
         return {
             "design": design.name,
             "peak_rps": design.peak_rps or math.nan,
             "peak_source": "simulated" if design.simulated_rps else "computed",
             "is_lower_bound": design.is_lower_bound,
             "computed_rps": design.computed_rps or math.nan,
-            "gain": math.nan if gain is None else gain.times.value,
+            "gain": math.nan if speedup is None else speedup.times.value,
             "limited_by": design.limit,
             **{cost: getattr(design, cost) or math.nan for cost in COSTS},
             "crashes_tolerated": design.crashes_tolerated,
             "total_order": design.total_order,
             "excluded": self.why_excluded(design),
             "is_recommended": design is recommended,
-            "gain_bound": "unknown" if gain is None else gain.times.bound,
+            "gain_bound": "unknown" if speedup is None else speedup.times.bound,
             "leader_wait_is_lower_bound": design.wait_s("leader_wait_s").may_be_higher,
             "follower_wait_is_lower_bound": design.wait_s("follower_wait_s").may_be_higher,
             "needs_building": design.needs_building and design is not self.designs[0],
@@ -169,7 +169,7 @@ class Advice(msgspec.Struct, frozen=True):
         """Return the main columns of the table as strings, in the order of `HEADINGS`."""
         return design_table.text_rows(self.decision)
 
-    def tables(self) -> list[TextTable]:
+    def tables(self) -> list[DesignTable]:
         """Return the tables that the command prints, each with a `title`, `headings` and `rows`."""
         return design_table.tables(self.decision)
 

@@ -8,11 +8,11 @@ from typing import NamedTuple
 from experiments.extras.advice import need
 from experiments.extras.advice.design import Design, UnderLoad
 from experiments.extras.advice.model_error import is_peak_overestimated, peak_error_max
-from experiments.extras.advice.need import Guarantee, Verdict
+from experiments.extras.advice.need import Guarantee, NeedVerdict
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.recommendation import is_clear_gain, missed_needs
 
-USUAL_WAIT_S = 0.1
+USUAL_DOWNTIME_S = 0.1
 """Clients wait for so long also without a fault."""
 
 USUAL_LATENCIES = 3
@@ -27,7 +27,7 @@ class Reservation(Enum):
     UNTESTED = "untested"
 
 
-Standing = Verdict | Reservation
+Standing = NeedVerdict | Reservation
 
 
 class Assessment(NamedTuple):
@@ -36,7 +36,7 @@ class Assessment(NamedTuple):
     design: Design
     missed: list[Guarantee]
     """The guarantees that the user has asked for, and that the design lacks."""
-    verdict: Verdict
+    verdict: NeedVerdict
     is_clear_gain: bool
     is_simulated: bool
     """Whether it has run under the needed load, if there is one."""
@@ -49,7 +49,7 @@ class Assessment(NamedTuple):
     """Whether all real systems of its kind have stayed below the peak of the model."""
     surely_slow: list[UnderLoad]
     """The states in which even a lower bound of its latency is too high."""
-    usual_wait_s: float
+    usual_downtime_s: float
     """A wait after a crash is noticeable from this length on."""
 
     @property
@@ -59,32 +59,32 @@ class Assessment(NamedTuple):
             return Reservation.EXCLUDED
         if self.verdict.meets_need and not self.is_clear_gain:
             return Reservation.SMALL_GAIN
-        if self.verdict is Verdict.ENOUGH and not self.is_simulated:
+        if self.verdict is NeedVerdict.ENOUGH and not self.is_simulated:
             return Reservation.UNTESTED
         return self.verdict
 
     @property
     def is_overloaded(self) -> bool:
         """Whether the design cannot serve the needed load."""
-        return self.verdict is Verdict.OVERLOADED
+        return self.verdict is NeedVerdict.OVERLOADED
 
     @property
     def is_too_close(self) -> bool:
         """Whether the design meets the need by less than the noise of a simulation."""
-        return self.verdict is Verdict.TOO_CLOSE
+        return self.verdict is NeedVerdict.TOO_CLOSE
 
-    def is_wait_noticeable(self, name: str) -> bool:
+    def is_downtime_noticeable(self, name: str) -> bool:
         """Return whether a wait of the design may be longer than those that occur anyway."""
         wait_s = self.design.wait_s(name)
-        return wait_s.may_be_higher or wait_s.value >= self.usual_wait_s
+        return wait_s.may_be_higher or wait_s.value >= self.usual_downtime_s
 
 
 def assess(question: Question, design: Design, designs: Sequence[Design]) -> Assessment:
     """Return the assessment of one of the designs."""
     allowed_ms = question.p99_ms or math.inf
-    usual_wait_s = USUAL_WAIT_S
+    usual_downtime_s = USUAL_DOWNTIME_S
     if question.is_wide_area:
-        usual_wait_s += USUAL_LATENCIES * design.latency_ms / 1e3
+        usual_downtime_s += USUAL_LATENCIES * design.latency_ms / 1e3
     return Assessment(
         design=design,
         missed=missed_needs(question, design),
@@ -97,5 +97,5 @@ def assess(question: Question, design: Design, designs: Sequence[Design]) -> Ass
         has_reserve=need.has_reserve(question, design),
         is_peak_overestimated=is_peak_overestimated(design),
         surely_slow=[state for state in design.under_load if state.p99_ms_min > allowed_ms],
-        usual_wait_s=usual_wait_s,
+        usual_downtime_s=usual_downtime_s,
     )

@@ -15,7 +15,7 @@ from functools import partial
 from typing import NamedTuple
 
 from actors.protocols.registry import PROTOCOLS
-from experiments.extras.advice.layout import Layout, Route
+from experiments.extras.advice.layout import HostLayout, Route
 from experiments.extras.advice.question import Question, Settings
 from experiments.model.capacity import read_share
 from experiments.runner.planning.path import bypasses_log
@@ -46,16 +46,16 @@ class Candidate(NamedTuple):
     name: str
     changes: Settings
     """The settings in which it differs from the system as it is, without those of `layout`."""
-    layout: Layout
+    layout: HostLayout
     """The hosts of the candidate while all are up."""
     is_steered: bool = False
     needs_building: bool = False
 
-    def after_crashes(self, crashes: int) -> Layout:
+    def after_crashes(self, crashes: int) -> HostLayout:
         """Return its hosts after those crashes that raise the latency most."""
         return self.layout.with_worst_crashes(crashes, self._elect_leader)
 
-    def _elect_leader(self, layout: Layout) -> Layout:
+    def _elect_leader(self, layout: HostLayout) -> HostLayout:
         if 0 not in layout.down:
             return layout
         if self.is_steered:
@@ -113,7 +113,7 @@ def _combined(question: Question, replicas: int) -> Candidate:
 
 
 def _offloading_designs(question: Question) -> Iterator[Candidate]:
-    for protocol in sorted(PROTOCOLS.shipped().values(), key=lambda protocol: protocol.rank):
+    for protocol in sorted(PROTOCOLS.built_in().values(), key=lambda protocol: protocol.rank):
         if protocol.is_advised:
             yield _to_build(
                 question,
@@ -195,8 +195,8 @@ def _least_p99_ms(question: Question, candidate: Candidate) -> float:
     return candidate.after_crashes(crashes).slowest_ms
 
 
-def _layout(question: Question, changes: Settings) -> Layout:
+def _layout(question: Question, changes: Settings) -> HostLayout:
     """Return the user's hosts, running a protocol with one leader."""
     config = question.config(changes)
     reads_anywhere = bypasses_log(config) and config.reads_from == "any_replica"
-    return Layout.of(config, Route.NEAREST_HOST if reads_anywhere else Route.LEADER)
+    return HostLayout.of(config, Route.NEAREST_HOST if reads_anywhere else Route.LEADER)

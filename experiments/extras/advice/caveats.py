@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from actors.notation.formatting import format_rounded, listed
 from experiments.extras.advice.accuracy import Accuracy
 from experiments.extras.advice.decision import Decision, Doubt
+from experiments.extras.advice.phrases import describe_quantity, describe_single_thread
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.what_if import Quantity
-from experiments.extras.advice.words import describe_quantity, describe_single_thread
 from experiments.model.model_errors import Statistic
 
 _MEASURE_EXECUTION = "Measure it: divide a follower's CPU time by the request count."
@@ -77,7 +77,7 @@ def model_errors(decision: Decision) -> str:
 
 def _describe_peak_errors(accuracy: Accuracy, name: str) -> Iterator[str]:
     if peak := accuracy.peak:
-        yield f"Where {peak.situation.in_words}, the model's peak was off by {peak.errors.span}."
+        yield f"Where {peak.situation.text}, the model's peak was off by {peak.errors.span}."
     if accuracy.lacks_cpu_calibration:
         yield (
             f"The peak of {name} rests on CPU costs that were not fitted to your system, so its "
@@ -94,7 +94,7 @@ def _describe_latency_errors(accuracy: Accuracy) -> Iterator[str]:
         return
     name = "mean latency" if accuracy.statistic is Statistic.MEAN else accuracy.statistic.value
     if latency := accuracy.latency:
-        situation = latency.situation.in_words
+        situation = latency.situation.text
         yield f"Where {situation}, the model's {name} was off by {latency.errors.span}."
     else:
         yield (

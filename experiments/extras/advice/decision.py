@@ -154,7 +154,7 @@ def _recommended(
         aim=_aim(question, chosen.design, baseline.design),
         peak_rival=peak_rival,
         latency_rival=_quickest(rivals),
-        longest_wait_s=_longest_wait_s(question, chosen),
+        longest_wait_s=_downtime_s(question, chosen),
         baseline_safe_rps=baseline.design.decisive_rps / (1 + baseline.reserve_share),
         setting_to_try=recommendation.passed_in_simulation(question, rivals[1:]),
     )
@@ -175,13 +175,15 @@ def _quickest(designs: Sequence[Design]) -> Design:
     return designs[0] if is_about_equal else quickest
 
 
-def _longest_wait_s(question: Question, chosen: Assessment) -> Estimate | None:
+def _downtime_s(question: Question, chosen: Assessment) -> Estimate | None:
     """Return the longer of the two waits, if one matters.
 
     Every design waits for a silent leader. So that wait matters only for a needed latency.
     """
     both = ("leader_wait_s", "follower_wait_s")
-    if not any(map(chosen.is_wait_noticeable, both if question.p99_ms else ["follower_wait_s"])):
+    if not any(
+        map(chosen.is_downtime_noticeable, both if question.p99_ms else ["follower_wait_s"])
+    ):
         return None
     waits_s = [chosen.design.wait_s(name) for name in both]
     is_cut_short = any(wait_s.may_be_higher for wait_s in waits_s)

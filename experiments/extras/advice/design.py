@@ -16,7 +16,7 @@ from experiments.analysis.estimates.guarantees import Guarantees, Loss
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.extras.advice.question import Settings
 from experiments.model import model_errors
-from experiments.schema.bottleneck import Cause, Limit
+from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import as_point
@@ -78,10 +78,10 @@ class Design(msgspec.Struct, frozen=True):
     total_order: bool
     computed_rps: float
     computed_limit: str
-    """The `Limit.name` of the computed peak."""
+    """The `Bottleneck.name` of the computed peak."""
     simulated_rps: float = 0.0
     simulated_limit: str = ""
-    """The `Limit.name` of the simulated peak."""
+    """The `Bottleneck.name` of the simulated peak."""
     is_lower_bound: bool = False
     """Whether a setting, and not a resource, limited the simulation of the peak."""
     latency_ms: float = 0.0
@@ -126,21 +126,21 @@ class Design(msgspec.Struct, frozen=True):
         return self.simulated_rps or self.computed_rps
 
     @property
-    def peak_limit(self) -> Limit:
+    def peak_bottleneck(self) -> Bottleneck:
         """What limits the simulated peak, or else the computed one."""
-        return Limit.named(self.simulated_limit or self.computed_limit)
+        return Bottleneck.named(self.simulated_limit or self.computed_limit)
 
     @property
     def resource(self) -> Cause:
         """The resource that limits the peak. If a setting limited the simulation: as computed."""
-        if self.peak_limit.is_peak:
-            return self.peak_limit.cause
-        return Limit.named(self.computed_limit).cause
+        if self.peak_bottleneck.is_peak:
+            return self.peak_bottleneck.cause
+        return Bottleneck.named(self.computed_limit).cause
 
     @property
     def limit(self) -> str:
         """The limit of the peak for a table, such as "leader's uplink" or "all downlinks"."""
-        return short_name(self.peak_limit)
+        return short_name(self.peak_bottleneck)
 
     @property
     def peak(self) -> str:
@@ -221,7 +221,7 @@ class Design(msgspec.Struct, frozen=True):
         """Return whether the peaks of this design and of a baseline are both simulated."""
         return bool(self.simulated_rps and baseline.simulated_rps)
 
-    def gain_over(self, baseline: "Design") -> Ratio | None:
+    def speedup_over(self, baseline: "Design") -> Ratio | None:
         """Compare the simulated peaks if both have one, or else the computed ones, if known."""
         if self.is_simulated_like(baseline):
             return Ratio.of(self._simulated_peak, baseline._simulated_peak)
@@ -242,7 +242,9 @@ class Design(msgspec.Struct, frozen=True):
         return _peak(self.computed_rps, self.computed_limit)
 
 
-def _peak(rate_rps: float, limit_name: str) -> Cell:
+def _peak(rate_rps: float, bottleneck_name: str) -> Cell:
     """Return a peak throughput without noise."""
     point = as_point({THROUGHPUT: rate_rps, "noise_share": 0.0})
-    return Cell(point, THROUGHPUT, Estimate.single(rate_rps, Limit.named(limit_name).bound))
+    return Cell(
+        point, THROUGHPUT, Estimate.single(rate_rps, Bottleneck.named(bottleneck_name).bound)
+    )

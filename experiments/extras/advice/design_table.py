@@ -19,10 +19,10 @@ from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.extras.advice.assessment import Assessment, Reservation, Standing
 from experiments.extras.advice.decision import Decision
 from experiments.extras.advice.design import COMPUTED, Design, UnderLoad
-from experiments.extras.advice.need import Verdict
+from experiments.extras.advice.need import NeedVerdict
+from experiments.extras.advice.phrases import describe_load
 from experiments.extras.advice.plan import Purpose
 from experiments.extras.advice.question import Question
-from experiments.extras.advice.words import describe_load
 from experiments.text.numbers import with_bound
 
 HEADINGS = (
@@ -32,30 +32,35 @@ HEADINGS = (
 """The released names of the columns of `text_rows`."""
 
 MEANINGS: Mapping[Standing, str] = {
-    Verdict.ENOUGH: "it met your targets in the simulation",
-    Verdict.NO_RESERVE: "its headroom is smaller than the model's past error for similar peaks",
+    NeedVerdict.ENOUGH: "it met your targets in the simulation",
+    NeedVerdict.NO_RESERVE: "its headroom is smaller than the model's past error for similar peaks",
     Reservation.SMALL_GAIN: "its gain over a simpler design is within the model's error",
     Reservation.UNTESTED: "its peak is high enough, but it has not run under this load",
-    Verdict.TOO_CLOSE: "the margin is within the noise of a short simulation",
-    Verdict.TOO_SLOW: "its latency is too high",
-    Verdict.OVERLOADED: "it cannot serve the load",
+    NeedVerdict.TOO_CLOSE: "the margin is within the noise of a short simulation",
+    NeedVerdict.TOO_SLOW: "its latency is too high",
+    NeedVerdict.OVERLOADED: "it cannot serve the load",
     Reservation.EXCLUDED: "it tolerates too few crashes, or lacks the total order that you need",
-    Verdict.FAILED: "its simulation ended with an error, which the notes explain",
+    NeedVerdict.FAILED: "its simulation ended with an error, which the notes explain",
 }
 """What each value of the column `verdict` says about a design."""
 
-_IN_LEGEND = (Verdict.NO_RESERVE, Verdict.TOO_CLOSE, Reservation.SMALL_GAIN, Reservation.UNTESTED)
+_IN_LEGEND = (
+    NeedVerdict.NO_RESERVE,
+    NeedVerdict.TOO_CLOSE,
+    Reservation.SMALL_GAIN,
+    Reservation.UNTESTED,
+)
 """The verdicts that do not explain themselves."""
 
 
-class Column(NamedTuple):
+class DesignColumn(NamedTuple):
     """A heading, and the function that returns the cell of a design."""
 
     heading: str
     cell: Callable[[Assessment], str]
 
 
-class TextTable(NamedTuple):
+class DesignTable(NamedTuple):
     """A table with a row for each design, and without empty columns."""
 
     title: str
@@ -69,11 +74,11 @@ class TextTable(NamedTuple):
         return [heading for heading in self.headings if heading not in of_words]
 
 
-def _wait_cell(name: str, row: Assessment) -> str:
+def _downtime_cell(name: str, row: Assessment) -> str:
     wait_s = row.design.wait_s(name)
     if not wait_s.value > 0:
         return ""
-    if not row.is_wait_noticeable(name):
+    if not row.is_downtime_noticeable(name):
         return "none"
     return with_bound(format_rounded(wait_s.value, 2), wait_s.bound)
 
@@ -86,38 +91,38 @@ def _setting_cell(value: float) -> str:
     return f"{value:,.10g}" if value else ""
 
 
-_NAME = Column("design", lambda row: row.design.name)
-PEAK = Column("peak req/s", lambda row: row.design.peak)
-LIMIT = Column("bottleneck", lambda row: row.design.limit)
+_NAME = DesignColumn("design", lambda row: row.design.name)
+PEAK = DesignColumn("peak req/s", lambda row: row.design.peak)
+LIMIT = DesignColumn("bottleneck", lambda row: row.design.limit)
 _GUARANTEES = (
-    Column("crashes tolerated", lambda row: str(row.design.crashes_tolerated)),
-    Column("total order", lambda row: "yes" if row.design.total_order else "no"),
+    DesignColumn("crashes tolerated", lambda row: str(row.design.crashes_tolerated)),
+    DesignColumn("total order", lambda row: "yes" if row.design.total_order else "no"),
 )
 _TUNING = (
-    Column("window", lambda row: _setting_cell(row.design.window)),
-    Column("batch bytes", lambda row: _setting_cell(row.design.batch_bytes)),
-    Column("batch delay ms", lambda row: _setting_cell(row.design.batch_delay_ms)),
-    Column("relay groups", lambda row: _setting_cell(row.design.relay_groups)),
+    DesignColumn("window", lambda row: _setting_cell(row.design.window)),
+    DesignColumn("batch bytes", lambda row: _setting_cell(row.design.batch_bytes)),
+    DesignColumn("batch delay ms", lambda row: _setting_cell(row.design.batch_delay_ms)),
+    DesignColumn("relay groups", lambda row: _setting_cell(row.design.relay_groups)),
 )
 _COSTS = (
-    Column("latency ms at low load", _latency_cell),
-    Column("downtime s, leader crash", partial(_wait_cell, "leader_wait_s")),
-    Column("downtime s, follower crash", partial(_wait_cell, "follower_wait_s")),
+    DesignColumn("latency ms at low load", _latency_cell),
+    DesignColumn("downtime s, leader crash", partial(_downtime_cell, "leader_wait_s")),
+    DesignColumn("downtime s, follower crash", partial(_downtime_cell, "follower_wait_s")),
 )
-_VERDICT = Column("verdict", lambda row: row.standing.value)
+_VERDICT = DesignColumn("verdict", lambda row: row.standing.value)
 
 
 def text_rows(decision: Decision) -> list[list[str]]:
     """Return the cells below `HEADINGS` for each design."""
-    gain, _ = _gain_columns(decision)
-    columns = (_NAME, PEAK, gain, LIMIT, *_COSTS, *_GUARANTEES)
+    speedup, _ = _speedup_columns(decision)
+    columns = (_NAME, PEAK, speedup, LIMIT, *_COSTS, *_GUARANTEES)
     return [[column.cell(row) for column in columns] for row in decision.assessments]
 
 
-def tables(decision: Decision) -> list[TextTable]:
+def tables(decision: Decision) -> list[DesignTable]:
     """Return the tables of the peaks, of the costs, and of the needed load if there is one."""
     columns_by_title = {
-        "Peaks and guarantees": [PEAK, *_gain_columns(decision), LIMIT, *_GUARANTEES],
+        "Peaks and guarantees": [PEAK, *_speedup_columns(decision), LIMIT, *_GUARANTEES],
         "Settings and costs": [*_TUNING, *_COSTS],
     }
     if decision.baseline.design.under_load:
@@ -126,33 +131,35 @@ def tables(decision: Decision) -> list[TextTable]:
     return [table for table in filled if len(table.headings) > 1]
 
 
-def _table(title: str, columns: Sequence[Column], rows: Sequence[Assessment]) -> TextTable:
+def _table(title: str, columns: Sequence[DesignColumn], rows: Sequence[Assessment]) -> DesignTable:
     cells = {column.heading: [*map(column.cell, rows)] for column in (_NAME, *columns)}
     filled = {heading: column for heading, column in cells.items() if any(column)}
-    return TextTable(title, list(filled), [list(row) for row in zip(*filled.values(), strict=True)])
-
-
-def _gain_columns(decision: Decision) -> tuple[Column, Column]:
-    baseline, best_setting = decision.baseline.design, decision.best_setting
-
-    def over_baseline(row: Assessment) -> str:
-        return "" if row.design is baseline else _gain_cell(row.design, baseline)
-
-    def over_best_setting(row: Assessment) -> str:
-        is_compared = row.design.needs_building and best_setting is not baseline
-        return _gain_cell(row.design, best_setting) if is_compared else ""
-
-    return (
-        Column("gain over one leader", over_baseline),
-        Column("gain over best setting", over_best_setting),
+    return DesignTable(
+        title, list(filled), [list(row) for row in zip(*filled.values(), strict=True)]
     )
 
 
-def _gain_cell(design: Design, baseline: Design) -> str:
-    gain = design.gain_over(baseline)
-    if gain is None:
+def _speedup_columns(decision: Decision) -> tuple[DesignColumn, DesignColumn]:
+    baseline, best_setting = decision.baseline.design, decision.best_setting
+
+    def over_baseline(row: Assessment) -> str:
+        return "" if row.design is baseline else _speedup_cell(row.design, baseline)
+
+    def over_best_setting(row: Assessment) -> str:
+        is_compared = row.design.needs_building and best_setting is not baseline
+        return _speedup_cell(row.design, best_setting) if is_compared else ""
+
+    return (
+        DesignColumn("gain over one leader", over_baseline),
+        DesignColumn("gain over best setting", over_best_setting),
+    )
+
+
+def _speedup_cell(design: Design, baseline: Design) -> str:
+    speedup = design.speedup_over(baseline)
+    if speedup is None:
         return ""
-    text = with_bound(f"{format_ratio(gain.times.value)}x", gain.times.bound)
+    text = with_bound(f"{format_ratio(speedup.times.value)}x", speedup.times.bound)
     return text if design.is_simulated_like(baseline) else COMPUTED + text
 
 
@@ -163,15 +170,15 @@ def _title_of_need(question: Question) -> str:
     return title
 
 
-def _load_columns(decision: Decision) -> Iterator[Column]:
+def _load_columns(decision: Decision) -> Iterator[DesignColumn]:
     yield PEAK
-    yield Column("p99 ms", lambda row: _p99_cell(row, row.design.healthy))
+    yield DesignColumn("p99 ms", lambda row: _p99_cell(row, row.design.healthy))
     if degraded := decision.baseline.design.degraded:
         yield from _degraded_columns(degraded.hosts_down)
     yield _VERDICT
 
 
-def _degraded_columns(hosts_down: int) -> Iterator[Column]:
+def _degraded_columns(hosts_down: int) -> Iterator[DesignColumn]:
     """Yield the peak and the latency while hosts are down. A row with fewer of them says so."""
 
     def peak_cell(row: Assessment) -> str:
@@ -189,8 +196,8 @@ def _degraded_columns(hosts_down: int) -> Iterator[Column]:
         return f"{cell} ({state.hosts_down} down)" if is_other_count else cell
 
     condition = f"with {counted(hosts_down, 'host')} down"
-    yield Column(f"peak req/s {condition}", peak_cell)
-    yield Column(f"p99 ms {condition}", p99_cell)
+    yield DesignColumn(f"peak req/s {condition}", peak_cell)
+    yield DesignColumn(f"p99 ms {condition}", p99_cell)
 
 
 def _p99_cell(row: Assessment, state: UnderLoad | None) -> str:

@@ -34,7 +34,7 @@ class Route(Enum):
     """Any host, such as the leader of the group that has the key."""
 
 
-class Layout(NamedTuple):
+class HostLayout(NamedTuple):
     """The hosts of a design. If it has a single leader, that is host 0."""
 
     config: RunConfig
@@ -68,7 +68,7 @@ class Layout(NamedTuple):
         return max(self._latencies_ms())
 
     @property
-    def via_leader(self) -> "Layout":
+    def via_leader(self) -> "HostLayout":
         """The layout of the requests that depend on host 0, even if clients use other hosts."""
         return self._replace(route=Route.LEADER)
 
@@ -80,22 +80,24 @@ class Layout(NamedTuple):
             settings["replicas"] = len(self.hosts)
         if self.down:
             settings["hosts_down"] = " ".join(map(str, self.down))
-        as_given = Layout.of(replace(self.config, replicas=len(self.hosts)), self.route)
+        as_given = HostLayout.of(replace(self.config, replicas=len(self.hosts)), self.route)
         if self.hosts != as_given.hosts:
             settings["regions"] = self._reordered_table()
         return settings
 
-    def with_each_leader(self) -> list["Layout"]:
+    def with_each_leader(self) -> list["HostLayout"]:
         """Return a layout for each region that could lead, beginning with that of host 0."""
         return [self._led_by(host) for host in self._one_per_region(self._live_hosts)]
 
-    def with_fewer_hosts(self, count: int) -> Iterator["Layout"]:
+    def with_fewer_hosts(self, count: int) -> Iterator["HostLayout"]:
         """Yield the ways to keep `count` hosts, in as many regions as possible."""
         spread_hosts = self.hosts[: max(count, len(self._table.names))]
         for kept in combinations(spread_hosts, count):
             yield self._replace(hosts=kept)
 
-    def with_worst_crashes(self, crashes: int, recover: Callable[["Layout"], "Layout"]) -> "Layout":
+    def with_worst_crashes(
+        self, crashes: int, recover: Callable[["HostLayout"], "HostLayout"]
+    ) -> "HostLayout":
         """Return the layout after those crashes that raise the latency most.
 
         `recover` returns the layout that results from one with crashed hosts, once a leader is
@@ -125,7 +127,7 @@ class Layout(NamedTuple):
             first_by_region.setdefault(self.hosts[host], host)
         return list(first_by_region.values())
 
-    def _led_by(self, leader: int) -> "Layout":
+    def _led_by(self, leader: int) -> "HostLayout":
         """Renumber the hosts so that `leader` is host 0, and the first ones differ in region."""
         hosts = [leader, *(host for host in range(len(self.hosts)) if host != leader)]
         first_in_region = self._one_per_region(hosts)

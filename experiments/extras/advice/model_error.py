@@ -16,7 +16,7 @@ from experiments.model.model_errors import (
     Origin,
     Situation,
     Statistic,
-    shipped_validation,
+    built_in_validation,
 )
 from experiments.schema.bottleneck import LINKS, Cause
 
@@ -41,7 +41,7 @@ def peak_situation(design: Design) -> Situation:
 @cache
 def errors_of_peaks() -> dict[Situation, Errors]:
     """Return the peak errors that an answer may state: independent tests on external systems."""
-    return shipped_validation().peak_errors(Origin.EXTERNAL)
+    return built_in_validation().peak_errors(Origin.EXTERNAL)
 
 
 @cache
@@ -50,13 +50,13 @@ def _peak_margins() -> dict[Situation, Errors]:
 
     A post hoc hit is no evidence for the model, but a post hoc miss is still a reason for caution.
     """
-    return shipped_validation().peak_errors(Origin.EXTERNAL, excluded_roles=[FITTED])
+    return built_in_validation().peak_errors(Origin.EXTERNAL, excluded_roles=[FITTED])
 
 
 @cache
 def errors_of_latencies(statistic: Statistic) -> dict[Situation, Errors]:
     """Return the errors of a statistic of the latency in the shipped scorecard."""
-    return shipped_validation().latency_errors(statistic)
+    return built_in_validation().latency_errors(statistic)
 
 
 def peak_errors(design: Design) -> Errors:
@@ -93,12 +93,12 @@ def small_request_error(question: Question, design: Design) -> float:
     return measured * (SMALL_REQUEST_BYTES / max(request_bytes, SMALL_REQUEST_BYTES))
 
 
-def peak_gain_min(design: Design, other: Design) -> float:
+def peak_speedup_min(design: Design, other: Design) -> float:
     """Return the least ratio of the peaks of two designs that is a clear gain."""
     return (1 + peak_errors(design).highest) / (1 + peak_errors(other).lowest)
 
 
-def latency_gain_min(question: Question) -> float:
+def latency_speedup_min(question: Question) -> float:
     """Return the least ratio of the latencies of two designs that is a clear gain.
 
     It rests on the errors of the mean. Those of the 99th percentile include the hiccups of real

@@ -26,7 +26,7 @@ class Guarantee(Enum):
     CRASHES = auto()
 
 
-class Verdict(Enum):
+class NeedVerdict(Enum):
     """Whether a design meets the need. The values are those of the column `verdict`."""
 
     ENOUGH = "enough"
@@ -42,23 +42,23 @@ class Verdict(Enum):
     @property
     def meets_need(self) -> bool:
         """Whether a longer simulation would meet the need, too."""
-        return self in (Verdict.ENOUGH, Verdict.NO_RESERVE)
+        return self in (NeedVerdict.ENOUGH, NeedVerdict.NO_RESERVE)
 
 
-def verdict(question: Question, design: Design) -> Verdict:
+def verdict(question: Question, design: Design) -> NeedVerdict:
     """Return whether a design serves the needed load with the needed latency."""
     load_rps = question.load_rps or 0.0
     allowed_ms = question.p99_ms or math.inf
     peak_rps = lowest_peak_rps(design)
     if any(state.has_failed for state in design.under_load):
-        return Verdict.FAILED
+        return NeedVerdict.FAILED
     if load_rps > peak_rps or any(state.is_overloaded for state in design.under_load):
-        return Verdict.OVERLOADED
+        return NeedVerdict.OVERLOADED
     if highest_p99_ms(design) > allowed_ms:
-        return Verdict.TOO_SLOW
+        return NeedVerdict.TOO_SLOW
     if not has_peak_for_load(question, design) or _noisy_p99_ms(design) > allowed_ms:
-        return Verdict.TOO_CLOSE
-    return Verdict.ENOUGH if has_reserve(question, design) else Verdict.NO_RESERVE
+        return NeedVerdict.TOO_CLOSE
+    return NeedVerdict.ENOUGH if has_reserve(question, design) else NeedVerdict.NO_RESERVE
 
 
 def has_peak_for_load(question: Question, design: Design) -> bool:
@@ -78,7 +78,7 @@ def lacks_latency(question: Question, design: Design) -> bool:
     """Return whether a design serves the needed load, but not clearly with the needed latency."""
     allowed_ms = question.p99_ms or math.inf
     is_slow = max(highest_p99_ms(design), _noisy_p99_ms(design)) > allowed_ms
-    return is_slow and verdict(question, design) in (Verdict.TOO_SLOW, Verdict.TOO_CLOSE)
+    return is_slow and verdict(question, design) in (NeedVerdict.TOO_SLOW, NeedVerdict.TOO_CLOSE)
 
 
 def lowest_peak_rps(design: Design) -> float:

@@ -17,7 +17,7 @@ from experiments.extras.advice import cases, need
 from experiments.extras.advice.candidates import ONE_LEADER
 from experiments.extras.advice.design import Design, UnderLoad
 from experiments.extras.advice.first_trial import first_trial
-from experiments.extras.advice.need import Verdict
+from experiments.extras.advice.need import NeedVerdict
 from experiments.extras.advice.question import Question, Settings
 from experiments.extras.advice.recommendation import (
     by_preference,
@@ -163,13 +163,14 @@ def awaiting_load(question: Question, designs: Sequence[Design]) -> list[Design]
     undecided = [
         rival
         for rival in rivals(question, favourite, designs)
-        if need.lacks_latency(question, rival) or need.verdict(question, rival) is Verdict.ENOUGH
+        if need.lacks_latency(question, rival)
+        or need.verdict(question, rival) is NeedVerdict.ENOUGH
     ]
     return [
         design
         for design in _without_repeats([designs[0], favourite, *undecided])
         if not need.is_simulated(design)
-        and need.verdict(question, design) is not Verdict.OVERLOADED
+        and need.verdict(question, design) is not NeedVerdict.OVERLOADED
     ]
 
 
@@ -211,7 +212,7 @@ def _optional_load_cases(
     for design in with_needed_guarantees(question, designs):
         if design.name in tried:
             continue
-        if need.verdict(question, design) is Verdict.OVERLOADED:
+        if need.verdict(question, design) is NeedVerdict.OVERLOADED:
             of_design = [_below_peak_case(question, design)]
         else:
             of_design = _load_cases(question, design)

@@ -15,8 +15,12 @@ from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.extras.advice import need
 from experiments.extras.advice.candidates import ROTATING_OWNERS
 from experiments.extras.advice.design import Design
-from experiments.extras.advice.model_error import latency_gain_min, peak_error_max, peak_gain_min
-from experiments.extras.advice.need import Guarantee, Verdict
+from experiments.extras.advice.model_error import (
+    latency_speedup_min,
+    peak_error_max,
+    peak_speedup_min,
+)
+from experiments.extras.advice.need import Guarantee, NeedVerdict
 from experiments.extras.advice.question import Question
 
 
@@ -97,18 +101,18 @@ def _beats(question: Question, design: Design, rival: Design, designs: Sequence[
     recommended, it is what the baseline lacks.
     """
     if not question.has_load_or_latency:
-        return design.decisive_rps >= peak_gain_min(design, rival) * rival.decisive_rps
+        return design.decisive_rps >= peak_speedup_min(design, rival) * rival.decisive_rps
     lacking = rival
-    if need.verdict(question, rival) is Verdict.ENOUGH:
+    if need.verdict(question, rival) is NeedVerdict.ENOUGH:
         if is_clear_gain(question, rival, designs):
             return True  # The rival is recommended first, so the design only has to be enough.
         lacking = designs[0]
-    needed_rps = peak_gain_min(design, rival) * need.lowest_peak_rps(rival)
+    needed_rps = peak_speedup_min(design, rival) * need.lowest_peak_rps(rival)
     if not need.has_reserve(question, lacking) and need.lowest_peak_rps(design) >= needed_rps:
         return True
     if need.lacks_latency(question, lacking):
         # Until the rival is simulated, only a lower bound of its latency is known.
-        needed_ms = need.highest_p99_ms(rival) / latency_gain_min(question)
+        needed_ms = need.highest_p99_ms(rival) / latency_speedup_min(question)
         return not need.is_simulated(rival) or need.highest_p99_ms(design) <= needed_ms
     return False
 
@@ -122,9 +126,9 @@ def failed_design(question: Question, designs: Sequence[Design]) -> Design | Non
     """Return a design whose failed simulation leaves the least change unknown, if there is one."""
     for design in by_preference(question, with_needed_guarantees(question, designs)):
         verdict = need.verdict(question, design)
-        if verdict is Verdict.FAILED:
+        if verdict is NeedVerdict.FAILED:
             return design
-        if verdict is Verdict.ENOUGH:
+        if verdict is NeedVerdict.ENOUGH:
             break
     return None
 
@@ -140,7 +144,7 @@ def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
     ]
     if question.has_load_or_latency:
         verdicts = [need.verdict(question, design) for design in worthwhile]
-        for wanted in (Verdict.ENOUGH, Verdict.NO_RESERVE):
+        for wanted in (NeedVerdict.ENOUGH, NeedVerdict.NO_RESERVE):
             if wanted in verdicts:
                 return worthwhile[verdicts.index(wanted)]
         return None
@@ -154,7 +158,7 @@ def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
 
 def better_placed(question: Question, designs: Sequence[Design]) -> Design | None:
     """Return the design that only moves the leader, if that clearly lowers the mean latency."""
-    enough_ms = designs[0].latency_ms / latency_gain_min(question)
+    enough_ms = designs[0].latency_ms / latency_speedup_min(question)
     for design in cheap_designs(question, designs):
         if design.moves_only_leader and 0 < design.latency_ms <= enough_ms:
             return design
@@ -166,7 +170,7 @@ def faster_with_waiver(
 ) -> Design | None:
     """Return the fastest design, if it clearly beats this one but gives up a guarantee."""
     fastest = max(eligible(question, designs), key=lambda other: other.decisive_rps)
-    is_faster = fastest.decisive_rps >= peak_gain_min(fastest, design) * design.decisive_rps
+    is_faster = fastest.decisive_rps >= peak_speedup_min(fastest, design) * design.decisive_rps
     return fastest if is_faster and not is_acceptable(question, fastest, designs[0]) else None
 
 
@@ -193,7 +197,7 @@ def closest(question: Question, designs: Sequence[Design]) -> Design:
     acceptable = with_needed_guarantees(question, designs)
     if passed := passed_in_simulation(question, acceptable):  # Its gain is too small.
         return passed
-    missing_load = (Verdict.OVERLOADED, Verdict.FAILED)
+    missing_load = (NeedVerdict.OVERLOADED, NeedVerdict.FAILED)
     serving = [
         design for design in acceptable if need.verdict(question, design) not in missing_load
     ]

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from experiments.extras.advice.computing import tuned_config
 from experiments.extras.advice.design import Design, UnderLoad
-from experiments.extras.advice.model_error import peak_gain_min
+from experiments.extras.advice.model_error import peak_speedup_min
 from experiments.extras.advice.question import Question, Settings
 from experiments.extras.advice.spending import cpu_share
 from experiments.model.capacity import capacity
@@ -66,7 +66,7 @@ def _changed_state(
         low_load_ms=scaled_ms(state.low_load_ms, 0.0),
         p99_ms=scaled_ms(state.p99_ms, utilization),
         # The simulation has refuted the computed peak, so only a clear gain may end the overload.
-        is_overloaded=state.is_overloaded and speedup < peak_gain_min(design, design),
+        is_overloaded=state.is_overloaded and speedup < peak_speedup_min(design, design),
     )
 
 

@@ -12,8 +12,8 @@ from experiments.extras.advice.question import Question
 from experiments.extras.advice.spending import cpu_share, spending
 from experiments.metrics.window_latency import is_lower_bound
 from experiments.model.capacity import capacity
-from experiments.schema.bottleneck import Limit
-from experiments.schema.measures import MEAN_LATENCY, WAIT
+from experiments.schema.bottleneck import Bottleneck
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.suite.run_config import config_of
@@ -55,13 +55,13 @@ def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
 def _with_peak(question: Question, design: Design, run: Run) -> Design:
     """Return a design with its simulated peak. Its computed numbers follow the new tuning."""
     config = config_of(run)
-    limit = Limit.of(run)
+    bottleneck = Bottleneck.of(run)
     computed = capacity(config)
     design = replace(
         design,
         simulated_rps=run["throughput_rps"],
-        simulated_limit=limit.name,
-        is_lower_bound=limit.bound == "at least",
+        simulated_limit=bottleneck.name,
+        is_lower_bound=bottleneck.bound == "at least",
         computed_rps=computed.throughput_rps,
         computed_limit=computed.limit.name,
         tuning=tuning_of(config),
@@ -102,11 +102,11 @@ def _with_low_load(design: Design, run: Run) -> Design:
 
 def _with_wait(design: Design, wait: str, run: Run) -> Design:
     """Return a design with the longest latency of a run with a fault."""
-    # In such a short run, the 99.9th percentile is the longest latency. The column `WAIT` would
+    # In such a short run, the 99.9th percentile is the longest latency. The column `DOWNTIME` would
     # also count the pauses between the arrivals of requests.
     wait_s = float(run["latency_ms_p999"]) / 1e3
     cut_short = set(design.cut_short) - {wait}
-    if is_lower_bound(run, WAIT):
+    if is_lower_bound(run, DOWNTIME):
         cut_short.add(wait)
     return replace(design, **{wait: wait_s}, cut_short=tuple(sorted(cut_short)))
 

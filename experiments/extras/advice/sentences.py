@@ -18,10 +18,7 @@ from experiments.extras.advice.conclusions import (
 )
 from experiments.extras.advice.decision import Decision
 from experiments.extras.advice.design import COMPUTED, Design
-from experiments.extras.advice.question import Question
-from experiments.extras.advice.spending import Use
-from experiments.extras.advice.what_if import Outcome, Quantity
-from experiments.extras.advice.words import (
+from experiments.extras.advice.phrases import (
     capitalized,
     describe_change,
     describe_hosts_down,
@@ -29,7 +26,10 @@ from experiments.extras.advice.words import (
     describe_quantity,
     describe_single_thread,
 )
-from experiments.schema.bottleneck import Cause, Limit
+from experiments.extras.advice.question import Question
+from experiments.extras.advice.spending import Use
+from experiments.extras.advice.what_if import Outcome, Quantity
+from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.schema.bottleneck_names import short_name
 from experiments.text.numbers import cautious_times
 
@@ -127,15 +127,15 @@ def _how_it_meets_need(question: Question, chosen: Assessment) -> str:
 
 def _compare_peaks(chosen: Design, rival: Design, baseline: Design) -> str:
     peak = f"{chosen.peak} requests/s"
-    gain = chosen.gain_over(rival)
-    if gain is None or gain.times.bound == "unknown":
+    speedup = chosen.speedup_over(rival)
+    if speedup is None or speedup.times.bound == "unknown":
         return peak
-    times = cautious_times(gain.times)
+    times = cautious_times(speedup.times)
     if rival is not baseline:
         return f"{peak}, or {times} the peak with the best setting, {rival.name}"
-    limit = baseline.peak_limit
-    whose_limit = f", whose {limit.cause} is the bottleneck" if limit.is_peak else ""
-    return f"{peak}, or {times} the peak of one leader{whose_limit}"
+    bottleneck = baseline.peak_bottleneck
+    whose_bottleneck = f", whose {bottleneck.cause} is the bottleneck" if bottleneck.is_peak else ""
+    return f"{peak}, or {times} the peak of one leader{whose_bottleneck}"
 
 
 def _peak_and_capacity(design: Design) -> str:
@@ -143,7 +143,7 @@ def _peak_and_capacity(design: Design) -> str:
     peak = f"{design.peak} requests/s"
     if not design.is_lower_bound:
         return peak
-    saturated = short_name(Limit.named(design.computed_limit))
+    saturated = short_name(Bottleneck.named(design.computed_limit))
     return f"{peak} ({COMPUTED}{format_rounded(design.computed_rps)} would saturate {saturated})"
 
 
@@ -152,7 +152,7 @@ def _describe_costs(recommended: Recommended, baseline: Design) -> Iterator[str]
     chosen, rival = recommended.chosen.design, recommended.latency_rival
     if chosen is not baseline:
         loss = chosen.loss_against(baseline)
-        yield f"This {loss.in_words if loss else 'keeps all guarantees'}."
+        yield f"This {loss.text if loss else 'keeps all guarantees'}."
         if chosen.needs_building:
             yield "It is a different protocol, which you would have to build."
         if chosen.latency_ms and rival.latency_ms:
@@ -329,10 +329,10 @@ def _describe_alternatives(decision: Decision) -> Iterator[str]:
         yield f"If latency is all that matters, {describe_change(placed)}: {comparison}."
     if faster := decision.alternatives.faster:
         name, peaks = faster.design.name, _describe_peaks(faster)
-        drawback = faster.design.loss_against(baseline).in_words
+        drawback = faster.design.loss_against(baseline).text
         yield f"On these hosts, {name} would reach {peaks}, but that design {drawback}."
     if quicker := decision.alternatives.quicker:
-        drawback = quicker.loss_against(baseline).in_words
+        drawback = quicker.loss_against(baseline).text
         yield f"Your load was not tried with {quicker.name}, because that design {drawback}."
 
 

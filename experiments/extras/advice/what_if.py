@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from actors.host_limits.profiles import NONE
 from experiments.extras.advice import need
 from experiments.extras.advice.design import Design
-from experiments.extras.advice.need import Verdict
+from experiments.extras.advice.need import NeedVerdict
 from experiments.extras.advice.question import Question, Settings
 from experiments.extras.advice.recommendation import recommend, with_needed_guarantees
 from experiments.extras.advice.rescaling import with_changes
@@ -172,7 +172,7 @@ def _has_improved(question: Question, changed: Design, designs: Sequence[Design]
     """
     (unchanged,) = (design for design in designs if design.name == changed.name)
     verdict = need.verdict(question, unchanged)
-    return verdict not in (Verdict.ENOUGH, need.verdict(question, changed))
+    return verdict not in (NeedVerdict.ENOUGH, need.verdict(question, changed))
 
 
 def _scaled(config: RunConfig, quantity: Quantity, factor: float) -> Settings:

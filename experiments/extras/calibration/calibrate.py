@@ -37,7 +37,7 @@ from experiments.extras.calibration.system_fit import Fit, Model, fit_runs
 from experiments.model.capacity import capacity
 from experiments.model.model_errors import FITTED, HELD_OUT, PREDICTED
 from experiments.schema import bottleneck
-from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.variants import SETTINGS as VARIANT_SETTINGS
 from experiments.storage import presentations, store
 from experiments.storage.atomic_files import replace_file
@@ -185,8 +185,8 @@ def _simulate_points(
 
 def _offloading_protocols(protocol: str) -> list[str]:
     """Return the protocols that offload the leader of another one."""
-    shipped = presentations.shipped()
-    return [name for name, presentation in shipped.items() if presentation.baseline == protocol]
+    built_in = presentations.built_in()
+    return [name for name, presentation in built_in.items() if presentation.baseline == protocol]
 
 
 def _question_for_advice(main: Measured, profile: Profile) -> Question:
@@ -272,7 +272,7 @@ def _with_measurement(point: CalibratedPoint, real: Measured, fit: Fit) -> Calib
         point,
         role=FITTED if is_fitted else HELD_OUT,
         measured_rps=float(real.row["throughput_rps"]),
-        measured_limit=limit_in_words(real.row),
+        measured_limit=describe_bottleneck(real.row),
         is_peak=is_peak,
         error_if_left_out=error_if_left_out,
     )

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 
 from actors.notation.formatting import counted, format_rounded
-from experiments.model.model_errors import HELD_OUT, Point, Situation, shipped_validation
+from experiments.model.model_errors import HELD_OUT, Situation, ValidationPoint, built_in_validation
 from experiments.storage import presentations
 
 CALIBRATION_FILE = "calibration.json"
@@ -31,7 +31,7 @@ class Cost(msgspec.Struct, frozen=True):
         return max(self.high - self.value, self.value - self.low) > self.value / 10
 
 
-class CalibratedPoint(Point, frozen=True, kw_only=True):
+class CalibratedPoint(ValidationPoint, frozen=True, kw_only=True):
     """A simulated peak of the measured system or of a variant of it."""
 
     protocol: str
@@ -176,7 +176,7 @@ class Calibration(msgspec.Struct, frozen=True):
         if variants:
             yield "No variant with offloading was measured."
         if variants and self._is_limited_by_cpu:
-            span = shipped_validation().peak_errors()[Situation.RELAYS].span
+            span = built_in_validation().peak_errors()[Situation.RELAYS].span
             yield (
                 "If the CPU is the bottleneck, treat their peaks as upper bounds: on published "
                 f"peaks with relays, the model was off by {span} (paxoscope reproduce validation)."

@@ -22,7 +22,7 @@ from experiments.metrics.bottlenecks import host_resources
 from experiments.model.capacity import batch_settings
 from experiments.schema.bottleneck import Cause, is_unsustainable
 from experiments.schema.points import varying_settings
-from experiments.schema.rows import Point, Run, cell, is_real, points_in, runs_in
+from experiments.schema.rows import Point, Run, cell, is_external, points_in, runs_in
 from experiments.schema.validity import is_valid
 from experiments.suite.run_config import (
     THROTTLES,
@@ -116,8 +116,8 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     if not names:
         raise InputError("has no valid run without faults and regions, so there is nothing to fit")
     if protocol is None:
-        real_systems = {run["protocol"] for run in runs_in(usable) if is_real(run)}
-        candidates = sorted(real_systems) or names
+        external_systems = {run["protocol"] for run in runs_in(usable) if is_external(run)}
+        candidates = sorted(external_systems) or names
         if len(candidates) > 1:
             raise InputError(f"has runs of {' and '.join(candidates)}; choose one with --system")
         protocol = candidates[0]
@@ -171,7 +171,7 @@ def _hosts_of_run(row: Run) -> Hosts:
         network["packet_header_bytes"] = TCP_HEADER_BYTES
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(capacities["cpu_cores"]) if math.isfinite(capacities["cpu_cores"]) else 1.0
-    if host_resources.has_real_hosts(row) and not is_real(row):
+    if host_resources.has_real_hosts(row) and not is_external(row):
         # Each actor of a protocol has one thread.
         cores = min(cores, 2.0 if batch_settings(config_of(row)).disseminates else 1.0)
     return Hosts(limited, cores, host_resources.has_real_hosts(row))

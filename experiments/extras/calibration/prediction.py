@@ -10,7 +10,7 @@ from typing import NamedTuple
 from experiments.errors import InputError, RunFailed
 from experiments.metrics.health import failure_reason
 from experiments.runner.suite_run import run_suite
-from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.suite import Suite, parse
@@ -43,7 +43,7 @@ class Peak(NamedTuple):
     @classmethod
     def of(cls, run: Run) -> "Peak":
         """Return the throughput and the limit of a run."""
-        return cls(float(run["throughput_rps"]), limit_name(run))
+        return cls(float(run["throughput_rps"]), bottleneck_name(run))
 
 
 def config_with(settings: Settings) -> RunConfig:

@@ -127,7 +127,7 @@ def _without_shapes_of(held_out: pd.DataFrame, points: Sequence[Measured]) -> li
 
 def _choose_stand_in(system: str, like: str | None) -> str:
     """Return the protocol that stands in for a system; its cost must be known."""
-    possible = [name for name, protocol in PROTOCOLS.shipped().items() if protocol.cost]
+    possible = [name for name, protocol in PROTOCOLS.built_in().items() if protocol.cost]
     if like is None:
         if real := SYSTEMS.known().get(system):  # Results never make us import a user's file.
             return real.resembles

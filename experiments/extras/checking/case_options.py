@@ -161,7 +161,7 @@ def replay_command(case: Case) -> str:
 
 def playground_command(protocol: str) -> str:
     """Return the command that serves the links to cases of a protocol."""
-    if protocol in PROTOCOLS.shipped():
+    if protocol in PROTOCOLS.built_in():
         return "paxoscope playground"
     return f"paxoscope playground --protocol {protocol}"
 

@@ -189,7 +189,7 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
         return _with_group_captions(config, {**rows, "faults": faults, "safety": safety})
 
     # The instances of a user's protocol keep their numbers, because its code may print them.
-    is_ours = protocol in (*PROTOCOLS.shipped(), careless_paxos.PROTOCOL.name)
+    is_ours = protocol in (*PROTOCOLS.built_in(), careless_paxos.PROTOCOL.name)
     played = {
         **cut_out(recording, start, end, renumbers=is_ours and recording.quorums is not None),
         "faults": faults,

@@ -44,7 +44,7 @@ from experiments.schema.bottleneck import (
     busiest_resource,
     cause_of,
 )
-from experiments.schema.rows import Run, RunOrPoint, as_run, cell, is_real, runs_in
+from experiments.schema.rows import Run, RunOrPoint, as_run, cell, is_external, runs_in
 from experiments.suite.run_config import RunConfig, config_of
 
 REAL_SATURATED_SHARE = 0.85
@@ -110,7 +110,7 @@ def _cause_without_saturation(run: Run, config: RunConfig) -> Cause:
     for cause, column in _HARNESS.items():
         if column in run and cell(run, column) >= REAL_SATURATED_SHARE:
             return cause
-    is_undetermined = _lacks_one_batch(run) if config.is_limited else _doubt_on_real_hosts(run)
+    is_undetermined = _lacks_one_batch(run) if config.is_modelled else _doubt_on_real_hosts(run)
     if is_undetermined:
         return Cause.UNDETERMINED
     return busiest_resource(run).cause if is_at_capacity(run) else _cause_on_idle_hosts(run, config)
@@ -143,7 +143,7 @@ def _lacks_one_batch(run: Run) -> bool:
     A search for the peak chooses the length of its runs itself.
     """
     config = config_of(run)
-    if run["tuned"] or not config.is_limited or is_at_capacity(run):
+    if run["tuned"] or not config.is_modelled or is_at_capacity(run):
         return False
     share = batch_share(run, config)
     return share > BATCH_SHARE_MAX and run["busiest_share"] * (1 + share) >= SATURATED_SHARE
@@ -157,8 +157,8 @@ def _doubt_on_real_hosts(run: Run) -> Doubt | None:
     is_measured = run.get("own_node", math.nan) >= 0  # Older results keep their verdicts.
     if not is_measured or run["clients"] <= run["replicas"]:
         return None
-    if is_real(run):
-        return Doubt.REAL_SYSTEM
+    if is_external(run):
+        return Doubt.EXTERNAL_SYSTEM
     if run["nodes"] > 1 and not run["congested_share"] < REAL_SATURATED_SHARE:
         return Doubt.LINK
     if run["congested_share"] >= CONGESTED_SHARE_MIN:
@@ -173,7 +173,7 @@ def _saturated_share(run: Run, config: RunConfig) -> float:
     # The usage of a CPU quota includes that of Ray and the kernel, so it needs no margin for them.
     is_under_quota = run.get("ray_cores", math.nan) >= 0 and run["throttled_share"] > 0
     is_quota = is_under_quota and busiest_resource(run).cause is Cause.CPU
-    return SATURATED_SHARE if config.is_limited or is_quota else REAL_SATURATED_SHARE
+    return SATURATED_SHARE if config.is_modelled or is_quota else REAL_SATURATED_SHARE
 
 
 def _got_offered_rate(run: Run, config: RunConfig) -> bool:
@@ -190,7 +190,7 @@ def _has_left_a_follower(run: Run) -> bool:
         sustained_rps = run["throughput_rps"] - run["in_flight"] / window_s
         return sustained_rps > (1 + FOLLOWER_LAG_SHARE_MAX) * run["capacity_rps"]
     # The lag of a real system is by traffic, and one of its hosts may have one more client.
-    one_client_share = 1 / run["clients"] if is_real(run) else 0.0
+    one_client_share = 1 / run["clients"] if is_external(run) else 0.0
     return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share
 
 
@@ -201,7 +201,7 @@ def _is_link_bound_on_equal_hosts(run: Run) -> bool:
     """
     busiest = busiest_resource(run)
     has_slow_host = run["slow_hosts"] or busiest.place is Place.SLOW_HOST
-    return busiest.cause in LINKS and not has_slow_host and not is_real(run)
+    return busiest.cause in LINKS and not has_slow_host and not is_external(run)
 
 
 def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:
@@ -275,7 +275,7 @@ def better_options(row: RunOrPoint) -> str:
 
     The text is empty if there are none, or if the user has chosen the options.
     """
-    protocol = PROTOCOLS.shipped().get(row["protocol"])
+    protocol = PROTOCOLS.built_in().get(row["protocol"])
     if protocol is None or row["protocol_options"]:
         return ""
     config = config_of({"seed": 0, **row}).workload_config()
@@ -286,7 +286,7 @@ def better_options(row: RunOrPoint) -> str:
     return ""
 
 
-def with_limits(runs: pd.DataFrame) -> pd.DataFrame:
+def with_bottlenecks(runs: pd.DataFrame) -> pd.DataFrame:
     """Return runs with `limited_by` and its evidence, which older results do not store."""
     stored = runs.reindex(columns=["limited_by", "busiest_resource", *EVIDENCE])
     older = runs[stored["limited_by"].isna()]

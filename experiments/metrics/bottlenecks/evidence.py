@@ -39,12 +39,12 @@ from experiments.schema.bottleneck import (
     FOLLOWER_LAG_SHARE_MAX,
     LINKS,
     RESOURCES,
+    Bottleneck,
     Cause,
-    Limit,
     Place,
 )
 from experiments.schema.measures import REAL_LIMITS
-from experiments.schema.rows import Run, as_run, cell, is_real
+from experiments.schema.rows import Run, as_run, cell, is_external
 from experiments.suite.run_config import RunConfig, config_of
 
 EVIDENCE = (
@@ -98,7 +98,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     physical_cores = by_actor["cpu_s"] / (config.duration_s * config.dilation)
     nodes = _nodes(config, counters)
 
-    if config.is_limited:
+    if config.is_modelled:
         available = capacities_by_host(run, counters) if config.slow_hosts else capacities(run)
         utilizations, client_link_share = _utilizations(hosts, available), math.nan
     else:
@@ -109,7 +109,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
     by_role, candidates = _by_role(utilizations, hosts["leads"], counters, span), utilizations
-    if not config.is_limited:
+    if not config.is_modelled:
         by_role = _without_cpu_behind_full_link(by_role)
         candidates = {resource: utilizations[resource] for resource in by_role}
     busiest = _busiest_resource_columns(by_role, hosts["leads"])
@@ -196,7 +196,9 @@ def _shares_of_stated_limits(
     shares = usage[list(USAGE)] / pd.DataFrame(available, usage.index)
     quota_shares = host_nodes.loc[host_nodes["has_quota_of_one_host"], "quota_share"]
     cpu_shares = [shares["cpu_cores"], quota_shares.reindex(usage.index)]
-    if not is_real(run):  # Unlike a real system, an actor has one thread, and so at most one core.
+    if not is_external(
+        run
+    ):  # Unlike a real system, an actor has one thread, and so at most one core.
         cpu_shares.append(busiest_actor_cores)
     shares["cpu_cores"] = np.fmax.reduce(cpu_shares)
     return {RESOURCE_OF_USAGE[column].name: shares[column] for column in USAGE}
@@ -242,12 +244,12 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
 
 def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> float:
     """Return the highest utilization of a quota or a machine that is no resource of one host."""
-    is_resource_of_host = nodes["has_quota_of_one_host"] & (not config.is_limited)
+    is_resource_of_host = nodes["has_quota_of_one_host"] & (not config.is_modelled)
     share = nodes.loc[~is_resource_of_host, "quota_share"].max()
     if run["nodes"] > 1:
         # Other programs may keep a machine busy, and yet give way to the actors. Whether they do
         # cannot be seen for the processes of a real system.
-        gives_way = (nodes["core_wait_share"] < CORE_WAIT_SHARE_MIN) & (not is_real(run))
+        gives_way = (nodes["core_wait_share"] < CORE_WAIT_SHARE_MIN) & (not is_external(run))
         share = np.fmax(share, nodes.loc[~gives_way, "machine_share"].max())
     return float(np.minimum(share, 1.0))
 
@@ -274,7 +276,7 @@ def _machine_share(
     share = math.nan
     if run["nodes"] == 1:
         share = physical_cores.sum() / run["cores"] + run["background_cpu_share"]
-    if config.is_limited and config.backend != "simulation":
+    if config.is_modelled and config.backend != "simulation":
         # The actor of a modelled host must not saturate its one physical core.
         is_on_host = host_of_actor != _CLIENTS
         share = np.fmax(share, physical_cores[is_on_host].max())
@@ -301,11 +303,11 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
     place = _busiest_place(by_host[busiest], np.asarray(leads))
     # Work is counted when it is queued, before it is done. So the share may slightly exceed 1.
     share = min(highest[busiest], 1.0)
-    return {"busiest_resource": Limit(busiest, place).name, "busiest_share": share}
+    return {"busiest_resource": Bottleneck(busiest, place).name, "busiest_share": share}
 
 
 def _slow_host_columns(
-    utilizations: Utilizations, hosts: "pd.Index[int]", slow: Sequence[Limit]
+    utilizations: Utilizations, hosts: "pd.Index[int]", slow: Sequence[Bottleneck]
 ) -> dict[str, str]:
     """Return `busiest_resource` if one of the `slow` ones is about as busy as any other.
 
@@ -314,7 +316,7 @@ def _slow_host_columns(
     if not slow:
         return {}
     shares = {
-        Limit(resource, Place.SLOW_HOST, host=host): share
+        Bottleneck(resource, Place.SLOW_HOST, host=host): share
         for resource, by_host in utilizations.items()
         for host, share in zip(hosts, np.nan_to_num(np.asarray(by_host, float)), strict=True)
     }
@@ -351,7 +353,7 @@ def _backlog_share(config: RunConfig, samples: pd.DataFrame, request_bytes: floa
     if "batcher_requests" not in samples:
         return math.nan
     requests_in_full_batch = 1
-    protocol = PROTOCOLS.shipped().get(config.protocol)
+    protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None or protocol.batches_requests:
         batch_bytes_max = getattr(config, batch_settings(config).size)
         requests_in_full_batch = max(1, batch_bytes_max // request_bytes)
@@ -389,7 +391,7 @@ def older_evidence(run: Run) -> dict[str, Any]:
         usage[key] = np.array([cell(run, f"{key}_{kind}") for kind in host_kinds], float)
     utilizations = _utilizations(usage, capacities(run))
     machine_share = math.nan
-    if not config.is_limited:
+    if not config.is_modelled:
         actors_per_host = 2 if batch_settings(config).disseminates else 1
         utilizations[Cause.CPU] = usage["cpu_cores"] / actors_per_host
         host_cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6

@@ -12,7 +12,7 @@ import pandas as pd
 
 from actors.protocols.config import CPU_COSTS
 from experiments.schema.bottleneck import Cause
-from experiments.schema.rows import RunOrPoint, cell, is_real
+from experiments.schema.rows import RunOrPoint, cell, is_external
 
 RAY_CORES = 0.05
 """What Ray is assumed to take of a real host whose run has not measured that as `ray_cores`."""
@@ -73,7 +73,7 @@ def _first_limit(*limits: float) -> float:
 def own_capacities(row: RunOrPoint) -> dict[str, float]:
     """Return the `capacities` of a host, without the cores of a machine that real hosts share."""
     available = capacities(row)
-    if is_real(row) and not _has_own_resources(row):
+    if is_external(row) and not _has_own_resources(row):
         available["cpu_cores"] = math.inf
     return available
 
@@ -93,7 +93,7 @@ def has_real_hosts(row: RunOrPoint) -> bool:
     That holds for a real system, and for a protocol whose hosts are not modelled and have nodes or
     cores of their own.
     """
-    if is_real(row):
+    if is_external(row):
         return True
     is_measured = row.get("host_cores", math.nan) > 0
     return is_measured and _has_own_resources(row) and not any(map(row.get, OF_THE_MODEL))

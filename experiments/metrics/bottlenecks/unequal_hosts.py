@@ -12,7 +12,7 @@ from experiments.metrics.bottlenecks.host_resources import capacities
 from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
-from experiments.schema.bottleneck import Limit, Place
+from experiments.schema.bottleneck import Bottleneck, Place
 from experiments.schema.measures import REAL_LIMITS
 from experiments.schema.rows import Run, as_run
 from experiments.suite.run_config import config_of
@@ -31,12 +31,12 @@ def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
     )
 
 
-def slow_resources(run: Run, counters: pd.DataFrame) -> list[Limit]:
+def slow_resources(run: Run, counters: pd.DataFrame) -> list[Bottleneck]:
     """Return each resource of a host that had less of it than other hosts throughout."""
     config = config_of(run)
-    speeds = config.host_speeds() if config.is_limited else _measured_speeds(run, counters)
+    speeds = config.host_speeds() if config.is_modelled else _measured_speeds(run, counters)
     return [
-        Limit(resource, Place.SLOW_HOST, host=host)
+        Bottleneck(resource, Place.SLOW_HOST, host=host)
         for host in sorted(speeds)
         for resource, name in SPEED_OF_RESOURCE.items()
         if getattr(speeds[host], name) < 1

@@ -12,7 +12,7 @@ from experiments.reproduction.readings import (
     ratio_of_peaks,
     select,
 )
-from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.suite.measured_suites import LINKS, REPLICAS
 from experiments.text.numbers import spelled_out_rate, spelled_out_times
@@ -37,13 +37,13 @@ def peak_rows(points: Points) -> list[list[str]]:
 
 def _row(of_point: pd.DataFrame, baseline: pd.DataFrame) -> list[str]:
     point = fastest(of_point)
-    has_gain = point["protocol"] != "jpaxos" and not baseline.empty
+    has_speedup = point["protocol"] != "jpaxos" and not baseline.empty
     return [
         f"{point['request_bytes']:,}",
         str(point["replicas"]),
         COMPARED[point["protocol"]],
         spelled_out_rate(peak_of(of_point), unit=""),
-        spelled_out_times(ratio_of_peaks(of_point, baseline), unit="") if has_gain else "",
-        short_name(Limit.of(point)),
+        spelled_out_times(ratio_of_peaks(of_point, baseline), unit="") if has_speedup else "",
+        short_name(Bottleneck.of(point)),
         *map(format_significant, cpu_times_us(point)),
     ]

@@ -21,7 +21,7 @@ from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS
 from experiments.reproduction.real_hosts.suites import SMALL_REQUEST_BYTES
 from experiments.reproduction.study_fit import fitted_settings
 from experiments.schema.bottleneck import Cause, cause_of
-from experiments.schema.bottleneck_names import limit_in_words
+from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.suite.measured_suites import REPLICAS
 
 FITTED_HOSTS = (3, 5)
@@ -72,8 +72,8 @@ def _peak(points: Points, protocol: str, hosts: int) -> Measurement:
     point = fastest(measured(points, REPLICAS, protocol, replicas=hosts))
     name = f"{COMPARED[protocol]}, {hosts} hosts"
     if cause_of(point) is not Cause.CPU:
-        limit = limit_in_words(point) or "unknown"
-        raise NotMeasuredError(f"The bottleneck of {name} was {limit}, not a CPU.")
+        bottleneck = describe_bottleneck(point) or "unknown"
+        raise NotMeasuredError(f"The bottleneck of {name} was {bottleneck}, not a CPU.")
     is_fitted = hosts in FITTED_HOSTS
     return Measurement(
         name,

@@ -22,7 +22,7 @@ from experiments.storage.store import RUNS_FILE
 from experiments.storage.table_files import ResultsError
 from experiments.suite.measured_suites import NAMES
 
-SHIPPED_FILE = Path(__file__).with_name("measurement.json")
+BUILT_IN_FILE = Path(__file__).with_name("measurement.json")
 
 HARDWARE_KEY = "hardware"
 """The key of the `Hardware` among the options of a reproduction."""
@@ -52,9 +52,9 @@ class StoredMeasurement(msgspec.Struct, frozen=True):
 
 
 @cache
-def shipped_measurement() -> StoredMeasurement:
+def built_in_measurement() -> StoredMeasurement:
     """Return the measurement that comes with Paxoscope. `make measurement` stores it anew."""
-    return read_json(SHIPPED_FILE, StoredMeasurement)
+    return read_json(BUILT_IN_FILE, StoredMeasurement)
 
 
 def hardware_of(folder: Path) -> Hardware | None:

@@ -60,7 +60,7 @@ def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
 
 
 def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
-    for_hosts = _cores_in_words(node for node in nodes if node.takes_hosts)
+    for_hosts = _describe_cores(node for node in nodes if node.takes_hosts)
     if len({min(1.0, node.cores) for node in nodes if node.takes_hosts}) > 1:
         raise InputError(
             f"hosts would have unequal CPUs: their nodes have {for_hosts}; give all nodes the "
@@ -68,7 +68,7 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
         )
     found = hardware.on_nodes(nodes, Setup.CLUSTER)
     if found is None:
-        for_clients = _cores_in_words(node for node in nodes if node.takes_clients)
+        for_clients = _describe_cores(node for node in nodes if node.takes_clients)
         machines = counted(len({node.machine for node in nodes}), "machine")
         raise InputError(
             f"the cluster is too small to measure: host nodes have {for_hosts}, and client nodes "
@@ -78,7 +78,7 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
     return found
 
 
-def _cores_in_words(nodes: Iterable[Node]) -> str:
+def _describe_cores(nodes: Iterable[Node]) -> str:
     cores = " + ".join(f"{node.cores:g}" for node in nodes)
     return f"{cores or 'no'} cores"
 

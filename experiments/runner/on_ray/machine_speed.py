@@ -11,10 +11,10 @@ The caller then repeats the run, usually with a higher dilation.
 """
 
 from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
-from experiments.metrics.lateness import lateness_ms, standstill_s
+from experiments.metrics.lateness import lateness_ms, stall_s
 from experiments.metrics.run_result import RunResult
-from experiments.runner.sweep import limit_of
-from experiments.schema.bottleneck import Cause, Kind, cause_of
+from experiments.runner.sweep import with_bottleneck
+from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.validity import OK
 from experiments.suite.run_config import RunConfig
 
@@ -39,10 +39,10 @@ QUEUED_LAG_SHARE_MAX = 0.1
 Requests queue there anyway.
 """
 
-STANDSTILL_SHARE_MAX = 0.05
+STALL_SHARE_MAX = 0.05
 """The share of the measurement window for which all actors may stand still."""
 
-STANDSTILL_S_MIN = 0.25
+STALL_S_MIN = 0.25
 """Any busy machine may stand still for so long. That is allowed, up to half of the window."""
 
 BUSY_SHARE = 0.6
@@ -60,10 +60,10 @@ BACKGROUND_SHARE_MAX = REAL_SATURATED_SHARE / 2
 def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
     """Return the result, as invalid if the machine was paused or slower than the modelled hosts."""
     if has_stood_still(config, found):
-        still_s = _standstill_s(config, found)
+        still_s = _stall_s(config, found)
         return found._replace(outcome=f"the machine stood still for {still_s:.1f} s of the window")
     lags_ms = lateness_ms(config, found.tables["counters"], found.tables["events"])
-    if not config.is_limited or not lags_ms:
+    if not config.is_modelled or not lags_ms:
         return found
     slowest_actor = max(lags_ms, key=lags_ms.__getitem__)
     lag_ms = lags_ms[slowest_actor]
@@ -78,35 +78,35 @@ def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
 
 def has_stood_still(config: RunConfig, found: RunResult) -> bool:
     """Return whether all actors stood still for too much of the measurement window."""
-    always_allowed_s = min(STANDSTILL_S_MIN, config.duration_s / 2)
-    allowed_s = max(always_allowed_s, STANDSTILL_SHARE_MAX * config.duration_s)
-    return _standstill_s(config, found) > allowed_s
+    always_allowed_s = min(STALL_S_MIN, config.duration_s / 2)
+    allowed_s = max(always_allowed_s, STALL_SHARE_MAX * config.duration_s)
+    return _stall_s(config, found) > allowed_s
 
 
 def has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
     """Return whether real cores kept modelled hosts just below their peak in a valid run."""
-    if not config.is_limited or measured.outcome != OK or measured.safety != OK:
+    if not config.is_modelled or measured.outcome != OK or measured.safety != OK:
         return False
     if measured.background_cpu_share > BACKGROUND_SHARE_MAX:
         return False
-    row = limit_of(config, measured)
+    row = with_bottleneck(config, measured)
     cause = cause_of(row)
     # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
     is_delayed_by_cores = cause is Cause.CLIENTS and row["machine_share"] >= BUSY_SHARE
     # The harness is what carries out the run, such as the machine and the actors of the clients.
-    is_limited_by_harness = is_delayed_by_cores or cause.kind is Kind.HARNESS
+    is_limited_by_harness = is_delayed_by_cores or cause.kind is CauseKind.HARNESS
     # `busiest_share` is the utilization of the busiest modelled resource.
     return is_limited_by_harness and row["busiest_share"] >= BUSY_SHARE
 
 
-def _standstill_s(config: RunConfig, result: RunResult) -> float:
-    return standstill_s(config, result.tables["counters"], result.tables["events"])
+def _stall_s(config: RunConfig, result: RunResult) -> float:
+    return stall_s(config, result.tables["counters"], result.tables["events"])
 
 
 def _harmless_lag_ms(config: RunConfig, result: RunResult) -> float:
     """Return the lateness that hardly changes the results of a run, as far as that is known."""
-    row = limit_of(config, result)
-    if cause_of(row).kind is Kind.RESOURCE and not config.arrival_rate_rps:
+    row = with_bottleneck(config, result)
+    if cause_of(row).kind is CauseKind.RESOURCE and not config.arrival_rate_rps:
         # The saturated resource sets the throughput of closed-loop clients, and so their latency.
         return float(QUEUED_LAG_SHARE_MAX * row["latency_ms_p50"])
     if cause_of(row) in (Cause.CLIENTS, Cause.OFFERED_RATE):

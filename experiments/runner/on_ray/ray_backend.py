@@ -46,7 +46,7 @@ from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
 from experiments.runner.simulated.pilots import with_piloted_windows_isolated
-from experiments.runner.sweep import carry_out_together
+from experiments.runner.sweep import execute_together
 from experiments.schema.validity import OK
 from experiments.signals import run_async
 from experiments.suite import RunSpec
@@ -133,7 +133,7 @@ class RayBackend:
             runs = self._prepare(runs)
             yield from map(Started, runs)
             configs = {run.run_id: run.config for run in runs}
-            results = carry_out_together(partial(self._run_together, configs), len(runs))
+            results = execute_together(partial(self._run_together, configs), len(runs))
             has_verdict = any(result.safety for result in results)
             is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
             if is_final or not self._nodes.should_repeat([*configs.values()]):

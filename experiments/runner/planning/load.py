@@ -54,10 +54,10 @@ def capacity_of(config: RunConfig, **changes: int) -> Capacity:
     A user's code may fail or take long. That should happen in the run, and not in this estimate.
     """
     settings = {key: getattr(config, key) for key in _CAPACITY_SETTINGS}
-    if config.protocol in PROTOCOLS.shipped():
+    if config.protocol in PROTOCOLS.built_in():
         settings["protocol"] = config.protocol
         settings["protocol_options"] = config.protocol_options
-    if config.service in SERVICES.shipped():
+    if config.service in SERVICES.built_in():
         settings["service"] = config.service
         settings["reads_from"] = config.reads_from
     return _cached_capacity(WorkloadConfig(**settings | changes))

@@ -48,7 +48,7 @@ class Sizing:
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
         self.has_real_hosts = not (
-            point.is_limited or point.backend == "simulation" or is_system(point.protocol)
+            point.is_modelled or point.backend == "simulation" or is_system(point.protocol)
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""
         self._capacities: dict[WorkloadConfig, float] = {}

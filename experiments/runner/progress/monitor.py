@@ -123,7 +123,7 @@ class ProgressWriter(SweepObserver):
             self._samples = deque(maxlen=samples_max)
             self._latencies = np.zeros(BUCKETS, np.int64)
 
-    def repeated(self, run: RunSpec, reason: str) -> None:
+    def retried(self, run: RunSpec, reason: str) -> None:
         """Show why `run` starts again."""
         self._repeat_reasons[run.run_id] = reason
 

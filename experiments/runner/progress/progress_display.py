@@ -13,9 +13,9 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.metrics.health import failure_reason
 from experiments.runner.events import SweepObserver
 from experiments.runner.progress.state import CommandProgress
-from experiments.schema.bottleneck import Limit
+from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import WAIT, WAIT_PARTS, WAITS, has_own_waits
+from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, DOWNTIMES, has_own_waits
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import Run, RunOrPoint
 from experiments.schema.validity import is_undecided, is_valid_run
@@ -75,7 +75,7 @@ class ProgressDisplay(SweepObserver):
         """Correct the remaining time."""
         self._correct_announcement()
 
-    def repeated(self, run: RunSpec, reason: str) -> None:
+    def retried(self, run: RunSpec, reason: str) -> None:
         """Print why `run` starts again."""
         self._print(f"{describe_run(self._state.plan.suite, run)}: {reason}", "yellow")
 
@@ -145,7 +145,7 @@ def _describe_result(row: Run) -> str:
         phrases.append(f"{row['failed']:,.0f} failed and {row['unknown']:,.0f} unknown operations")
     phrases.append(_describe_cpu(row))
     if row["limited_by"]:
-        phrases.append(f"bottleneck: {short_name(Limit.of(row))}")
+        phrases.append(f"bottleneck: {short_name(Bottleneck.of(row))}")
     phrases.append("safety undecided" if is_undecided(row) else "safe")
     line = ", ".join(phrases)
     return f"down: {row['outage']}. {line}" if row["outage"] else line
@@ -159,12 +159,12 @@ def _describe_latency(row: Run) -> str:
 
 def _describe_wait(row: Run) -> str:
     """Return the longest time for which a client waited for a reply, in a run with faults."""
-    longest = f"downtime {brief(row, WAIT)} s"
+    longest = f"downtime {brief(row, DOWNTIME)} s"
     if has_own_waits(row):
-        reads, writes = (brief(row, measure) for measure in WAITS)
+        reads, writes = (brief(row, measure) for measure in DOWNTIMES)
         return f"{longest} (reads {reads} s, writes {writes} s)"
     if row["retry_wait_s"] > 0:
-        leaderless, retry = (brief(row, measure) for measure in WAIT_PARTS)
+        leaderless, retry = (brief(row, measure) for measure in DOWNTIME_PARTS)
         return f"{longest} ({leaderless} s without a leader, {retry} s until the client retried)"
     return longest
 

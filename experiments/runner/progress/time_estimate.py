@@ -1,9 +1,9 @@
 """Counts the runs of a plan's forecast, and estimates the remaining time from the observed pace.
 
 The settings of a run give its *nominal time* (`run_s`). `Pace` compares that with what runs of the
-same `Kind` really take. A simulation reports its progress, so it sets the pace even before it ends.
-`SweepProgress` sums the nominal times per kind, so an update costs the same however many runs are
-left. No result depends on this module.
+same `RunKind` really take. A simulation reports its progress, so it sets the pace even before it
+ends. `SweepProgress` sums the nominal times per kind, so an update costs the same however many runs
+are left. No result depends on this module.
 
 In the simulator, several runs share the cores. On Ray, a run takes place in real time.
 """
@@ -40,7 +40,7 @@ on its limit follow it.
 """
 
 
-class Kind(NamedTuple):
+class RunKind(NamedTuple):
     """A class of runs whose times differ from their nominal time by about the same factor.
 
     With only `is_simulated` given, it stands for all runs of that backend.
@@ -64,19 +64,19 @@ class Pace:
     def __init__(self, slowness: float = 1.0, assumed: float = 1.0) -> None:
         self.slowness = slowness
         self._assumed = {False: assumed, True: assumed * SIMULATION_FACTOR * slowness}
-        self._nominal_s: defaultdict[Kind, float] = defaultdict(float)
-        self._taken_s: defaultdict[Kind, float] = defaultdict(float)
+        self._nominal_s: defaultdict[RunKind, float] = defaultdict(float)
+        self._taken_s: defaultdict[RunKind, float] = defaultdict(float)
 
-    def add(self, kind: Kind, nominal_s: float, taken_s: float) -> None:
+    def add(self, kind: RunKind, nominal_s: float, taken_s: float) -> None:
         """Take into account a run, or a part of one."""
-        whole_backend = Kind(kind.is_simulated)
+        whole_backend = RunKind(kind.is_simulated)
         for key in (kind, whole_backend):
             self._nominal_s[key] += nominal_s
             self._taken_s[key] += taken_s
 
-    def factor(self, kind: Kind) -> float:
+    def factor(self, kind: RunKind) -> float:
         """Return the factor of a kind; that of its backend if none of this kind has begun."""
-        measured_kind = kind if self._nominal_s.get(kind) else Kind(kind.is_simulated)
+        measured_kind = kind if self._nominal_s.get(kind) else RunKind(kind.is_simulated)
         if not self._nominal_s[measured_kind]:
             return self._assumed[kind.is_simulated]
         return self._taken_s[measured_kind] / self._nominal_s[measured_kind]
@@ -99,7 +99,7 @@ def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> 
 class _PendingRun:
     """A run that has not ended."""
 
-    kind: Kind
+    kind: RunKind
     nominal_s: float
     """Its nominal time."""
     weight: float = 1.0
@@ -114,7 +114,7 @@ class _PendingRun:
     @classmethod
     def of(cls, config: RunConfig) -> Self:
         """Return a run that has not started."""
-        kind = Kind(config.backend == "simulation", config.protocol, config.case, config.groups)
+        kind = RunKind(config.backend == "simulation", config.protocol, config.case, config.groups)
         overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
         return cls(kind, run_s(config) + overhead_s)
 
@@ -153,7 +153,7 @@ class SweepProgress(SweepObserver):
         self._at_once = at_once
         self._pace = pace or Pace()
         self._pending: dict[str, _PendingRun] = {}
-        self._left_s: defaultdict[Kind, float] = defaultdict(float)
+        self._left_s: defaultdict[RunKind, float] = defaultdict(float)
         """The sum of the nominal times of all work that is left, by kind."""
         self._simulator = _BackendState(self._pace.slowness * START_S)
         self._ray = _BackendState(self._pace.slowness * RAY_START_S)
@@ -236,7 +236,7 @@ class SweepProgress(SweepObserver):
             runs += " or more"
         return f"{runs}, about {format_duration(self.remaining_s())}"
 
-    def _backend_of(self, kind: Kind) -> _BackendState:
+    def _backend_of(self, kind: RunKind) -> _BackendState:
         return self._simulator if kind.is_simulated else self._ray
 
     def _change_totals(self, pending: _PendingRun, sign: int) -> None:

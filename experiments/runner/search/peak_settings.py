@@ -202,11 +202,11 @@ class PeakSettings:
         # four times as long. By Little's law, the throughput is then clients / latency.
         expected_rps = row["throughput_rps"] or config.clients / (4 * config.load_s)
         config = replace(config, dilation=row["dilation"])
-        for step in self._steps_for_limit(row):
+        for step in self._steps_for_bottleneck(row):
             for changed in step(config, factor):
                 yield self._sizing.fit_to_load(changed, expected_rps)
 
-    def _steps_for_limit(self, row: Run) -> Sequence[Step]:
+    def _steps_for_bottleneck(self, row: Run) -> Sequence[Step]:
         """Return the steps that may remove the limit of a run, the most likely first."""
         more_clients = self._more_clients
         larger_batches = self._larger_batches

@@ -51,17 +51,17 @@ def cause(config: RunConfig, run: Run) -> Cause:
     def gain(*relaxed: Cause) -> float:
         """Return the factor by which the throughput grows if all these limits are relaxed."""
         changed = config
-        for limit in relaxed:
-            changed = relax(changed, limit, latency_s)
+        for bottleneck in relaxed:
+            changed = relax(changed, bottleneck, latency_s)
         if changed == config or any(conflicts(changed)):
             return 0.0
         return throughput_rps(changed) / baseline_rps
 
     *suspected_settings, busiest_resource = suspects
     gains = {}
-    for limit in _in_test_order(suspected_settings, run):
-        gains[limit] = gain(limit)
-        if gains[limit] >= GAIN_ENOUGH:
+    for bottleneck in _in_test_order(suspected_settings, run):
+        gains[bottleneck] = gain(bottleneck)
+        if gains[bottleneck] >= GAIN_ENOUGH:
             break
     best_setting = max(gains, key=gains.__getitem__)
     if gains[best_setting] >= GAIN_MIN:
@@ -86,18 +86,18 @@ def _in_test_order(suspects: list[Cause], run: Run) -> list[Cause]:
     That can outlast a pilot.
     """
     has_backlog = run["backlog_share"] > detection.BACKLOG_SHARE_MAX
-    return sorted(suspects, key=lambda limit: has_backlog and limit is Cause.CLIENTS)
+    return sorted(suspects, key=lambda bottleneck: has_backlog and bottleneck is Cause.CLIENTS)
 
 
-def relax(config: RunConfig, limit: Cause, latency_s: float) -> RunConfig:
+def relax(config: RunConfig, bottleneck: Cause, latency_s: float) -> RunConfig:
     """Return the configuration with the setting behind `limit` doubled.
 
     A window grows eightfold instead, because its batches shrink meanwhile. A batch delay becomes at
     least a quarter of the mean latency, for which requests wait anyway.
     """
     batch_keys = batch_settings(config)
-    key = batch_keys.size if limit == Cause.BATCH_SIZE else str(limit)
-    factor = 8 if limit in WINDOWS else 2
+    key = batch_keys.size if bottleneck == Cause.BATCH_SIZE else str(bottleneck)
+    factor = 8 if bottleneck in WINDOWS else 2
     value_min = 1e3 * latency_s / 4 if key == batch_keys.delay else 0
     relaxed_value = max(value_min, factor * getattr(config, key))
     if key == "window":

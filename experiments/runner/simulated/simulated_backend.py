@@ -25,7 +25,7 @@ from experiments.runner.simulated.local_pool import (
     report,
 )
 from experiments.runner.simulated.pilots import with_piloted_windows
-from experiments.runner.sweep import carry_out, failure, limit_of
+from experiments.runner.sweep import execute, failure, with_bottleneck
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
@@ -55,7 +55,7 @@ class SimulatedBackend:
                 case Ended():
                     yield event
                 case Exception():  # The process has died.
-                    yield Ended(run, carry_out(partial(failure, event)))
+                    yield Ended(run, execute(partial(failure, event)))
 
 
 def run_parallel(configs: Sequence[RunConfig]) -> list[RunResult]:
@@ -80,7 +80,7 @@ def _simulate(run: RunSpec) -> Ended:
             config = with_piloted_windows(config)
         return simulate_with_cause(config, report)
 
-    result = carry_out(measure)
+    result = execute(measure)
     return Ended(run._replace(config=config), result)
 
 
@@ -95,7 +95,7 @@ def simulate_with_cause(
     result = simulate(config, on_progress)
     if config.faults or not config.has_costs:
         return result
-    return result._replace(limited_by=cause(config, limit_of(config, result)).value)
+    return result._replace(limited_by=cause(config, with_bottleneck(config, result)).value)
 
 
 def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = None) -> RunResult:

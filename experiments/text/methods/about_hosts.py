@@ -108,8 +108,8 @@ def _regions_clause(runs: pd.DataFrame) -> str:
     if smaller_sizes := set(runs["replicas"]) - {replicas_max}:
         hosts += f" (smaller systems used the first {format_values(smaller_sizes)})"
     # In Paxoscope's own protocols, host 0 leads at first. In a user's protocol, another host may.
-    are_shipped_protocols = runs["protocol"].isin(presentations.shipped()).all()
-    if are_shipped_protocols and have_single_leader(runs).all() and replicas_max > 1:
+    are_built_in_protocols = runs["protocol"].isin(presentations.built_in()).all()
+    if are_built_in_protocols and have_single_leader(runs).all() and replicas_max > 1:
         hosts += f", with the initial leader in {place_name(places.hosts[0])}"
     clause = f"the hosts were in {hosts}; the clients were {regions_of_clients(places)}"
     if places.round_trips_ms:
@@ -125,7 +125,7 @@ def network(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _network_clause(runs: pd.DataFrame) -> str:
-    links = _links_in_words(runs)
+    links = _describe_links(runs)
     has_regions = bool(runs["regions"].iloc[0])
     if not runs["network_delay_ms"].any():
         if links:
@@ -141,7 +141,7 @@ def _network_clause(runs: pd.DataFrame) -> str:
     return f"we modelled {delay}, with unlimited bandwidth"
 
 
-def _links_in_words(runs: pd.DataFrame) -> str:
+def _describe_links(runs: pd.DataFrame) -> str:
     """Return the modelled links of a host, such as "a full-duplex link of 100 Mbit/s", or ""."""
     is_symmetric = (runs["egress_mbit_s"] == runs["ingress_mbit_s"]).all()
     links = {"egress_mbit_s": "a full-duplex link"} if is_symmetric else _LINKS
@@ -155,7 +155,7 @@ def _links_in_words(runs: pd.DataFrame) -> str:
 
 
 def _overhead_clause(runs: pd.DataFrame) -> str:
-    costs = _costs_in_words(runs, _BYTE_COSTS)
+    costs = _describe_costs(runs, _BYTE_COSTS)
     return f"we added {costs}" if costs else ""
 
 
@@ -174,7 +174,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what the work of a host cost."""
 
     def describe(group: pd.DataFrame) -> str:
-        if costs := _costs_in_words(group, _CPU_COSTS):
+        if costs := _describe_costs(group, _CPU_COSTS):
             cores = counted_values(group["modelled_cores"], "core")
             return f"each host had a modelled CPU with {cores}, which took {costs}"
         return "we did not model CPU cost" if group["backend"].iloc[0] == "simulation" else ""
@@ -183,7 +183,7 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
     return for_each(runs, ["case", "backend", has_cpu_costs], describe)
 
 
-def _costs_in_words(runs: pd.DataFrame, keys: Sequence[str]) -> str:
+def _describe_costs(runs: pd.DataFrame, keys: Sequence[str]) -> str:
     """List the settings among `keys` that are above 0, with their values and units."""
     phrases = []
     for key in keys:

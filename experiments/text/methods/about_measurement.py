@@ -208,14 +208,14 @@ def _misses_precision(points: pd.DataFrame) -> "pd.Series[bool]":
 
 def checks(runs: pd.DataFrame) -> Iterator[str]:
     """Describe the safety checks after a run: agreement of the replicas, and linearizability."""
-    is_real_system = are_real(runs)  # Such as etcd, which is observed only through its clients.
+    is_external_system = are_real(runs)  # Such as etcd, which is observed only through its clients.
     # On the backend "null_actor", clients call a process that does nothing, so there are no
     # replicas.
-    has_checked_replicas = (runs["backend"] != "null_actor") & ~is_real_system
+    has_checked_replicas = (runs["backend"] != "null_actor") & ~is_external_system
     if has_checked_replicas.any():
         replicas = "surviving replicas" if runs["faults"].str.contains("kill").any() else "replicas"
-        if is_real_system.any():
-            replicas += f" of {protocol_names(runs[~is_real_system])}"
+        if is_external_system.any():
+            replicas += f" of {protocol_names(runs[~is_external_system])}"
         # Reads that bypass the log are not executed by all replicas.
         operation = "request" if (runs["reads_from"] == "log").all() else "write"
         yield (

@@ -46,19 +46,19 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:
     """Describe where real systems and their clients behave unlike Paxoscope's own protocols."""
-    real_runs = runs[are_real(runs)]
-    has_unknown_outcomes = real_runs["unknown"] > 0
-    if real_runs["faults"].any() or has_unknown_outcomes.any():
+    external_runs = runs[are_real(runs)]
+    has_unknown_outcomes = external_runs["unknown"] > 0
+    if external_runs["faults"].any() or has_unknown_outcomes.any():
         yield (
-            f"Clients of {protocol_names(real_runs)} never repeated an operation whose outcome was "
-            "unknown; they sent another one, and the latency ran until one succeeded."
+            f"Clients of {protocol_names(external_runs)} never repeated an operation whose outcome "
+            "was unknown; they sent another one, and the latency ran until one succeeded."
         )
-    has_updates = real_runs["kv_writes"].isin(["update", "read_and_update"]) & (
-        real_runs["service"] == "kv"
+    has_updates = external_runs["kv_writes"].isin(["update", "read_and_update"]) & (
+        external_runs["service"] == "kv"
     )
     if has_updates.any():
-        yield f"In {protocol_names(real_runs)}, an update wrote the whole record."
-    java_runs = real_runs[real_runs["protocol"].isin(["jpaxos_java", "spaxos_java"])]
+        yield f"In {protocol_names(external_runs)}, an update wrote the whole record."
+    java_runs = external_runs[external_runs["protocol"].isin(["jpaxos_java", "spaxos_java"])]
     if any("main_class" not in options for options in java_runs["protocol_options"]):
         yield (
             "The Java replicas ran the echo service of their build. As shipped, it takes a "

@@ -93,7 +93,9 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
     This concerns runs on modelled hosts. To save time, the model moves up to
     `clients / client_groups` requests through a host together.
     """
-    has_modelled_hosts = pd.Series([config_of(run).is_limited for run in runs_in(runs)], runs.index)
+    has_modelled_hosts = pd.Series(
+        [config_of(run).is_modelled for run in runs_in(runs)], runs.index
+    )
     # Old results lack the measure `unanswered`. They also predate the setting `client_groups`,
     # whose column then holds a default that was not in force. Nothing is said about such runs.
     records_client_groups = runs["unanswered"].notna()
@@ -155,7 +157,7 @@ def operations(runs: pd.DataFrame) -> Iterator[str]:
     """Describe which operations the clients of the key-value store drew, and how often."""
     drawn = _with_drawn_requests(runs)
     names_and_mixes = [
-        (workload_name(group), _mix_in_words(group))
+        (workload_name(group), _describe_mix(group))
         for _, group in drawn.groupby(["workload", *_MIX, *_POPULARITY])
     ]
     workloads = list(dict.fromkeys(names_and_mixes))
@@ -202,7 +204,7 @@ def workload_name(runs: pd.DataFrame) -> str:
     return f"a variant of {title}" if is_changed else title
 
 
-def _mix_in_words(runs: pd.DataFrame) -> str:
+def _describe_mix(runs: pd.DataFrame) -> str:
     """Return the operations that runs share, such as "95% reads and 5% inserts"."""
     read_share, read_kind, write_kind = runs[_MIX].iloc[0]
     shares = {_READ_OPERATIONS[read_kind]: read_share}
@@ -259,23 +261,23 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     default, at the leader under a lease, or at any replica.
     """
     unreplicated = [
-        name for name, protocol in presentations.shipped().items() if not protocol.is_replicated
+        name for name, protocol in presentations.built_in().items() if not protocol.is_replicated
     ]
     runs = runs[~runs["protocol"].isin(unreplicated)]  # They have neither a log nor a leader.
     # With the read path "log", a real system such as etcd serves reads in its own way. So a
     # sentence about the log holds only for Paxoscope's protocols, and names them if both kinds ran.
-    is_real_system = are_real(runs)
-    has_both_kinds = is_real_system.nunique() > 1
-    of_protocols = f" of {protocol_names(runs[~is_real_system])}" if has_both_kinds else ""
-    has_known_read_path = ~is_real_system | (runs["reads_from"] != "log")
+    is_external_system = are_real(runs)
+    has_both_kinds = is_external_system.nunique() > 1
+    of_protocols = f" of {protocol_names(runs[~is_external_system])}" if has_both_kinds else ""
+    has_known_read_path = ~is_external_system | (runs["reads_from"] != "log")
 
     read_paths = _used_read_paths(runs[has_known_read_path])
     if read_paths == {"log"}:
-        yield f"Reads{of_protocols} were served {read_paths_in_words(read_paths)}."
+        yield f"Reads{of_protocols} were served {describe_read_paths(read_paths)}."
     elif len(read_paths) == 1:
-        yield f"Reads were served {read_paths_in_words(read_paths)}."
+        yield f"Reads were served {describe_read_paths(read_paths)}."
     elif read_paths:
-        yield f"Depending on the run, reads were served {read_paths_in_words(read_paths)}."
+        yield f"Depending on the run, reads were served {describe_read_paths(read_paths)}."
 
 
 def _used_read_paths(runs: pd.DataFrame) -> set[str]:
@@ -290,6 +292,6 @@ def _used_read_paths(runs: pd.DataFrame) -> set[str]:
     }
 
 
-def read_paths_in_words(reads_from: Collection[str]) -> str:
+def describe_read_paths(reads_from: Collection[str]) -> str:
     """Return the words that follow "reads were served", for some values of `reads_from`."""
     return either(text for key, text in READS.items() if key in reads_from)

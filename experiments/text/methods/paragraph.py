@@ -73,15 +73,15 @@ def _systems(runs: pd.DataFrame) -> Iterator[str]:
     names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
     paxoscope = _paxoscope_version(runs)
     replicas = counted_values(runs["replicas"], "replica")
-    real_systems = about_systems.versions(runs)
+    external_systems = about_systems.versions(runs)
     if names:
         protocols = listed(f"{protocol_name(name)}{cite(name)}" for name in names)
         yield f"We measured {protocols} with {replicas}, as implemented in {paxoscope}."
-    if real_systems and names:
-        yield f"The same clients drove the real {real_systems}."
-    elif real_systems:
+    if external_systems and names:
+        yield f"The same clients drove the real {external_systems}."
+    elif external_systems:
         yield (
-            f"We measured the real {real_systems} with {replicas}, "
+            f"We measured the real {external_systems} with {replicas}, "
             f"driven by the clients of {paxoscope}."
         )
 

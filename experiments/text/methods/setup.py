@@ -60,7 +60,7 @@ def _is_modelled_on_ray(point: RunOrPoint) -> bool:
         return False
     protocol = Variant.named(point["protocol"]).protocol
     # A configuration needs a seed, which a point lacks because each of its runs has another one.
-    return config_of({"seed": 0, **point, "protocol": protocol}).is_limited
+    return config_of({"seed": 0, **point, "protocol": protocol}).is_modelled
 
 
 def hosts_of(*points: RunOrPoint) -> str:
@@ -71,7 +71,7 @@ def hosts_of(*points: RunOrPoint) -> str:
         hosts = f"{counted_values(replicas, 'host')} on Ray"
     else:
         hosts = counted_values(replicas, f"{either(kinds)} host")
-    limits = list(_limits_in_words(points))
+    limits = list(_describe_limits(points))
     return f"{hosts} ({listed(limits)} each)" if limits else f"{hosts} without resource limits"
 
 
@@ -81,7 +81,7 @@ def _kind_of_hosts(point: RunOrPoint) -> str:
     return "modelled" if _is_modelled_on_ray(point) else "real"
 
 
-def _limits_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
+def _describe_limits(points: Sequence[RunOrPoint]) -> Iterator[str]:
     """Yield a text for each resource that is limited at any of the points, such as "4 cores"."""
     amounts = pd.DataFrame([_resources_of(point) for point in points])
     if amounts["uplink"].equals(amounts["downlink"]):
@@ -95,10 +95,10 @@ def _limits_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
         else:
             text = _UNITS[resource].format(format_values(limited))
         yield text if len(limited) == len(amounts) else f"{text} or no limit"
-    yield from _disks_in_words(points)
+    yield from _describe_disks(points)
 
 
-def _disks_in_words(points: Sequence[RunOrPoint]) -> Iterator[str]:
+def _describe_disks(points: Sequence[RunOrPoint]) -> Iterator[str]:
     """Yield a text such as "a disk of 125 MB/s with syncs of 1 ms", if any point models a disk."""
     with_disk = [
         point

@@ -26,8 +26,8 @@ from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
 from experiments.errors import RunFailed, Terminated
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import limit_of
-from experiments.schema.bottleneck_names import limit_name
+from experiments.runner.sweep import with_bottleneck
+from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.signals import signals_as_exceptions
 from experiments.suite.run_config import RunConfig
 from tests.support.on_ray import assert_nothing_is_left, in_event_loop, processes
@@ -172,9 +172,9 @@ def test_a_modelled_leader_gives_the_others_what_a_slow_host_cannot_take(live: R
     config = RunConfig(**links, **load, **times)
     result = live.run(config)
     assert result.outcome == "ok"
-    run = limit_of(config, result)
+    run = with_bottleneck(config, result)
     assert run["throughput_rps"] == pytest.approx(0.75 * 250, rel=0.1)
-    assert limit_name(run) == "lagging follower, host 1"
+    assert bottleneck_name(run) == "lagging follower, host 1"
 
 
 def test_real_hosts_that_cannot_be_slowed_down_fail_their_run(live: RayBackend) -> None:

@@ -17,7 +17,7 @@ from tests.actors.protocols.manual_network import Echo
 from tests.support.own_protocols import load
 
 
-@pytest.mark.parametrize("name", PROTOCOLS.shipped())
+@pytest.mark.parametrize("name", PROTOCOLS.built_in())
 def test_each_protocol_creates_the_nodes_that_serve_clients(name: str) -> None:
     protocol = PROTOCOLS.find(name)
     assert protocol.name == name
@@ -48,7 +48,7 @@ def own(replica: str, fields: str = "") -> str:
     )
 
 
-@pytest.mark.parametrize("name", PROTOCOLS.shipped())
+@pytest.mark.parametrize("name", PROTOCOLS.built_in())
 def test_a_shipped_protocol_leaves_nothing_to_the_defaults(name: str) -> None:
     protocol = PROTOCOLS.find(name)
     assert protocol.clients is not None

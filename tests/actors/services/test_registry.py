@@ -24,7 +24,7 @@ NOT_A_SERVICE = 1
 
 
 def test_the_services_of_the_package_are_found() -> None:
-    known = SERVICES.shipped()
+    known = SERVICES.built_in()
     assert list(known) == ["kv", "null"]
     assert SERVICES.find("kv") is known["kv"] is kv.SERVICE
     assert SERVICES.find("null") is known["null"] is null.SERVICE
@@ -43,7 +43,7 @@ def test_a_new_file_in_the_package_is_a_new_service(
 ) -> None:
     (tmp_path / "added_service.py").write_text(ONE_FILE.format(name="added"))
     monkeypatch.setattr(actors.services, "__path__", [*actors.services.__path__, str(tmp_path)])
-    assert list(SERVICES.shipped()) == ["added", "kv", "null"]
+    assert list(SERVICES.built_in()) == ["added", "kv", "null"]
 
 
 def test_two_services_with_the_same_name_are_rejected(
@@ -52,7 +52,7 @@ def test_two_services_with_the_same_name_are_rejected(
     (tmp_path / "second_kv.py").write_text(ONE_FILE.format(name="kv"))
     monkeypatch.setattr(actors.services, "__path__", [*actors.services.__path__, str(tmp_path)])
     with pytest.raises(AssertionError, match="two services have the same name"):
-        SERVICES.shipped()
+        SERVICES.built_in()
 
 
 def test_the_error_for_an_unknown_name_lists_the_existing_names() -> None:

@@ -8,7 +8,7 @@ import pytest
 from experiments.metrics.measurement_window import replies_by_bin
 from experiments.metrics.served_clients import service_by_host
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.bottleneck_names import bottleneck_name
 from tests.properties.drawn import row
 from tests.support.simulated import point
 from tests.support.slow_hosts import RUN, SLOW, WAIT
@@ -34,7 +34,7 @@ def test_a_slow_link_allows_what_it_can_carry(settings, expected_rps: float, lim
     run = row(point(**RUN | settings))
     one_round_rps = RUN["clients"] / RUN["duration_s"]  # These may have been sent before.
     assert run["throughput_rps"] == pytest.approx(expected_rps, abs=one_round_rps)
-    assert (limit_name(run), run["safety"]) == (limit, "ok")
+    assert (bottleneck_name(run), run["safety"]) == (limit, "ok")
     assert run["capacity_rps"] == pytest.approx(
         min(expected_rps, 250 if "host " in limit else 500), rel=0.03
     )
@@ -51,7 +51,7 @@ def test_a_leader_that_waits_has_the_pace_of_a_slow_cpu_or_disk(resource: str, l
     fast_links = {"egress_mbit_s": 1000, "ingress_mbit_s": 1000}
     run = row(point(**RUN | fast_links | WAIT | limits, slow_hosts=f"2 {resource} 40%"))
     assert run["throughput_rps"] == pytest.approx(200, rel=0.06)
-    assert limit_name(run).lower() == f"{resource} of host 2"
+    assert bottleneck_name(run).lower() == f"{resource} of host 2"
 
 
 def test_the_fault_limit_lasts_until_it_is_healed() -> None:
@@ -98,7 +98,7 @@ def test_a_paused_leader_sends_nothing_more_to_a_slow_follower_and_is_replaced()
 def test_a_slow_resource_that_has_room_is_not_named() -> None:
     settings = {"protocol": "spaxos", "cpu_us_per_message": 1, "duration_s": 0.5, "warmup_s": 0.3}
     run = row(point(**RUN | settings, slow_hosts="follower cpu 50%"))
-    assert limit_name(run) == "downlink of every host"
+    assert bottleneck_name(run) == "downlink of every host"
 
 
 def test_replies_of_other_hosts_count_for_the_leader_that_was_asked() -> None:
@@ -110,7 +110,7 @@ def test_replies_of_other_hosts_count_for_the_leader_that_was_asked() -> None:
 def test_a_follower_lags_if_it_executes_everything_but_its_disk_falls_behind() -> None:
     disks = {"crash_model": "full", "disk_mb_s": 1, "disk_sync_ms": 0.1}
     run = row(point(**RUN | disks | {"warmup_s": 0.5}, slow_hosts="follower disk 25%"))
-    assert limit_name(run) == "lagging follower, host 1"
+    assert bottleneck_name(run) == "lagging follower, host 1"
     assert run["follower_lag_share"] == pytest.approx(0.75, abs=0.25)
 
 
@@ -120,7 +120,7 @@ def test_a_lagging_disk_is_found_in_groups_of_three(slow_hosts: str, lags: bool)
     disks = {"crash_model": "full", "disk_mb_s": 0.5, "disk_sync_ms": 0.1}
     groups = {"replicas": 5, "groups": 3, "group_replicas": 3, "duration_s": 20}
     run = row(point(**RUN | disks | groups, slow_hosts=slow_hosts))
-    assert (limit_name(run) == "lagging follower, host 4") == lags
+    assert (bottleneck_name(run) == "lagging follower, host 4") == lags
 
 
 def test_rare_heartbeats_are_not_mistaken_for_a_growing_lag() -> None:

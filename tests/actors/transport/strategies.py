@@ -33,7 +33,7 @@ of_type[Propose] = struct(Propose)
 of_type[Append] = struct(Append)
 
 OWN_MESSAGES = sorted(
-    {kind for protocol in PROTOCOLS.shipped().values() for kind in protocol.messages},
+    {kind for protocol in PROTOCOLS.built_in().values() for kind in protocol.messages},
     key=lambda kind: kind.__name__,
 )
 """The message types that only some protocols use."""

@@ -33,7 +33,7 @@ from experiments.storage import progress_file
 from experiments.storage.progress_file import Progress
 from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.storage.store import SUITE_FILE, ResultsWriter
-from experiments.suite import load_suite, shipped_suites
+from experiments.suite import built_in_suites, load_suite
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC
 from tests.support.progress import RUN, moment
@@ -91,7 +91,7 @@ def page_text(results: ResultIndex, path: str, query: str = "") -> str:
 def test_only_names_of_shipped_suites_are_accepted(
     client: FlaskClient, results: ResultIndex
 ) -> None:
-    path = str(shipped_suites()["intro"])
+    path = str(built_in_suites()["intro"])
     for name in (path, "../demo", "demo --set clients=1", "--help", "", None, ["intro"]):
         assert post(client, "start", name) == 400
     as_form = client.post("/activity/start", data='{"name": "intro"}', content_type="text/plain")

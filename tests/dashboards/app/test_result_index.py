@@ -49,12 +49,12 @@ def test_nested_folders_are_found_and_the_latest_comes_first(tmp_path: Path) -> 
 def test_a_reproduction_begins_with_its_main_comparison(
     tmp_path: Path, suites: tuple[str, ...]
 ) -> None:
-    main, *side_studies = (f"paper/{suite}" for suite in suites)
-    for written_at_s, name in enumerate([main, "between", *side_studies, "later"]):
+    main, *side_sweeps = (f"paper/{suite}" for suite in suites)
+    for written_at_s, name in enumerate([main, "between", *side_sweeps, "later"]):
         record(tmp_path / name)
         os.utime(tmp_path / name / "runs.parquet", (written_at_s, written_at_s))
     (tmp_path / "paper" / "scorecard.json").write_text("[]")
-    assert ResultIndex(tmp_path).names() == ["later", main, *side_studies, "between"]
+    assert ResultIndex(tmp_path).names() == ["later", main, *side_sweeps, "between"]
     assert ResultIndex(tmp_path / "paper").names()[0] == suites[0]
 
 

@@ -51,13 +51,13 @@ def test_a_summary_is_computed_once_and_holds_until_the_runs_change(
     assert all(row["is_pending"] for row in listed(client).values())
     post(client, "summarize", names=["before", "broken"])
     assert listed(client)["broken"]["status"] == "unreadable"
-    study = results.study("before")
+    sweep = results.sweep("before")
 
     monkeypatch.delattr(store, "all_runs")  # The list must read no run table.
     restarted = server.create(ResultIndex(results.root)).server.test_client()
     row = listed(restarted)["before"]
     assert (row["varied"], row["where"], row["runs"]) == ("protocol, clients", "simulated", 4)
-    assert row["answer"] == headline(study, study.table()).answer
+    assert row["answer"] == headline(sweep, sweep.table()).answer
     (results.root / "before" / store.RUNS_FILE).touch()
     assert listed(restarted)["before"]["is_pending"]
 
@@ -73,11 +73,11 @@ def test_a_sweep_that_was_stopped_before_its_first_run_can_be_deleted(
 
 @pytest.mark.system
 def test_an_edit_changes_only_the_notes(results: ResultIndex, client: FlaskClient) -> None:
-    before, study = files(results.root), results.study("before")
+    before, sweep = files(results.root), results.sweep("before")
     assert post(client, "edit", name="before", title=" A\n title ", note="<i>é</i>") == {}
     assert "error" in post(client, "edit", name="before", note="x" * (LENGTHS_MAX["note"] + 1))
     assert "error" in post(client, "edit", name="before", title=7)
-    assert (study.description[0], listed(client)["before"]["note"]) == ("A title", "<i>é</i>")
+    assert (sweep.description[0], listed(client)["before"]["note"]) == ("A title", "<i>é</i>")
     (results.root / "before" / NOTES_FILE).unlink()
     assert files(results.root) == before
 

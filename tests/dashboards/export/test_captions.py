@@ -23,7 +23,7 @@ from tests.support.results.grids import grid_runs
 from tests.support.results.result_set import results_with_faults, runs_of
 
 
-def caption(plot: theme.Plot[...], runs: pd.DataFrame) -> str:
+def caption(plot: theme.FigureType[...], runs: pd.DataFrame) -> str:
     return captions.of_figure(plot, figures.draw(plot, Path(), runs), runs)
 
 
@@ -66,7 +66,7 @@ def test_on_paper_exactly_the_overloaded_points_are_hollow() -> None:
 
 @pytest.mark.system
 @pytest.mark.parametrize("plot", [readers, reads_and_writes])
-def test_a_lease_is_named_only_if_a_run_had_one(plot: theme.Plot[...]) -> None:
+def test_a_lease_is_named_only_if_a_run_had_one(plot: theme.FigureType[...]) -> None:
     runs = runs_of(clients=(10, 100)).assign(read_ms_p50=1.0, write_ms_p50=2.0)
     for other, has_lease in (("any_replica", False), ("leader", True)):
         both = pd.concat([runs, runs.assign(reads_from=other)], ignore_index=True)

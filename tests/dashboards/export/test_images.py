@@ -26,7 +26,7 @@ from dashboards.figures.tuning import ablation
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import InputError
 from tests.support.figure_faults import draw_figure, drawing_page, figure_faults
-from tests.support.results.designs import PEAKS, PRICES, REGIONS, relieved_runs
+from tests.support.results.designs import PEAKS, PRICES, REGIONS, offloaded_runs
 from tests.support.results.folders import write_results
 from tests.support.results.grids import grids
 from tests.support.results.result_set import (
@@ -65,7 +65,7 @@ def figures() -> Iterator[go.Figure]:
     ]
     yield latency_map(pd.concat(tied, ignore_index=True))
     yield designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
-    yield relief(aggregate_repeats(relieved_runs()))
+    yield relief(aggregate_repeats(offloaded_runs()))
 
 
 def test_the_labels_of_an_axis_depend_only_on_its_own_values() -> None:

@@ -8,10 +8,10 @@ import pytest
 
 from dashboards.export.tables import result_table, to_latex, to_markdown
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.schema import suite_order
 from tests.support.results.result_set import failed, results_with_faults, runs_of
-from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
+from tests.support.sweeps import missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
 TABLE = pd.DataFrame(
     {
@@ -27,7 +27,7 @@ def rows(latex: str) -> list[str]:
 
 
 def table_of(runs: pd.DataFrame) -> pd.DataFrame:
-    return result_table(Study(runs).table())
+    return result_table(Sweep(runs).table())
 
 
 def test_latex_aligns_numbers_at_their_decimal_points() -> None:
@@ -79,7 +79,9 @@ def test_results_with_faults_have_the_longest_wait() -> None:
 
 
 def test_the_marks_of_the_table_follow_their_numbers_onto_paper() -> None:
-    runs = missed_peaks(sweep_of(gain_by_hosts), "protocol == 'spaxos'").assign(warmup_s=[0.0, 2.0])
+    runs = missed_peaks(sweep_of(speedup_by_hosts), "protocol == 'spaxos'").assign(
+        warmup_s=[0.0, 2.0]
+    )
     jpaxos, spaxos = to_latex(table_of(runs)).splitlines()[-4:-2]
     assert (r"\dag" in jpaxos, r"\geq" in jpaxos) == (True, False)
     assert (spaxos.count(r"\geq"), spaxos.count(r"\dag")) == (2, 0)
@@ -103,7 +105,7 @@ def test_a_bounded_ratio_is_rounded_to_its_safe_side(
 
 
 def test_the_table_has_the_measure_of_its_ratios() -> None:
-    table = result_table(Study(sweep_of()).table(measure="cpu_us_per_request"))
+    table = result_table(Sweep(sweep_of()).table(measure="cpu_us_per_request"))
     assert ["CPU" in title for title in table][-2:] == [True, True]
 
 
@@ -111,5 +113,5 @@ def test_the_table_has_the_chosen_percentile_or_else_the_suites() -> None:
     runs = sweep_of()
     suite_order.remember(runs, {"percentile": "p99.9"})
     for chosen, shown in {"": "p99.9", "p95": "p95"}.items():
-        titles = " ".join(result_table(Study(runs).table(), chosen))
+        titles = " ".join(result_table(Sweep(runs).table(), chosen))
         assert re.findall(r"p[\d.]+", titles) == ["p50", shown]

@@ -9,10 +9,10 @@ import pytest
 from dashboards import figures
 from dashboards.figures.catalogue import CATALOGUE, current_name
 from dashboards.figures.drawing.view import View
-from dashboards.figures.style.theme import Plot
+from dashboards.figures.style.theme import FigureType
 from experiments.errors import InputError
 from experiments.suite.evaluations import FIGURES
-from tests.support.results.designs import relieved_runs
+from tests.support.results.designs import offloaded_runs
 from tests.support.results.result_set import results_with_faults, runs_of
 
 IN_LINKS = {
@@ -78,7 +78,7 @@ def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
         each.__name__
         for module in modules
         for each in vars(import_module(module.name)).values()
-        if isinstance(each, Plot)
+        if isinstance(each, FigureType)
     }
     others = {"run_in_progress", "scatter_plot"}
     assert found - others == CATALOGUE.keys()
@@ -101,7 +101,7 @@ def test_a_choice_that_a_figure_would_ignore_is_refused(name: str, view: View) -
 @pytest.mark.long
 def test_a_filter_that_leaves_nothing_to_show_is_refused() -> None:
     with pytest.raises(InputError, match="filter matches no"):
-        CATALOGUE["relief"].draw(Path(), relieved_runs(), View(where={"protocol": "raft"}))
+        CATALOGUE["relief"].draw(Path(), offloaded_runs(), View(where={"protocol": "raft"}))
     runs = results_with_faults("", "2 kill host leader").runs
     with pytest.raises(InputError, match="filter matches no"):
         CATALOGUE["runs_with_faults"].draw(Path(), runs, View(where={"faults": ""}))

@@ -9,13 +9,13 @@ from dashboards.figures import headline
 from dashboards.figures.drawing import crossings
 from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import latency_by_throughput
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from tests.support.results.result_set import legend_of, with_data
-from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, study_of, sweep_of
+from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, study_of, sweep_of
 
 
-def throughput(study: Study) -> go.Figure:
-    return headline.throughput(None, study.points)
+def throughput(sweep: Sweep) -> go.Figure:
+    return headline.throughput(None, sweep.points)
 
 
 def along_windows(*spaxos_rps: float) -> go.Figure:
@@ -55,9 +55,9 @@ def test_values_that_span_more_than_a_factor_of_20_get_a_logarithmic_axis() -> N
 
 def test_only_a_bound_has_a_hollow_marker() -> None:
     runs = missed_peaks(
-        sweep_of(gain_by_hosts, replicas=[3, 5]), "protocol == 'spaxos' and replicas == 5"
+        sweep_of(speedup_by_hosts, replicas=[3, 5]), "protocol == 'spaxos' and replicas == 5"
     )
-    traces = with_data(throughput(Study(runs)))
+    traces = with_data(throughput(Sweep(runs)))
     hollow = [["open" in each for each in trace.marker.symbol] for trace in traces]
     assert hollow == [[False, False], [False, True]]
 
@@ -113,4 +113,4 @@ def test_a_low_load_in_a_panel_of_its_own_is_no_bound() -> None:
         return {"throughput_rps": float(clients)}
 
     runs = below_peak(sweep_of(results, replicas=[3, 5, 7], clients=[20, 900]), "clients == 20")
-    assert "lower bound" not in legend_of(throughput(Study(runs)))
+    assert "lower bound" not in legend_of(throughput(Sweep(runs)))

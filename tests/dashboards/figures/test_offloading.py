@@ -5,13 +5,13 @@ import math
 import pandas as pd
 import pytest
 
-from dashboards.app.pages.runs.plot_catalog import select_plot
+from dashboards.app.pages.runs.figure_menu import select_figure
 from dashboards.app.pages.runs_state import RunsState
-from dashboards.figures.offloading import GAIN, gains, has_relief, relief
+from dashboards.figures.offloading import SPEEDUP, has_offloading, relief, speedups
 from dashboards.figures.selection.questions import of_report
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.schema.peak_roles import AT
-from tests.support.results.designs import relieved_runs
+from tests.support.results.designs import offloaded_runs
 from tests.support.results.result_set import at_peak
 
 TIMES = "\N{MULTIPLICATION SIGN}"
@@ -19,14 +19,14 @@ TIMES = "\N{MULTIPLICATION SIGN}"
 
 @pytest.fixture
 def points() -> pd.DataFrame:
-    return aggregate_repeats(relieved_runs())
+    return aggregate_repeats(offloaded_runs())
 
 
 def test_a_gain_compares_runs_on_the_same_hosts(points: pd.DataFrame) -> None:
-    found = gains(points)
+    found = speedups(points)
     assert {*found["protocol"]} == {"pigraft"}
     assert len(found) == 2 * 2 * 2
-    helped = found[[gain.times.value > 1 for gain in found[GAIN]]]
+    helped = found[[gain.times.value > 1 for gain in found[SPEEDUP]]]
     assert {*zip(helped["request_bytes"], helped["egress_mbit_s"], strict=True)} == {(4000, 1000.0)}
 
 
@@ -46,24 +46,24 @@ def test_the_bars_compare_latencies_whatever_a_search_chose_for_each(points: pd.
 
 
 def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.DataFrame) -> None:
-    assert has_relief(points)
-    assert not has_relief(points[points["protocol"] == "pigraft"])
-    assert not has_relief(points[points["protocol"] == "raft"])
-    assert not has_relief(points[points["clients"] == 1000])
-    assert not has_relief(points.assign(window=range(len(points))))
+    assert has_offloading(points)
+    assert not has_offloading(points[points["protocol"] == "pigraft"])
+    assert not has_offloading(points[points["protocol"] == "raft"])
+    assert not has_offloading(points[points["clients"] == 1000])
+    assert not has_offloading(points.assign(window=range(len(points))))
 
 
 @pytest.mark.long
 def test_without_a_search_for_peaks_it_is_shown_only_on_request(points: pd.DataFrame) -> None:
     points = points.assign(folder="results")
     assert relief not in of_report(points, math.inf)
-    assert select_plot(RunsState(), points) != "relief"
-    assert select_plot(RunsState(figure="relief"), points) == "relief"
-    runs = relieved_runs()
+    assert select_figure(RunsState(), points) != "relief"
+    assert select_figure(RunsState(figure="relief"), points) == "relief"
+    runs = offloaded_runs()
     is_busy = runs["clients"] > 1
     idle = runs[~is_busy].assign(tuned="window")
     found = at_peak(runs[is_busy]).assign(tuned="clients window", peak_role=AT)
     runs = pd.concat([idle, found], ignore_index=True)
     peaks = aggregate_repeats(runs).assign(folder="results")
     assert relief in of_report(peaks, math.inf)
-    assert select_plot(RunsState(), peaks) == "relief"
+    assert select_figure(RunsState(), peaks) == "relief"

@@ -24,7 +24,7 @@ def points() -> pd.DataFrame:
 
 @pytest.mark.parametrize("plot", LINES)
 def test_a_figure_has_a_title_and_units_on_its_axes(
-    plot: theme.Plot[...], points: pd.DataFrame
+    plot: theme.FigureType[...], points: pd.DataFrame
 ) -> None:
     figure = plot(points)
     assert figure.layout.title.text == plot.title
@@ -35,7 +35,7 @@ def test_a_figure_has_a_title_and_units_on_its_axes(
 
 @pytest.mark.parametrize("plot", LINES)
 def test_every_trace_has_the_colour_of_its_protocol(
-    plot: theme.Plot[...], points: pd.DataFrame
+    plot: theme.FigureType[...], points: pd.DataFrame
 ) -> None:
     traces = [trace for trace in plot(points).data if trace.legendgroup]
     assert traces
@@ -45,14 +45,16 @@ def test_every_trace_has_the_colour_of_its_protocol(
 
 
 @pytest.mark.parametrize("plot", LINES)
-def test_drawing_does_not_change_the_table(plot: theme.Plot[...], points: pd.DataFrame) -> None:
+def test_drawing_does_not_change_the_table(
+    plot: theme.FigureType[...], points: pd.DataFrame
+) -> None:
     with unchanged(points):
         plot(points)
 
 
 @pytest.mark.parametrize("plot", LINES)
 def test_every_mark_with_a_hover_label_refers_to_its_row(
-    plot: theme.Plot[...], points: pd.DataFrame
+    plot: theme.FigureType[...], points: pd.DataFrame
 ) -> None:
     points = points.set_axis([f"point {number}" for number in range(len(points))])
     pointed = [trace for trace in plot(points).data if trace.hoverinfo == "text"]
@@ -64,13 +66,15 @@ def test_every_mark_with_a_hover_label_refers_to_its_row(
 
 
 @pytest.mark.parametrize("plot", LINES)
-def test_hover_labels_are_short(plot: theme.Plot[...], points: pd.DataFrame) -> None:
+def test_hover_labels_are_short(plot: theme.FigureType[...], points: pd.DataFrame) -> None:
     pointed = [trace for trace in plot(points.assign(window=77)).data if trace.hoverinfo == "text"]
     assert all(text.count("<br>") < 5 for trace in pointed for text in trace.hovertext)
 
 
 @pytest.mark.parametrize("plot", FIGURES)
-def test_the_legend_names_each_curve_once(plot: theme.Plot[...], points: pd.DataFrame) -> None:
+def test_the_legend_names_each_curve_once(
+    plot: theme.FigureType[...], points: pd.DataFrame
+) -> None:
     names = [trace.name for trace in plot(points).data if trace.showlegend is not False]
     assert len(names) == len(set(names))
     assert {name.partition(",")[0] for name in names} - {"knee", "p50", "p99"} == {
@@ -80,7 +84,7 @@ def test_the_legend_names_each_curve_once(plot: theme.Plot[...], points: pd.Data
 
 
 @pytest.mark.parametrize("plot", FIGURES)
-def test_curves_of_one_protocol_have_their_own_panels(plot: theme.Plot[...]) -> None:
+def test_curves_of_one_protocol_have_their_own_panels(plot: theme.FigureType[...]) -> None:
     figure = plot(aggregate_repeats(runs_of(("jpaxos",), replicas=(3, 5))))
     titles = {panel["xaxis"]: panel["title"] for panel in figure.layout.meta["panels"]}
     for trace in figure.select_traces({"hoverinfo": "text"}):

@@ -106,8 +106,8 @@ def instances_in(story: str, says: str) -> set[int]:
     except AssertionError:
         said = claims(story, is_raft=True)
     fields = (field for each in said.values() for field in vars(each).items())
-    in_words = re.findall(r"(?:instance|entry|from) (\d+)", f"{story} {says}")
-    return {*map(int, in_words), *(value for name, value in fields if name.endswith("instance"))}
+    text = re.findall(r"(?:instance|entry|from) (\d+)", f"{story} {says}")
+    return {*map(int, text), *(value for name, value in fields if name.endswith("instance"))}
 
 
 @pytest.mark.long

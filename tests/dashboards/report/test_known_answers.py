@@ -56,7 +56,7 @@ def simulated(folder: Path, axes: dict[str, list[Any]] | None = None, **base: ob
     return folder
 
 
-def lines(plot: theme.Plot[...], folder: Path) -> list[Any]:
+def lines(plot: theme.FigureType[...], folder: Path) -> list[Any]:
     """Return the traces of a figure of the report that have data."""
     figure: go.Figure = draw(plot, folder, store.runs(folder))
     return [trace for trace in figure.data if trace.x is not None and trace.x[0] is not None]

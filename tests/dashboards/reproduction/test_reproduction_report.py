@@ -12,12 +12,12 @@ from dashboards import folder_report
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.report import plotly_script
 from dashboards.reproduction import reproduction_report
-from dashboards.reproduction.claim_table import shipped_side
+from dashboards.reproduction.claim_table import built_in_side
 from experiments.extras.checking import message_counts
 from experiments.reproduction import of_paper
 from experiments.reproduction.groups import PAPER
 from experiments.reproduction.paper_rules import ratios_by_hosts
-from experiments.reproduction.real_hosts.stored import shipped_measurement
+from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.storage.reproduction_files import Verdict, write_scores
 from experiments.storage.store import ResultsError
 from experiments.suite.evaluations import FIGURES
@@ -104,9 +104,9 @@ def test_testable_claims_come_first_and_only_they_are_scored(folder: Path) -> No
 
 
 def test_a_measurement_leads_with_both_speedups(folder: Path) -> None:
-    write_scores(folder, shipped_side().scores)
+    write_scores(folder, built_in_side().scores)
     figure = reproduction_report.opening(folder, []).figures[0].drawn
-    points = shipped_measurement().points
+    points = built_in_measurement().points
     assert [list(trace.y) for trace in figure.data if trace.type == "bar"] == [
         [ratio.value for ratio in ratios_by_hosts(points, suite).values()]
         for suite in ("real_replicas", "real_links")
@@ -118,7 +118,7 @@ def test_a_measurement_leads_with_both_speedups(folder: Path) -> None:
     ("disturbed", "marked"), [("real_replicas", set()), ("real_links", {"real-leader-network"})]
 )
 def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, marked: set) -> None:
-    write_scores(folder, shipped_side().scores)
+    write_scores(folder, built_in_side().scores)
     for suite in ("real_replicas", "real_links"):
         runs = runs_of(clients=(100,), repeats=1)
         write_suite(folder, suite, runs.assign(background_cpu_share=0.77 * (suite == disturbed)))
@@ -132,7 +132,7 @@ def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, ma
 def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
     browser: Browser, folder: Path
 ) -> None:
-    write_scores(folder, shipped_side().scores)
+    write_scores(folder, built_in_side().scores)
     write_suite(folder, "real_replicas", runs_of(clients=(100,), repeats=1))
     with browser.new_page(viewport={"width": 1440, "height": 900}) as tab:
         tab.goto(folder_report.write(folder).as_uri())
@@ -150,7 +150,7 @@ def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
 def test_a_link_opens_the_sections_around_its_target_and_draws_their_figures(
     browser: Browser, folder: Path
 ) -> None:
-    write_scores(folder, shipped_side().scores)
+    write_scores(folder, built_in_side().scores)
     with browser.new_page() as tab:
         address = folder_report.write(folder).as_uri()
         tab.goto(address)

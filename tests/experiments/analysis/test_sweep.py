@@ -6,7 +6,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
@@ -16,11 +16,11 @@ from tests.support.sweeps import sweep_of
 BOTH = ["jpaxos", "spaxos"]
 
 
-def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Study:
+def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Sweep:
     """Return the study of some runs, of which those with these axes were made last."""
     base = {"clients": 100, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(folder, runs, Suite(name="synthetic", base=base, axes=axes))
-    return Study(runs, folder)
+    return Sweep(runs, folder)
 
 
 @pytest.mark.parametrize(
@@ -30,13 +30,13 @@ def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Study:
 def test_the_settings_that_were_run_last_count_with_all_protocols(
     tmp_path: Path, protocols: list[str], replicas: list[int]
 ) -> None:
-    study = after(tmp_path, sweep_of(replicas=[3, 5, 7]), protocol=protocols, replicas=replicas)
-    assert (set(study.points["replicas"]), len(study.points)) == (set(replicas), 2 * len(replicas))
+    sweep = after(tmp_path, sweep_of(replicas=[3, 5, 7]), protocol=protocols, replicas=replicas)
+    assert (set(sweep.points["replicas"]), len(sweep.points)) == (set(replicas), 2 * len(replicas))
 
 
 def test_a_single_point_is_compared_with_all_earlier_ones(tmp_path: Path) -> None:
-    study = after(tmp_path, sweep_of(protocol=["jpaxos"], replicas=[3, 5]), replicas=[5])
-    assert len(study.points) == 2
+    sweep = after(tmp_path, sweep_of(protocol=["jpaxos"], replicas=[3, 5]), replicas=[5])
+    assert len(sweep.points) == 2
 
 
 def test_all_runs_count_if_those_that_were_run_last_have_failed(tmp_path: Path) -> None:
@@ -51,7 +51,7 @@ def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path
 
     runs = sweep_of(results, window=range(1, 13))
     (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
-    rows = Study(runs, tmp_path).table().rows
+    rows = Sweep(runs, tmp_path).table().rows
     assert [(row.protocol, row.highest["window"]) for row in rows] == [
         ("jpaxos", 5),
         ("spaxos", 10),
@@ -59,14 +59,14 @@ def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path
     assert rows[1].baseline is rows[0]
     (tmp_path / "suite.toml").write_text("p99_ms_max = 0.5")
     with pytest.raises(InputError, match=r"0\.5 ms"):
-        Study(runs, tmp_path).table()
+        Sweep(runs, tmp_path).table()
 
 
 @pytest.mark.system
 def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     write_results(tmp_path, runs, **tables)
-    table = Study(runs, tmp_path).table()
+    table = Sweep(runs, tmp_path).table()
     ratios = {row.settings["region"]: table.against_protocol(row) for row in table.rows}
     assert [(name, each.verdict.name) for name, each in ratios.items()] == [
         ("paris", "WORSE"),

@@ -22,11 +22,11 @@ def test_the_table_has_the_ratios_that_compare_reports(change: dict[str, Any]) -
     old = sweep(replicas=[3, 5])
     new = halved(old, **change)
     pair = pair_of(old, new)
-    table = as_frame(pair.study.table())
+    table = as_frame(pair.sweep.table())
     assert table.loc[table["folder"] == "new", "vs_first"].tolist() == [0.5] * 4
     assert table.loc[table["folder"] == "old", "vs_first"].isna().all()
     assert regressions.compare(old, new)["throughput_rps_change"].tolist() == [-0.5] * 4
-    assert pair.study.runs["run_id"].is_unique
+    assert pair.sweep.runs["run_id"].is_unique
     assert [each.is_setting for each in pair_text(pair).differences] == [
         key != "commit" for key in change
     ]
@@ -36,7 +36,7 @@ def test_the_table_has_the_ratios_that_compare_reports(change: dict[str, Any]) -
 def test_a_changed_setting_is_named_with_one_unit_and_has_a_column() -> None:
     pair = pair_of(sweep(network_delay_ms=[0.1]), sweep(network_delay_ms=[5.0]))
     assert [(each.before, each.after) for each in pair_text(pair).differences] == [("0.1", "5 ms")]
-    assert as_frame(pair.study.table())["network_delay_ms"].tolist() == [0.1, 0.1, 5, 5]
+    assert as_frame(pair.sweep.table())["network_delay_ms"].tolist() == [0.1, 0.1, 5, 5]
 
 
 def test_a_changed_profile_hides_its_own_settings_but_not_an_override() -> None:
@@ -51,20 +51,20 @@ def test_a_changed_profile_hides_its_own_settings_but_not_an_override() -> None:
 @pytest.mark.system
 def test_a_setting_that_replaces_the_values_of_cases_is_compared_per_case() -> None:
     old = sweep(case=["near", "far"]).assign(network_delay_ms=[1.0, 9.0] * 2)
-    table = as_frame(pair_of(old, halved(old, network_delay_ms=5.0)).study.table())
+    table = as_frame(pair_of(old, halved(old, network_delay_ms=5.0)).sweep.table())
     assert table["vs_first"].dropna().tolist() == [0.5] * 4
 
 
 @pytest.mark.system
 def test_sweeps_of_one_protocol_each_are_compared_by_protocol() -> None:
     pair = pair_of(sweep(protocol=["jpaxos"]), sweep(protocol=["spaxos"]))
-    assert as_frame(pair.study.table())["vs_protocol"].dropna().tolist() == [2.0]
+    assert as_frame(pair.sweep.table())["vs_protocol"].dropna().tolist() == [2.0]
 
 
 @pytest.mark.system
 def test_unmatched_points_stay_in_the_table_without_a_ratio() -> None:
     pair = pair_of(sweep(replicas=[3, 5]), sweep(replicas=[3, 5, 7]))
-    new = as_frame(pair.study.table()).query("folder == 'new'")
+    new = as_frame(pair.sweep.table()).query("folder == 'new'")
     assert new.loc[new["vs_first"].isna(), "replicas"].tolist() == [7, 7]
     assert "4 of 6" in pair_text(pair).remark
 
@@ -74,16 +74,16 @@ def test_sweeps_without_a_common_point_are_not_joined() -> None:
     assert not pair.is_comparable
     assert [(each.before, each.after) for each in pair_text(pair).differences] == [("1, 2", "3, 4")]
     with pytest.raises(InputError):
-        pair.study.table()
+        pair.sweep.table()
 
 
 def test_rows_with_different_loads_are_compared_only_at_their_common_loads() -> None:
-    table = pair_of(sweep(clients=[3, 6]), sweep(clients=[3, 6, 96])).study.table()
+    table = pair_of(sweep(clients=[3, 6]), sweep(clients=[3, 6, 96])).sweep.table()
     assert as_frame(table)["vs_first"].isna().all()
     assert set(as_frame(table, by_load=True).dropna(subset="vs_first")["clients"]) == {3, 6}
 
 
 def test_one_sweeps_latency_bound_is_not_applied_to_the_other() -> None:
     pair = pair_of(sweep(), sweep())
-    pair.current.study.p99_ms_max = 5.0
+    pair.current.sweep.p99_ms_max = 5.0
     assert not pair.is_comparable

@@ -25,7 +25,7 @@ from experiments.runner.events import RunEvent
 from experiments.schema.columns import described_tables
 from experiments.storage import environment, store
 from experiments.storage.store import ResultsWriter
-from experiments.suite import RunSpec, Suite, shipped_suites
+from experiments.suite import RunSpec, Suite, built_in_suites
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
@@ -469,7 +469,7 @@ def test_the_list_shows_suites_protocols_and_services() -> None:
     short, listed = _invoke("list"), _invoke("list", "--all")
     assert listed.exit_code == short.exit_code == 0
     assert len(short.stdout.splitlines()) < 30
-    assert all(f" {name} " in listed.stdout for name in shipped_suites())
+    assert all(f" {name} " in listed.stdout for name in built_in_suites())
     assert "demo" in listed.stdout
     assert re.search(r"\bspaxos +S-Paxos", listed.stdout)
     assert re.search(r"\bkv +key-value store", listed.stdout)

@@ -5,25 +5,25 @@ import re
 import pandas as pd
 import pytest
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline
 from tests.support.results.table_texts import printed
-from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import speedup_by_hosts, sweep_of, without_noise
 
 WAITS = dict.fromkeys(("unavailability_s", "leaderless_s", "recovery_s", "catch_up_s"), 0.7)
 
 
 def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5])
+    runs = sweep_of(speedup_by_hosts, replicas=[3, 5])
     lines = printed(runs, 120).splitlines()
     assert {"150", "0.50\N{MULTIPLICATION SIGN}"} < {*next(x for x in lines if "150" in x).split()}
-    study = Study(without_noise(runs))
-    assert lines[-1] == headline(study, study.table()).answer
+    sweep = Sweep(without_noise(runs))
+    assert lines[-1] == headline(sweep, sweep.table()).answer
 
 
 @pytest.mark.system
 def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5])
+    runs = sweep_of(speedup_by_hosts, replicas=[3, 5])
     texts = [printed(runs, width) for width in range(50, 100)]
     narrowest = next(text for text in texts if "Bottleneck" in text)
     assert "leader's" in narrowest
@@ -33,7 +33,7 @@ def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
 
 @pytest.mark.parametrize("width", range(30, 80, 7))
 def test_a_narrow_terminal_shows_a_number_whole_or_not_at_all(width: int) -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5], request_bytes=[20, 4000])
+    runs = sweep_of(speedup_by_hosts, replicas=[3, 5], request_bytes=[20, 4000])
     runs = runs.assign(latency_ms_p50=123.0, latency_ms_p99=456.0)
     text, _, left_out = printed(runs, width).partition("The report has")
     narrow, wide = ({*re.findall(r"\d[\d,.]*", each)} for each in (text, printed(runs, 200)))

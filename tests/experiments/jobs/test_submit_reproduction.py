@@ -12,7 +12,7 @@ from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.storage import progress_file, store
 from experiments.storage.completeness import is_finished
 from experiments.storage.store import ResultsWriter
-from experiments.suite import Suite, evaluations, shipped_suites
+from experiments.suite import Suite, built_in_suites, evaluations
 from tests.support.fake_job_client import JOB, FakeClient, invoke
 from tests.support.results.single_run import row_of, tables
 
@@ -38,7 +38,7 @@ def there(client: FakeClient, tmp_path: Path) -> Path:
 
 def test_the_names_are_those_of_all_evaluations_and_of_no_suite() -> None:
     assert set(EVALUATIONS.values()) == set(evaluations.EVALUATIONS)
-    assert EVALUATIONS.keys().isdisjoint(shipped_suites())
+    assert EVALUATIONS.keys().isdisjoint(built_in_suites())
 
 
 def test_a_job_gets_the_previous_runs_and_no_other_files(

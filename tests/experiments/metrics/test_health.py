@@ -14,7 +14,7 @@ from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics import health
 from experiments.metrics.run_result import RunResult
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import carry_out, row_of
+from experiments.runner.sweep import execute, row_of
 from experiments.schema.bottleneck import Cause
 from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
 from experiments.schema.validity import is_valid_run
@@ -29,7 +29,7 @@ BINS = np.arange(110)
 
 
 def _row(config: RunConfig, result: RunResult | None = None) -> dict[str, Any]:
-    result = result or carry_out(lambda: simulate(config))
+    result = result or execute(lambda: simulate(config))
     return row_of(SUITE, run_of(SUITE, config), result, environment.describe())
 
 

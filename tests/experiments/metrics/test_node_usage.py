@@ -11,8 +11,8 @@ from experiments.extras.calibration.measured import hosts_of
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
 from experiments.metrics.run_result import RunResult
 from experiments.runner.sweep import row_of
-from experiments.schema.bottleneck_names import limit_name
-from experiments.schema.rows import Run, is_real
+from experiments.schema.bottleneck_names import bottleneck_name
+from experiments.schema.rows import Run, is_external
 from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
 from experiments.storage import environment
 from experiments.suite import Suite, run_of
@@ -121,7 +121,7 @@ def run_with(
     ],
 )
 def test_a_run_on_real_hosts_names_what_limited_it(samples: dict[str, Any], limit: str) -> None:
-    assert limit_name(run_with(**samples)) == limit
+    assert bottleneck_name(run_with(**samples)) == limit
 
 
 @pytest.mark.parametrize(
@@ -132,7 +132,7 @@ def test_behind_full_links_only_a_slow_host_is_blamed_for_its_lag(
     of_host_0: Samples, limit: str
 ) -> None:
     hosts = {"link_mbit_s": 100, "role": "replica", "batches_executed": 100} | traffic(97, 60)
-    assert limit_name(run_with(hosts, of_host_0 | {"batches_executed": 70})) == limit
+    assert bottleneck_name(run_with(hosts, of_host_0 | {"batches_executed": 70})) == limit
 
 
 def test_a_run_records_what_its_hosts_have_and_use() -> None:
@@ -153,7 +153,7 @@ def test_a_run_records_what_its_hosts_have_and_use() -> None:
 def test_a_protocol_on_real_hosts_is_no_real_system() -> None:
     run = run_with(QUOTA)
     assert has_real_hosts(run)
-    assert not is_real(run)
+    assert not is_external(run)
 
 
 @pytest.mark.sampled(every=2)
@@ -166,7 +166,7 @@ def test_clients_on_the_node_of_a_host_count_for_its_link_but_not_for_its_traffi
     own = {"has_clients": 1, "link_mbit_s": 100, "network_bytes_out": 10 * BIN_S * 1e6 / 8}
     run = run_with(leader=own | traffic(97, 48))
     assert run["network_mbit_s_out_leader_host"] == pytest.approx(10)
-    assert limit_name(run) == "uplink of the leader"
+    assert bottleneck_name(run) == "uplink of the leader"
 
 
 @pytest.mark.parametrize(("protocol", "cores"), [("jpaxos", 1), ("spaxos", 2)])

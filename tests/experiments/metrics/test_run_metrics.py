@@ -21,7 +21,7 @@ from experiments.metrics.failover import leaderless_s
 from experiments.metrics.health import FAULTS
 from experiments.metrics.host_usage import USAGE, host_us_per_message, usage_by_host, usage_by_run
 from experiments.metrics.latency_tables import over_time
-from experiments.metrics.lateness import lateness_ms, standstill_s
+from experiments.metrics.lateness import lateness_ms, stall_s
 from experiments.metrics.measurement_window import in_window
 from experiments.metrics.run_metrics import run_metrics
 from experiments.schema.tables import LATENCY_COLUMNS, TIMELINE_COLUMNS
@@ -545,7 +545,7 @@ def test_a_machine_that_is_paused_across_an_end_of_the_window_is_noticed(
 ) -> None:
     """The late sample is taken when the machine continues, perhaps long after the window."""
     counters = pd.concat([_sampled("replica-0", *samples), _sampled("client_actor-0", *samples)])
-    assert standstill_s(CONFIG, counters, NO_EVENTS) == pytest.approx(still_s)
+    assert stall_s(CONFIG, counters, NO_EVENTS) == pytest.approx(still_s)
     late_ms = lateness_ms(CONFIG, counters, NO_EVENTS)
     assert (max(late_ms.values()) > 0) == (still_s > 0)
 
@@ -555,9 +555,9 @@ def test_the_machine_does_not_stand_still_while_one_actor_works() -> None:
     works = _sampled("replica-1", (0.2, 0.0), (0.3, 0.0), (0.4, 0.0), (0.5, 0.0))
     killed = _sampled("replica-2", (0.2, 0.0), (0.3, 0.0))
     both = pd.concat([busy, works, killed])
-    assert standstill_s(CONFIG, both, NO_EVENTS) == pytest.approx(0)
+    assert stall_s(CONFIG, both, NO_EVENTS) == pytest.approx(0)
     without = pd.concat([busy, killed])
-    assert standstill_s(CONFIG, without, NO_EVENTS) == pytest.approx(0.2)
+    assert stall_s(CONFIG, without, NO_EVENTS) == pytest.approx(0.2)
 
 
 def test_the_window_is_full_while_the_leader_can_open_no_instance() -> None:

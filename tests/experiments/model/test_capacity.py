@@ -11,7 +11,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.runtime.metrics import BIN_S, RunMetrics
 from actors.simulation.run import simulate_run
 from experiments.model.capacity import Capacity, UsagePerRequest, capacity, usage_per_host
-from experiments.schema.bottleneck import Cause, Limit, Place
+from experiments.schema.bottleneck import Bottleneck, Cause, Place
 
 # Sizes of the messages for a request of 20 bytes. A frame header takes 5 bytes, a tagged array 2,
 # a number 5, a boolean 1, and the header of the columns 2. The columns take 8 + 8 + the request or
@@ -27,7 +27,7 @@ UNBATCHED = {"protocol": "multipaxos", "requests_per_frame_max": 1}
 # --- By hand --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS.shipped())
+@pytest.mark.parametrize("protocol", PROTOCOLS.built_in())
 def test_a_single_host_only_receives_requests_and_sends_replies(protocol: str) -> None:
     config = WorkloadConfig(
         protocol=protocol, replicas=1, requests_per_frame_max=1, cpu_us_per_client_request=3.0
@@ -102,19 +102,21 @@ def test_an_instance_orders_as_many_ids_as_fit_a_value() -> None:
 def test_the_busiest_resource_of_the_busiest_host_is_the_limit() -> None:
     network = {**UNBATCHED, "egress_mbit_s": 8.0, "ingress_mbit_s": 8.0}
     assert capacity(WorkloadConfig(**network)) == Capacity(
-        pytest.approx(1e6 / (REPLY + 2 * PROPOSE)), Limit(Cause.UPLINK, Place.LEADER)
+        pytest.approx(1e6 / (REPLY + 2 * PROPOSE)), Bottleneck(Cause.UPLINK, Place.LEADER)
     )
     slow_in = WorkloadConfig(**{**network, "ingress_mbit_s": 0.8})
     busiest_rps = pytest.approx(1e5 / (REQUEST + 2 * ACCEPT))
     # A follower receives a little less.
-    assert capacity(slow_in) == Capacity(busiest_rps, Limit(Cause.DOWNLINK, Place.EVERY_HOST))
+    assert capacity(slow_in) == Capacity(busiest_rps, Bottleneck(Cause.DOWNLINK, Place.EVERY_HOST))
 
 
 def test_capacity_grows_with_the_number_of_cores() -> None:
     config = WorkloadConfig(
         **UNBATCHED, replicas=1, cpu_us_per_client_request=10.0, modelled_cores=2
     )
-    assert capacity(config) == Capacity(pytest.approx(200_000.0), Limit(Cause.CPU, Place.LEADER))
+    assert capacity(config) == Capacity(
+        pytest.approx(200_000.0), Bottleneck(Cause.CPU, Place.LEADER)
+    )
 
 
 def test_without_replication_only_client_requests_take_cpu() -> None:
@@ -126,10 +128,12 @@ def test_without_replication_only_client_requests_take_cpu() -> None:
         cpu_us_per_message=1e6,
     )
     assert usage_per_host(config).keys() == {Place.LEADER}
-    assert capacity(config) == Capacity(pytest.approx(100_000.0), Limit(Cause.CPU, Place.LEADER))
+    assert capacity(config) == Capacity(
+        pytest.approx(100_000.0), Bottleneck(Cause.CPU, Place.LEADER)
+    )
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS.shipped())
+@pytest.mark.parametrize("protocol", PROTOCOLS.built_in())
 def test_the_capacity_of_hosts_without_limits_is_infinite(protocol: str) -> None:
     assert capacity(WorkloadConfig(protocol=protocol)).throughput_rps == float("inf")
 
@@ -137,10 +141,10 @@ def test_the_capacity_of_hosts_without_limits_is_infinite(protocol: str) -> None
 @pytest.mark.parametrize(
     ("protocol", "replicas", "expected"),
     [
-        ("jpaxos", 3, Capacity(173_200, Limit(Cause.UPLINK, Place.LEADER))),
-        ("jpaxos", 5, Capacity(97_500, Limit(Cause.UPLINK, Place.LEADER))),
-        ("spaxos", 3, Capacity(445_400, Limit(Cause.DOWNLINK, Place.EVERY_HOST))),
-        ("spaxos", 5, Capacity(445_600, Limit(Cause.DOWNLINK, Place.EVERY_HOST))),
+        ("jpaxos", 3, Capacity(173_200, Bottleneck(Cause.UPLINK, Place.LEADER))),
+        ("jpaxos", 5, Capacity(97_500, Bottleneck(Cause.UPLINK, Place.LEADER))),
+        ("spaxos", 3, Capacity(445_400, Bottleneck(Cause.DOWNLINK, Place.EVERY_HOST))),
+        ("spaxos", 5, Capacity(445_600, Bottleneck(Cause.DOWNLINK, Place.EVERY_HOST))),
     ],
 )
 def test_the_capacity_on_ethernet(protocol: str, replicas: int, expected: Capacity) -> None:

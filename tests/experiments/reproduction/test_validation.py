@@ -18,12 +18,12 @@ from experiments.model.model_errors import (
     FaultMeasure,
     Latency,
     Origin,
-    Point,
     Situation,
     Statistic,
     Study,
     Validation,
-    shipped_validation,
+    ValidationPoint,
+    built_in_validation,
 )
 from experiments.reproduction import of_java, validation
 from experiments.reproduction.measurements import Source
@@ -33,25 +33,25 @@ from experiments.terminal import Terminal
 STUDIES = {each.name: each for each in validation.sources()}
 
 
-SHIPPED = {study.name: study for study in shipped_validation().studies}
+BUILT_IN = {study.name: study for study in built_in_validation().studies}
 
 
 def test_every_miss_has_a_cause() -> None:
-    for study in SHIPPED.values():
+    for study in BUILT_IN.values():
         for compared in (*study.points, *study.latencies, *study.faults):
             assert compared.cause or not compared.is_miss, f"{study.name}: {compared.name}"
 
 
 @pytest.mark.parametrize("study", STUDIES.values(), ids=STUDIES)
 def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> None:
-    shipped = SHIPPED[study.name]
-    assert [(point.measured_rps, point.cause) for point in shipped.points] == [
+    built_in = BUILT_IN[study.name]
+    assert [(point.measured_rps, point.cause) for point in built_in.points] == [
         (peak.peak_rps, peak.cause) for peak in study.measurements
     ], "run `make scorecard`"
-    assert [latency.measured_ms for latency in shipped.latencies] == [
+    assert [latency.measured_ms for latency in built_in.latencies] == [
         ms for latency in study.latencies for ms in latency.by_statistic_ms.values()
     ], "run `make scorecard`"
-    assert [(cost.measured, cost.cause) for cost in shipped.faults] == [
+    assert [(cost.measured, cost.cause) for cost in built_in.faults] == [
         (value, fault.cause) for fault in study.faults for value in fault.by_measure.values()
     ], "run `make scorecard`"
 
@@ -60,7 +60,7 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
 @pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit.
 def test_the_shipped_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
     for study in validation.validate(tmp_path, Terminal(quiet=True)).studies:
-        errors = _errors_of(SHIPPED[study.name])
+        errors = _errors_of(BUILT_IN[study.name])
         assert _errors_of(study) == pytest.approx(errors, abs=0.01), "run `make scorecard`"
 
 
@@ -86,7 +86,7 @@ def test_a_scorecard_of_an_earlier_release_opens(tmp_path: Path) -> None:
     (tmp_path / VALIDATION_FILE).write_text(json.dumps({"folder": "", "studies": [study]}))
     report = folder_report.write(tmp_path).read_text()
     assert f"1 of 1 peaks of {Origin.UNSTATED.value}" in report
-    assert Situation.LINK.in_words not in report, "it does not say what limited the real system"
+    assert Situation.LINK.text not in report, "it does not say what limited the real system"
 
 
 def test_a_99th_percentile_may_err_twice_as_much_as_a_mean() -> None:
@@ -108,7 +108,7 @@ def test_points_that_are_held_out_do_not_change_the_fit(study: Source) -> None:
 
 def test_fitted_points_do_not_count_and_misses_do() -> None:
     points = [
-        Point("a", role, model_rps, "CPU of the leader", measured_rps=100)
+        ValidationPoint("a", role, model_rps, "CPU of the leader", measured_rps=100)
         for role, model_rps in ((FITTED, 100), (HELD_OUT, 110), (HELD_OUT, 200))
     ]
     scorecard = Validation("", [Study("", "", "", points)])
@@ -117,7 +117,7 @@ def test_fitted_points_do_not_count_and_misses_do() -> None:
 
 
 def test_external_systems_and_our_own_protocols_are_never_pooled() -> None:
-    hit = Point("a", HELD_OUT, 110, "CPU", measured_rps=100, situation=Situation.CPU)
+    hit = ValidationPoint("a", HELD_OUT, 110, "CPU", measured_rps=100, situation=Situation.CPU)
     miss = replace(hit, model_rps=200)
     external = Study("", "", "", [miss], origin=Origin.EXTERNAL)
     own = Study("", "", "", [hit, hit], origin=Origin.OWN)
@@ -150,10 +150,10 @@ def test_points_that_were_chosen_after_a_miss_are_shown_and_do_not_count(
     scorecard = validation.validate(tmp_path, Terminal(quiet=True))
     counted: Counter[Origin] = Counter()
     for study in scorecard.studies:
-        source, shipped = STUDIES[study.name], SHIPPED[study.name]
+        source, built_in = STUDIES[study.name], BUILT_IN[study.name]
         roles = [point.role for point in study.points]
-        assert roles == [point.role for point in shipped.points], "run `make scorecard`"
-        assert study.origin is shipped.origin, "run `make scorecard`"
+        assert roles == [point.role for point in built_in.points], "run `make scorecard`"
+        assert study.origin is built_in.origin, "run `make scorecard`"
         if source.post_hoc:
             assert set(roles) == {FITTED, POST_HOC}
         else:

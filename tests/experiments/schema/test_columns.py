@@ -70,7 +70,7 @@ def counter_columns(folder: Path) -> set[str]:
         return table.columns
 
     found: set[str] = set()
-    for name, protocol in PROTOCOLS.shipped().items():
+    for name, protocol in PROTOCOLS.built_in().items():
         config = WorkloadConfig(
             protocol=name, replicas=1, clients=1, crash_model="full", egress_mbit_s=1, disk_mb_s=1
         )

@@ -12,7 +12,7 @@ import pytest
 
 from actors.protocols.presentation import Presentation
 from actors.protocols.registry import PROTOCOLS
-from dashboards.figures.offloading import UNRELIEVED, in_order, way
+from dashboards.figures.offloading import WITHOUT_OFFLOADING, in_order, way
 from dashboards.figures.style import theme
 from experiments.storage import presentations, store
 from experiments.storage.environment import ROOT
@@ -71,18 +71,18 @@ def run_quick(folder: Path, code: Path) -> Path:
 
 def test_shipped_protocols_have_labels_and_colours_of_their_own() -> None:
     labels, colours = zip(*theme.PROTOCOLS.values(), strict=True)
-    assert len({*labels} - {""}) == len({*colours} - {""}) == len(PROTOCOLS.shipped())
+    assert len({*labels} - {""}) == len({*colours} - {""}) == len(PROTOCOLS.built_in())
 
 
 def test_shipped_protocols_name_only_shipped_ones() -> None:
-    for each in presentations.shipped().values():
+    for each in presentations.built_in().values():
         named = {*each.combines, each.baseline, *(n for names in each.comparisons for n in names)}
-        assert named - {""} <= PROTOCOLS.shipped().keys()
+        assert named - {""} <= PROTOCOLS.built_in().keys()
 
 
 def test_figures_and_menus_keep_their_released_order() -> None:
     assert theme.COLOURS[:3] == tuple(map(theme.colour, ("jpaxos", "spaxos", "multipaxos")))
-    assert UNRELIEVED == ("raft", "jpaxos")
+    assert WITHOUT_OFFLOADING == ("raft", "jpaxos")
     offloaded = ["pigraft", "pigpaxos", "compartmentalized", "sraft", "spaxos", "mandator"]
     assert in_order(["a", *sorted(offloaded)]) == [*offloaded, "a"]
     menu = [

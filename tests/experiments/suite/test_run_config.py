@@ -19,9 +19,9 @@ from experiments.text.setting_names import value_texts
 
 TEXTS = {
     "slow_hosts": ["", "follower link 25%", "leader cpu 50%; 2 disk 10%"],
-    "protocol": [*PROTOCOLS.shipped()],
+    "protocol": [*PROTOCOLS.built_in()],
     "protocol_options": ["", "relay_groups=3", "a=1 b=2"],
-    "service": [*SERVICES.shipped()],
+    "service": [*SERVICES.built_in()],
     "profile": [*PROFILES],
     "disk": [*DISKS],
     "workload": [*WORKLOADS],

@@ -12,7 +12,7 @@ from actors.host_limits.profiles import PROFILES
 from actors.services.workloads import WORKLOADS
 from actors.systems.registry import SYSTEMS
 from experiments.errors import InputError
-from experiments.suite import Suite, expand, load_suite, parse, shipped_suites
+from experiments.suite import Suite, built_in_suites, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
 
 SUITE = """
@@ -135,7 +135,7 @@ def test_the_last_override_of_a_key_counts(tmp_path: Path) -> None:
     assert (suite.base["clients"], suite.repeats) == (6, 7)
 
 
-@pytest.mark.parametrize("name", sorted(shipped_suites()))
+@pytest.mark.parametrize("name", sorted(built_in_suites()))
 def test_shipped_suites_are_valid_and_have_a_description(name: str) -> None:
     suite = load_suite(name)
     assert suite.name == name
@@ -155,7 +155,7 @@ FILE_ERRORS = {
     '[base]\nprotocol = "JPaxo"': (
         "protocol = 'JPaxo': no protocol 'JPaxo': there are compartmentalized, jpaxos, mandator, "
         "mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, unreplicated, "
-        f"{', '.join(SYSTEMS.shipped())}; "
+        f"{', '.join(SYSTEMS.built_in())}; "
         "did you mean jpaxos?"
     ),
     "[base]\nprotocol = 1": "protocol = 1: must be text in quotes",
@@ -315,7 +315,7 @@ OVERRIDE_ERRORS = {
         "protocol = 'jpaxos, spaxos': no protocol 'jpaxos, spaxos': there are compartmentalized, "
         "jpaxos, mandator, mencius, multipaxos, pigpaxos, pigraft, raft, spaxos, sraft, "
         "unreplicated, "
-        f"{', '.join(SYSTEMS.shipped())}; "
+        f"{', '.join(SYSTEMS.built_in())}; "
         "did you mean spaxos?; to run several values, write [jpaxos,spaxos]"
     ),
     "duration_s=5 parsecs": (
@@ -527,7 +527,7 @@ def test_text_in_an_override_needs_no_quotes(tmp_path: Path) -> None:
 
 # --- Arbitrary content --------------------------------------------------------------------------
 
-SHIPPED = [path.read_bytes() for path in shipped_suites().values()]
+BUILT_IN = [path.read_bytes() for path in built_in_suites().values()]
 KEYS = st.sampled_from([*RunConfig.__struct_fields__, *Suite.__struct_fields__])
 
 
@@ -551,7 +551,7 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @st.composite
 def edited(draw: st.DrawFn) -> bytes:
     """Draw a shipped suite with some places cut out, doubled or written over."""
-    content = draw(st.sampled_from(SHIPPED))
+    content = draw(st.sampled_from(BUILT_IN))
     for _ in range(draw(st.integers(1, 4))):
         start = draw(st.integers(0, len(content)))
         stop = start + draw(st.integers(0, 30))

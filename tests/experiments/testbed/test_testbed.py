@@ -172,7 +172,7 @@ def _shaped_rates_mbit_s(bed: Testbed) -> list[float]:
 TWO_LIMITS = """
 import sys
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import limit_of
+from experiments.runner.sweep import with_bottleneck
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import testbed
 from experiments.testbed.network import Limits
@@ -181,7 +181,7 @@ config = RunConfig(clients=60, request_bytes=1000, warmup_s=0.5, duration_s=1, c
 with RayBackend("auto") as backend:
     for limits in (Limits(rate_mbit_s=5, cores=0), Limits(rate_mbit_s=0, cores=0.15)):
         testbed.find(int(sys.argv[1])).set_limits(limits)
-        run = limit_of(config, backend.run(config))
+        run = with_bottleneck(config, backend.run(config))
         print(run["limited_by"], run["link_mbit_s"], run["host_cores"], run["throttled_s"] > 0)
 """
 
@@ -205,7 +205,7 @@ def test_the_same_actors_name_the_limits_that_their_hosts_have_now(bed: Testbed)
 def test_drawn_runs_gain_from_more_of_the_limit_that_they_name(bed: Testbed) -> None:
     if cgroups.cgroup_root() is None:
         pytest.skip("there are no control groups here that limit the CPU")
-    program = bed.command([sys.executable, "-m", "tests.benchmarks.real_limits"])
+    program = bed.command([sys.executable, "-m", "tests.benchmarks.real_bottlenecks"])
     command = Command(
         f"--bed={bed.number}", "--draws=4", program=program, environment=bed.environment()
     )
@@ -214,8 +214,8 @@ def test_drawn_runs_gain_from_more_of_the_limit_that_they_name(bed: Testbed) -> 
     finally:
         command.kill()
         bed.set_limits(LIMITS)
-    true_limits, *_ = ended.out.splitlines()[-1].split()
-    assert int(true_limits) >= 3, ended.out
+    true_bottlenecks, *_ = ended.out.splitlines()[-1].split()
+    assert int(true_bottlenecks) >= 3, ended.out
 
 
 SMALL = """

@@ -37,14 +37,14 @@ def explained(run: dict[str, Any], table: pd.DataFrame) -> BottleneckSummary:
     return explain(measured | {"limited_by": limited_by(measured)}, table)
 
 
-def limit_of(explanation: BottleneckSummary) -> tuple[bool, str]:
+def with_bottleneck(explanation: BottleneckSummary) -> tuple[bool, str]:
     """Return whether the headline reports a peak, and the limit that it names."""
     return "below" not in explanation.headline, explanation.headline.partition(" the ")[2]
 
 
 def test_without_limits_the_usage_of_the_machine_is_shown() -> None:
     explanation = explained(RUN | {"nodes": 1}, counters(RUN, cores=1.0))
-    assert limit_of(explanation) == (True, "CPU of the leader")
+    assert with_bottleneck(explanation) == (True, "CPU of the leader")
     # The leader's host, two others, and the clients.
     assert [*map(numbers, explanation.sentences)] == [["1.30", "2"], ["1.00", "0.100"]]
 
@@ -64,7 +64,7 @@ def test_a_simulation_without_limits_depends_only_on_the_network() -> None:
     explanation = explained(
         RUN | {"backend": "simulation", "network_delay_ms": 0.1}, counters(RUN, cores=0.0)
     )
-    assert limit_of(explanation) == (False, "client count (1,000)")
+    assert with_bottleneck(explanation) == (False, "client count (1,000)")
     (sentence,) = explanation.sentences
     assert "network" in sentence
 
@@ -73,7 +73,7 @@ def test_without_a_cpu_model_the_network_can_be_the_bottleneck() -> None:
     run = RUN | {"egress_mbit_s": 1.0, "bottleneck": "egress of the leader"}
     run["capacity_rps"] = RUN["throughput_rps"]
     explanation = explained(run, counters(run, cores=0.0))
-    assert limit_of(explanation) == (True, "uplink of the leader")
+    assert with_bottleneck(explanation) == (True, "uplink of the leader")
 
 
 def test_cpu_is_limited_only_if_it_is_modelled() -> None:
@@ -86,14 +86,14 @@ def test_cpu_is_limited_only_if_it_is_modelled() -> None:
 def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:
     run = LIMITED | {"throughput_rps": 1.01 * LIMITED["capacity_rps"]}
     explanation = explained(run, counters(run, cores=1.02))
-    assert limit_of(explanation) == (True, "CPU of the leader")
+    assert with_bottleneck(explanation) == (True, "CPU of the leader")
     assert numbers(explanation.sentences[0])[-1] == "100%"
     assert numbers(explanation.sentences[1])[::3] == ["100%", "10%"], "CPU of leader and others"
 
 
 def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
     run = LIMITED | {"capacity_rps": 2 * RUN["throughput_rps"]}
-    _, limit = limit_of(explained(run, counters(run, cores=0.95)))
+    _, limit = with_bottleneck(explained(run, counters(run, cores=0.95)))
     assert limit.startswith("CPU of the leader")
 
 
@@ -114,7 +114,7 @@ def test_a_run_below_its_limit_names_another_reason(
         "capacity_rps": 100 * answered_rps,
     }
     explanation = explained(run, counters(run))
-    assert limit_of(explanation) == (False, words)
+    assert with_bottleneck(explanation) == (False, words)
     assert numbers(explanation.sentences[0])[-1] == "1%"
     assert "--peak" in explanation.sentences[-1]
 

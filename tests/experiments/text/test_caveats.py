@@ -14,7 +14,7 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import BY_SERIOUSNESS
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.cli.result_table import unstated_warnings
 from experiments.schema import suite_order
 from experiments.suite.overrides import from_texts
@@ -22,9 +22,9 @@ from experiments.text.caveats import Scope
 from tests.support.facts import numbers
 from tests.support.results.folders import write_results
 from tests.support.results.table_texts import printed, texts_of
-from tests.support.sweeps import gain_by_hosts, missed_peaks, sweep_of, without_noise
+from tests.support.sweeps import missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
-PAIR = without_noise(sweep_of(gain_by_hosts)).assign(in_flight=1.0)
+PAIR = without_noise(sweep_of(speedup_by_hosts)).assign(in_flight=1.0)
 BY_SCOPE = {
     Scope.SWEEP: PAIR.assign(warmup_s=0.0),
     Scope.COLUMN: PAIR.assign(completed=500.0),
@@ -57,12 +57,12 @@ def test_a_caveat_is_marked_only_at_its_scope(scope: Scope, expected: object) ->
 @pytest.mark.parametrize("scope", Scope)
 def test_the_terminal_and_the_paper_state_a_caveat_once(scope: Scope) -> None:
     runs = BY_SCOPE[scope]
-    study, (caveat,) = Study(runs), texts_of(runs).caveats
+    sweep, (caveat,) = Sweep(runs), texts_of(runs).caveats
     terminal = printed(runs, 300)
-    for view in (terminal, captions.of_table(study), latex_with_notes(study, study.table())):
+    for view in (terminal, captions.of_table(sweep), latex_with_notes(sweep, sweep.table())):
         assert (view.lower().count(caveat.label), view.count(caveat.detail)) == (1, 1)
     assert terminal.count(f"{caveat.fix.options}\n") == 1
-    assert unstated_warnings(study).empty
+    assert unstated_warnings(sweep).empty
 
 
 @pytest.mark.long
@@ -75,7 +75,7 @@ def test_the_report_gives_each_fix_once(tmp_path: Path) -> None:
 def test_a_cell_shows_its_most_serious_mark_and_the_frame_keeps_all() -> None:
     runs = missed_peaks(PAIR, "protocol == 'spaxos'").assign(loading_share=[0.0, 0.5])
     assert marks(runs) == ([], [AT_LEAST, AT_LEAST, WARNED, WARNED])
-    assert as_frame(Study(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
+    assert as_frame(Sweep(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
 
 
 def test_a_dagger_on_the_heading_does_not_hide_another_warning_in_a_cell() -> None:
@@ -104,9 +104,9 @@ def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
         run_length="until_steady", latency_ms_p99=200.0, p99_interval_share=[0.25, 0.05]
     )
     assert [numbers(row.cells[-1].note) for row in texts_of(runs).rows] == [["160", "250"], []]
-    study = Study(runs)
-    assert "(160--250)" in latex_with_notes(study, study.table())
-    frame = as_frame(study.table())
+    sweep = Sweep(runs)
+    assert "(160--250)" in latex_with_notes(sweep, sweep.table())
+    frame = as_frame(sweep.table())
     assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]
 
 
@@ -144,7 +144,7 @@ def test_a_fix_extends_an_axis_instead_of_replacing_it() -> None:
 
 
 def test_an_unfolded_load_keeps_the_mark_of_its_heading() -> None:
-    runs = without_noise(sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100]))
+    runs = without_noise(sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[10, 100]))
     runs = runs.assign(in_flight=1.0, completed=50.0 * runs["clients"])
     row = texts_of(runs).rows[0]
     assert [WARNED in each.cells[-1].text for each in (row, *row.loads)] == [False, True, False]

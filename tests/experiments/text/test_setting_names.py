@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from experiments.analysis.variation import KEYS, SETTINGS
-from experiments.suite import load_suite, shipped_suites
+from experiments.suite import built_in_suites, load_suite
 from experiments.text import setting_names
 from experiments.text.fault_names import fault_names
 from tests.properties.drawn import FAULTS
@@ -40,9 +40,9 @@ def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
 
 @pytest.mark.system
 def test_different_schedules_have_different_names() -> None:
-    shipped = {point.faults for name in shipped_suites() for point in load_suite(name).points()}
+    built_in = {point.faults for name in built_in_suites() for point in load_suite(name).points()}
     similar = ["1 kill host 0", "1 kill host 0; +1 restart it", "1 kill host 0; +2 restart it"]
-    schedules = {*shipped, *FAULTS, *similar, "no schedule at all"}
+    schedules = {*built_in, *FAULTS, *similar, "no schedule at all"}
     assert len(set(fault_names(schedules).values())) == len(schedules)
 
 

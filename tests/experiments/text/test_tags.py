@@ -6,16 +6,16 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.text import tags
 from experiments.text.headline import WORDS_MAX, count_words, headline
 from tests.support.facts import numbers
-from tests.support.sweeps import gain_by_hosts, study_of, sweep_of, without_noise
+from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
 
 
 def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
-    study = Study(without_noise(runs))
-    return [tag.text for tag in headline(study, study.table()).tags if tag.tone == tone]
+    sweep = Sweep(without_noise(runs))
+    return [tag.text for tag in headline(sweep, sweep.table()).tags if tag.tone == tone]
 
 
 @pytest.mark.parametrize(
@@ -51,7 +51,7 @@ def test_regions_and_the_leader_are_named_but_no_negligible_delay(
 @pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])
 def test_slow_motion_is_named_unless_time_is_virtual(backend: str, shown: list[str]) -> None:
     runs = sweep_of().assign(dilation=[2.0, 4.0], backend=backend, machines=1.0)
-    texts = [tag.text for tag in tags.about_runs(Study(runs)) if tag.tone == "plain"]
+    texts = [tag.text for tag in tags.about_runs(Sweep(runs)) if tag.tone == "plain"]
     assert numbers(" ".join(texts)) == shown
 
 
@@ -74,10 +74,10 @@ def test_a_warning_is_a_tag_if_it_concerns_most_runs(warmups_s: list[float], cou
 
 
 def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
-    runs = without_noise(sweep_of(gain_by_hosts).assign(jitter_ms=0.1, network_delay_ms=5.0))
-    study = Study(runs.assign(suite=" ".join(["word"] * 18)))
-    head = headline(study, study.table())
+    runs = without_noise(sweep_of(speedup_by_hosts).assign(jitter_ms=0.1, network_delay_ms=5.0))
+    sweep = Sweep(runs.assign(suite=" ".join(["word"] * 18)))
+    head = headline(sweep, sweep.table())
     shown = " ".join([head.title, head.answer, *(tag.text for tag in head.tags)])
     assert head.further_conditions
     assert count_words(shown) <= WORDS_MAX
-    assert all(each in head.conditions for each in tags.conditions(study.points))
+    assert all(each in head.conditions for each in tags.conditions(sweep.points))

@@ -11,9 +11,9 @@ from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
 from tests.support.facts import numbers
 from tests.support.results.table_texts import texts_of
-from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
+from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
-BY_HOSTS = without_noise(sweep_of(gain_by_hosts, replicas=[3, 5]))
+BY_HOSTS = without_noise(sweep_of(speedup_by_hosts, replicas=[3, 5]))
 
 
 def remarks_on_protocols(runs: pd.DataFrame) -> list[str]:
@@ -41,7 +41,7 @@ def test_each_mark_that_is_shown_has_one_footnote(runs: pd.DataFrame, marks: str
 
 def test_the_search_that_a_footnote_offers_keeps_the_setting_that_was_varied() -> None:
     runs = without_noise(
-        sweep_of(gain_by_hosts, window=[1, 2], clients=[9, 99]).assign(limited_by="window")
+        sweep_of(speedup_by_hosts, window=[1, 2], clients=[9, 99]).assign(limited_by="window")
     )
     assert texts_of(runs).footnotes[-1].fix.options == "--peak --set clients=auto"
 

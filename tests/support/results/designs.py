@@ -51,7 +51,7 @@ PRICES = pd.concat(
 )
 
 
-def relieved_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
+def offloaded_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
     """Return runs of Raft with and without relays. Only with 4,000 bytes and 1 Gbit/s they help."""
     names = {"jpaxos": "raft", "spaxos": "pigraft"}
     tables = []

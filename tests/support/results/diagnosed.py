@@ -18,5 +18,5 @@ FAULTLESS = runs_of(clients=(1_000, 16_000)).assign(
 """Valid results: warmed up, long and repeated, with enough clients to saturate the leader."""
 
 
-def with_detected_limits(runs: pd.DataFrame) -> pd.DataFrame:
+def with_detected_bottlenecks(runs: pd.DataFrame) -> pd.DataFrame:
     return runs.assign(limited_by=[limited_by(run).value for run in runs_in(runs)])

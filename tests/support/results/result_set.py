@@ -10,9 +10,9 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from actors.protocols.clients import latency_histogram
-from experiments.metrics.bottlenecks.detection import with_limits
+from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.run_metrics import OPERATIONS, run_metrics
-from experiments.schema.measures import WAITS
+from experiments.schema.measures import DOWNTIMES
 from experiments.schema.tables import EVENTS_COLUMNS, LATENCY_COLUMNS, TIMELINE_COLUMNS
 from experiments.storage.store import RESULTS_FORMAT
 from experiments.suite.revisions import REVISION
@@ -216,7 +216,7 @@ def runs_of(
         for count in clients
         for repeat in range(repeats)
     ]
-    return with_limits(pd.DataFrame(rows))
+    return with_bottlenecks(pd.DataFrame(rows))
 
 
 def at_peak(runs: pd.DataFrame, resource: str = "CPU of the leader") -> pd.DataFrame:
@@ -318,7 +318,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "own_digests": "",
         **dict.fromkeys(("throughput_error_share", "p99_error_share"), np.nan),
         **dict.fromkeys(("system_version", "outage", "frequent_error", "undecided"), ""),
-        **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown", *WAITS), np.nan),
+        **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown", *DOWNTIMES), np.nan),
         **dict.fromkeys(("own_node", "ray_cores", "throttled_share", "throttled_s"), np.nan),
         **dict.fromkeys(("congested_share", "client_link_share", "disk_busy_share"), np.nan),
         "dissemination_full_share": np.nan,

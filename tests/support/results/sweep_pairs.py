@@ -4,13 +4,13 @@ from typing import Any
 
 import pandas as pd
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import Side, SweepPair
-from tests.support.sweeps import gain_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import speedup_by_hosts, sweep_of, without_noise
 
 
 def sweep(**axes: Any) -> pd.DataFrame:
-    return without_noise(sweep_of(gain_by_hosts, **axes))
+    return without_noise(sweep_of(speedup_by_hosts, **axes))
 
 
 def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
@@ -18,4 +18,4 @@ def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
 
 
 def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
-    return SweepPair(Side("old", Study(baseline)), Side("new", Study(current)))
+    return SweepPair(Side("old", Sweep(baseline)), Side("new", Sweep(current)))

@@ -4,7 +4,7 @@ import io
 
 import pandas as pd
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.cli.result_table import print_result
 from experiments.terminal import Terminal
 from experiments.text.text_table import TextTable, text_table
@@ -13,10 +13,10 @@ from tests.support.sweeps import without_noise
 
 def printed(runs: pd.DataFrame, width: int) -> str:
     screen = io.StringIO()
-    print_result(Terminal(file=screen, width=width), Study(without_noise(runs)))
+    print_result(Terminal(file=screen, width=width), Sweep(without_noise(runs)))
     return screen.getvalue()
 
 
 def texts_of(runs: pd.DataFrame, rows_max: int = 10) -> TextTable:
-    study = Study(runs)
-    return text_table(study, study.table(), rows_max)
+    sweep = Sweep(runs)
+    return text_table(sweep, sweep.table(), rows_max)

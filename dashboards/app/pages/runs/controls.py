@@ -16,15 +16,15 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
 from dashboards.app import prefix
 from dashboards.app.components import report_address, report_link, select
-from dashboards.app.pages.runs.filters import filter_text
-from dashboards.app.pages.runs.plot_catalog import (
+from dashboards.app.pages.runs.figure_menu import (
     CUSTOM,
     Selection,
     can_draw,
-    select_plot,
+    select_figure,
     swept_points,
     takes_percentile,
 )
+from dashboards.app.pages.runs.filters import filter_text
 from dashboards.app.pages.runs_state import LINEAR, LOGARITHMIC, METRICS, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
@@ -74,7 +74,7 @@ def layout(results: ResultIndex, state: RunsState) -> list[Any]:
     """Return the controls for the folders of a state, set to its choices."""
     points = results.points(state.folders)
     offered = options(results, state)
-    name = select_plot(state, points) if len(points) else ""
+    name = select_figure(state, points) if len(points) else ""
     values = asdict(state) | {"figure": name}
     properties = adapted(results, state, name)
     controls = []

@@ -18,8 +18,8 @@ from dash.exceptions import PreventUpdate
 
 from dashboards.app import export
 from dashboards.app.components import error_alert, note
-from dashboards.app.pages.runs import plot_catalog, selection_view
-from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs import figure_menu, selection_view
+from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.export import images
 from dashboards.export.recipe import Recipe
 from experiments.errors import InputError
@@ -125,7 +125,7 @@ def content(chosen: Selection, width: str) -> list[Any]:
         html.Div(preview, className="paper-preview"),
         *_to_copy("Caption", "paper-caption", recipe.caption(figure), "text"),
         *_to_copy("Command", "paper-command", command, "bash"),
-        *_to_copy("Python", "paper-code", plot_catalog.code(chosen, recipe.name), "python"),
+        *_to_copy("Python", "paper-code", figure_menu.code(chosen, recipe.name), "python"),
     ]
 
 
@@ -155,7 +155,7 @@ def _recipe(chosen: Selection) -> tuple[Selection, Recipe]:
     drawing = selection_view.drawing(chosen)
     if isinstance(drawing, str):
         raise InputError(drawing)
-    return drawing.chosen, plot_catalog.recipe(drawing.chosen, drawing.name)
+    return drawing.chosen, figure_menu.recipe(drawing.chosen, drawing.name)
 
 
 def _to_copy(title: str, text_id: str, text: str, language: str) -> list[Any]:

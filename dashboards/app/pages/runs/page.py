@@ -46,7 +46,7 @@ from dashboards.app.components import (
 )
 from dashboards.app.pages import current_run, live, run, sweeps
 from dashboards.app.pages.runs import controls, for_paper, selection_view, table, updates
-from dashboards.app.pages.runs.plot_catalog import Selection, plot_of
+from dashboards.app.pages.runs.figure_menu import Selection, figure_type_of
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.schema.validity import is_valid
@@ -93,7 +93,7 @@ def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any])
     initially_shown = None if state.filters else shown
     chosen = Selection.of(results, state, state.ticked or shown["rows"])
     if len(chosen.points):  # The list of figures must name the one that is drawn.
-        state = replace(state, figure=plot_of(chosen))
+        state = replace(state, figure=figure_type_of(chosen))
         chosen = replace(chosen, state=state)
     view = selection_view.parts(chosen)
     description = dmc.Text(view["description"], id="runs-see", size="sm")

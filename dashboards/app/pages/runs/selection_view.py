@@ -12,8 +12,8 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.app import components
-from dashboards.app.pages.runs import controls, plot_catalog, table
-from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs import controls, figure_menu, table
+from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.export.captions import with_printed_values
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.curves import PERCENTILES
@@ -54,7 +54,7 @@ def drawing(chosen: Selection) -> Drawing | str:
         return "Choose a sweep above."
     if chosen.points.empty:
         return "No valid run passes these filters. Remove one of them."
-    name = plot_catalog.plot_of(chosen)
+    name = figure_menu.figure_type_of(chosen)
     notices = []
     wanted = CATALOGUE.get(chosen.state.figure)
     if wanted and wanted is not CATALOGUE[name]:
@@ -63,13 +63,13 @@ def drawing(chosen: Selection) -> Drawing | str:
     def draw() -> go.Figure:
         nonlocal chosen
         try:
-            return plot_catalog.draw(chosen, name)
+            return figure_menu.draw(chosen, name)
         except ResultsError:
             raise
         except InputError as error:
             notices.append(f"Using the default layout: {error}.")
             chosen = replace(chosen, state=replace(chosen.state, x_axis="", columns="", rows=""))
-            return plot_catalog.draw(chosen, name)
+            return figure_menu.draw(chosen, name)
 
     figure = attempt(CATALOGUE[name].plot, draw)
     if isinstance(figure, Failure):
@@ -90,7 +90,7 @@ def parts(chosen: Selection) -> dict[str, Any]:
     all_runs = chosen.results.runs(chosen.state.folders)
     return {
         "figure": figure,
-        "code": plot_catalog.code(drawn.chosen, drawn.name),
+        "code": figure_menu.code(drawn.chosen, drawn.name),
         "notice": drawn.notice,
         "description": CATALOGUE[drawn.name].plot.describe(figure),
         "conditions": _conditions(points, all_runs),

@@ -26,7 +26,7 @@ from dashboards.export.tables import intervals, to_latex
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.variation import KEYS, changed_between_folders, swept_settings
 from experiments.metrics.health import failure_reason
-from experiments.schema.bottleneck import Limit, is_unsustainable
+from experiments.schema.bottleneck import Bottleneck, is_unsustainable
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import MEASURES, THROUGHPUT, in_tables
 from experiments.schema.rows import RunOrPoint, as_run, cell, points_in, runs_in
@@ -100,7 +100,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
             **_measure_fields(point),
             "id": point_id,
             "repeats": int(point["repeats"]),
-            "limited_by": short_name(Limit.of(point)),
+            "limited_by": short_name(Bottleneck.of(point)),
             "is_unsustainable": is_unsustainable(point),
             "note": notes.get(point_id, ""),
         }
@@ -173,7 +173,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             },
         }
         for measure in in_tables(
-            runs, PERCENTILES[results.study(runs["folder"].iloc[0]).percentile]
+            runs, PERCENTILES[results.sweep(runs["folder"].iloc[0]).percentile]
         )
     ]
     return [

@@ -18,7 +18,7 @@ from dashboards.app import following
 from dashboards.app.command_controls import preliminary
 from dashboards.app.following import Change
 from dashboards.app.pages.runs import controls, table
-from dashboards.app.pages.runs.plot_catalog import CUSTOM
+from dashboards.app.pages.runs.figure_menu import CUSTOM
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.storage.store import RUNS_FILE

@@ -9,8 +9,8 @@ import io
 import re
 from collections.abc import Mapping
 
-from experiments.extras.teaching.exercises.hand_ins import HandIn
 from experiments.extras.teaching.exercises.judge import Verdict
+from experiments.extras.teaching.exercises.submitted_files import SubmittedFile
 from experiments.terminal import visible
 
 COLUMNS = ("student", "id", "exercise", "points", "result", "reason", "file")
@@ -24,21 +24,21 @@ Integers of up to 11 digits without a leading zero stay as they are, so they do 
 """
 
 
-def as_csv(verdicts: Mapping[HandIn, Verdict]) -> bytes:
+def as_csv(verdicts: Mapping[SubmittedFile, Verdict]) -> bytes:
     """Return a row for each hand-in. The byte-order mark makes Excel read it as UTF-8."""
     text = io.StringIO()
     writer = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
     writer.writerow(COLUMNS)
-    for hand_in, verdict in verdicts.items():
+    for submitted, verdict in verdicts.items():
         writer.writerow(
             [
-                _escape_cell(hand_in.student),
-                _escape_cell(hand_in.student_id),
+                _escape_cell(submitted.student),
+                _escape_cell(submitted.student_id),
                 _escape_cell(verdict.exercise),
                 int(verdict.passed),
                 "passed" if verdict.passed else "failed",
                 _escape_cell(verdict.reason),
-                _escape_cell(hand_in.path),
+                _escape_cell(submitted.path),
             ]
         )
     return text.getvalue().encode("utf-8-sig")

@@ -23,9 +23,9 @@ import msgspec
 from actors import operating_system
 from actors.runtime.cores import available_cores
 from experiments.extras.teaching.exercises.catalogue import Exercise
-from experiments.extras.teaching.exercises.hand_ins import HandIn
 from experiments.extras.teaching.exercises.judge import Verdict, failure, judge
 from experiments.extras.teaching.exercises.submission import Mistake, decode, line_of
+from experiments.extras.teaching.exercises.submitted_files import SubmittedFile
 from experiments.search_path import without_users_code
 
 GRACE_S = 2
@@ -50,7 +50,7 @@ class Limits(NamedTuple):
 class _Job(NamedTuple):
     """A file that a process is judging."""
 
-    file: HandIn
+    file: SubmittedFile
     process: BaseProcess
     deadline_s: float
     """When the process is killed, by `time.monotonic`."""
@@ -61,8 +61,8 @@ class _TimeIsUp(BaseException):
 
 
 def judge_files(
-    files: Sequence[HandIn], limits: Limits, exercise: Exercise | None = None
-) -> Iterator[tuple[HandIn, Verdict]]:
+    files: Sequence[SubmittedFile], limits: Limits, exercise: Exercise | None = None
+) -> Iterator[tuple[SubmittedFile, Verdict]]:
     """Yield the verdict on each file, in order of completion.
 
     Without `exercise`, each file is judged for the one that it names.
@@ -108,7 +108,7 @@ def _receive_verdict(connection: Connection) -> Verdict | None:
 
 
 def _judge_in_child(
-    connection: Connection, file: HandIn, exercise: Exercise | None, limits: Limits
+    connection: Connection, file: SubmittedFile, exercise: Exercise | None, limits: Limits
 ) -> None:
     """Judge a file in a process with limits."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent process ends this one.
@@ -119,7 +119,7 @@ def _judge_in_child(
     connection.send_bytes(msgspec.json.encode(_judge_with_limits(file, exercise, limits)))
 
 
-def _judge_with_limits(file: HandIn, exercise: Exercise | None, limits: Limits) -> Verdict:
+def _judge_with_limits(file: SubmittedFile, exercise: Exercise | None, limits: Limits) -> Verdict:
     """Limit the CPU time and memory of this process, and return the verdict on a file."""
     # The kernel sends SIGXCPU at the soft limit, and kills the process at the hard limit.
     signal.signal(signal.SIGXCPU, _raise_time_is_up)

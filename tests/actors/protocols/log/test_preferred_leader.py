@@ -13,7 +13,7 @@ from actors.simulation.system import System
 TIMEOUT_S = 0.2
 STEP_S = 0.005
 SETTINGS = [
-    *({"protocol": name} for name, each in PROTOCOLS.shipped().items() if each.can_form_groups),
+    *({"protocol": name} for name, each in PROTOCOLS.built_in().items() if each.can_form_groups),
     {"protocol": "raft", "protocol_options": "elections=helped"},
     {"protocol": "jpaxos", "crash_model": "epoch"},
     *({"protocol": name, "service": "kv", "reads_from": "leader"} for name in ("raft", "jpaxos")),

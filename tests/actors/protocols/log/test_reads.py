@@ -13,7 +13,7 @@ from tests.actors.protocols.restartable_system import RestartableSystem
 
 PAIRS = [
     (name, reads_from)
-    for name, protocol in PROTOCOLS.shipped().items()
+    for name, protocol in PROTOCOLS.built_in().items()
     for reads_from in protocol.reads_from[1:]
 ]
 

@@ -12,7 +12,7 @@ from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, revi
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage.store import ResultsWriter
-from experiments.suite import Suite, expand, load_suite, shipped_suites
+from experiments.suite import Suite, built_in_suites, expand, load_suite
 
 
 def edited(origin: Origin, root: Path, **entries: Entry) -> Review:
@@ -36,9 +36,9 @@ def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) 
 
 
 @pytest.mark.sampled(every=5)
-@pytest.mark.parametrize("name", shipped_suites())
+@pytest.mark.parametrize("name", built_in_suites())
 def test_an_unchanged_form_is_its_shipped_suite(name: str, tmp_path: Path) -> None:
-    result = edited(origins.shipped(name), tmp_path)
+    result = edited(origins.built_in(name), tmp_path)
     assert result.errors == {}
     assert result.suite == load_suite(name)
     assert list(result.suite.axes) == list(load_suite(name).axes)
@@ -110,7 +110,7 @@ def test_what_the_form_cannot_edit_is_kept_and_named(tmp_path: Path) -> None:
 
 
 def test_a_field_says_if_the_cases_override_it(tmp_path: Path) -> None:
-    origin = origins.shipped("designs")
+    origin = origins.built_in("designs")
     result = edited(origin, tmp_path, protocol=["jpaxos"], case=["relays", "turns"])
     assert result.suite is not None
     assert list(result.suite.cases) == ["relays", "turns"]
@@ -132,7 +132,7 @@ def test_the_code_in_a_stored_suite_is_shown_as_an_error_and_never_run(
     assert edited(origin, tmp_path).errors.keys() == {"service", CASES}
     assert not Path("ran").exists()
     with pytest.raises(InputError):
-        origins.shipped("theirs/suite.toml")
+        origins.built_in("theirs/suite.toml")
     with pytest.raises(InputError):
         EXAMPLE.with_changes({"protocol": "mine"})
 
@@ -144,7 +144,7 @@ def test_the_last_round_of_advise_is_no_origin(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}])
 def test_a_change_by_a_link_has_the_effect_of_set(changes: dict[str, str], tmp_path: Path) -> None:
-    origin = origins.shipped("srds12_unloaded").with_changes(changes)
+    origin = origins.built_in("srds12_unloaded").with_changes(changes)
     by_set = load_suite("srds12_unloaded", [f"{key}={text}" for key, text in changes.items()])
     result = edited(origin, tmp_path)
     assert result.suite is not None
@@ -160,7 +160,7 @@ def test_a_folder_with_a_shipped_name_and_other_settings_is_continued(tmp_path: 
 def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
     result = edited(EXAMPLE, tmp_path, clients="4000000", request_bytes="1MB", duration_s="0.1")
     assert "memory" in result.errors[WHOLE_SWEEP]
-    for name in shipped_suites():
+    for name in built_in_suites():
         size.check_memory(load_suite(name).points())
 
 

@@ -15,7 +15,7 @@ from playwright.sync_api import Browser, expect
 from dashboards.app.pages import paper
 from dashboards.app.result_index import ResultIndex
 from dashboards.reproduction import reproduction_report
-from dashboards.reproduction.claim_table import shipped_side
+from dashboards.reproduction.claim_table import built_in_side
 from experiments.reproduction.claims import Points
 from experiments.reproduction.groups import MODEL, PAPER
 from experiments.storage.reproduction_files import write_scores
@@ -154,7 +154,7 @@ def test_a_modelled_reproduction_quotes_the_shipped_measurement(tmp_path: Path) 
     _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
     assert text.index("simulated") < text.index("5.4 times")
-    assert text.index("5.4 times") < text.index(shipped_side().scores[0]["ours"])
+    assert text.index("5.4 times") < text.index(built_in_side().scores[0]["ours"])
 
 
 def test_a_measurement_and_a_modelled_reproduction_quote_each_other(tmp_path: Path) -> None:

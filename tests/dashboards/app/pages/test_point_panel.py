@@ -62,13 +62,13 @@ def test_the_panel_has_only_its_points_runs_warnings_and_figures(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     index = ResultIndex(root)
-    study = index.study("before")
-    run = study.runs.query("protocol == 'spaxos' and clients == 10").iloc[0]
+    sweep = index.sweep("before")
+    run = sweep.runs.query("protocol == 'spaxos' and clients == 10").iloc[0]
     panel = point_panel.layout(index, Choices("before", point=run["point"]))
     assert [run_link("before", run["run_id"])] in links(panel).values()
-    warnings = group_by_rule(study.shown(study.warnings.query("run_id == @run.run_id")))
+    warnings = group_by_rule(sweep.shown(sweep.warnings.query("run_id == @run.run_id")))
     assert warnings
-    assert all(each.words in texts(panel) for each in warnings)
+    assert all(each.message in texts(panel) for each in warnings)
     assert [each.layout.meta["run_ids"] for each in graphs(panel).values()] == [[run["run_id"]]] * 3
     assert traces(drawn_by_code(panel, monkeypatch)) == traces(graphs(panel))
     assert texts(point_panel.layout(index, Choices("before", point=run["run_id"]))) == texts(panel)

@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, expect
 from dashboards.app.pages import point_panel, result_cards, results
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
-from dashboards.figures.selection.illustrations import CARDS
+from dashboards.figures.selection.choices import CARDS
 from dashboards.report.suite_report import render_folder
 from tests import released
 from tests.dashboards.app.browsing import Site
@@ -66,7 +66,7 @@ def test_the_first_figure_plots_the_compared_cost(root: Path, measure: str) -> N
 def test_older_results_leave_the_breakdown_out() -> None:
     index = ResultIndex(Path(released.__file__).parent)
     folder = "results-format-2"
-    choices = Choices(folder, point=index.study(folder).points.index[0])
+    choices = Choices(folder, point=index.sweep(folder).points.index[0])
     page = [*result_cards.below_table(index, choices), *point_panel.layout(index, choices)]
     assert {"usage-of-hosts", "point-usage-of-hosts"} <= graphs(page).keys()
     assert "breakdown" not in texts(page)

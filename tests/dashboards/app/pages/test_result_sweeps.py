@@ -15,7 +15,7 @@ from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs import controls, selection_view, table
 from dashboards.app.pages.runs import page as runs_page
-from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from experiments.cli import compare
@@ -119,8 +119,8 @@ def test_compare_agrees_with_the_page_about_a_reused_folder(
     index: ResultIndex, capsys: pytest.CaptureFixture[str]
 ) -> None:
     write_sweep(index.root / "reused", 1.0, 4.0)
-    study = index.study("reused", "old")
-    answer = headline(study, study.table()).answer
+    sweep = index.sweep("reused", "old")
+    answer = headline(sweep, sweep.table()).answer
     assert "0.25" in answer
     assert compare.run(index.root / "old", index.root / "reused", 5) == 1
     printed = " ".join(capsys.readouterr().out.split())
@@ -136,7 +136,7 @@ def test_copies_with_equal_run_ids_have_all_figures_code_panels_and_exports(
     page = [results.layout(index, "folder=after&baseline=before"), *below_table(index, choices)]
     assert {"throughput", "latency-breakdown", "usage-of-hosts"} <= graphs(page).keys()
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
-    for run in index.study("after", "before").runs.iloc[[0, -1]].itertuples():
+    for run in index.sweep("after", "before").runs.iloc[[0, -1]].itertuples():
         for point in (run.run_id, run.point):
             title, _ = point_panel.content(index, choices._replace(point=point))
             assert title.endswith(run.folder)

@@ -19,7 +19,7 @@ from tests.dashboards.app.browsing import Site, open_site
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import at_peak, legend_of, results_with_faults, runs_of
-from tests.support.sweeps import gain_by_hosts, sweep_of
+from tests.support.sweeps import speedup_by_hosts, sweep_of
 
 
 def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:
@@ -37,7 +37,7 @@ def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: 
 def test_a_reader_chooses_the_subject_and_the_measure_and_exports_that_table(
     browser: Browser, tmp_path: Path
 ) -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100, 1000])
+    runs = sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[10, 100, 1000])
     write_results(tmp_path / "one", runs)
     with open_site(browser, tmp_path) as site:
         page = site.open("/")
@@ -142,7 +142,7 @@ def test_the_warnings_that_an_advice_covers_exist() -> None:
 
 @pytest.mark.long
 def test_both_ratios_are_visible_on_a_phone(browser: Browser, tmp_path: Path) -> None:
-    write_results(tmp_path / "one", sweep_of(gain_by_hosts, replicas=[3, 5], clients=[10, 100]))
+    write_results(tmp_path / "one", sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[10, 100]))
     with open_site(browser, tmp_path) as site:
         site.page.set_viewport_size({"width": 390, "height": 2000})
         ratios = site.open("/").locator(".comparison th.ratio")

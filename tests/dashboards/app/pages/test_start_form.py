@@ -22,7 +22,7 @@ from dashboards.app.result_index import ResultIndex
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.storage import progress_file
 from experiments.storage.store import SUITE_FILE, ResultsWriter
-from experiments.suite import expand, load_suite, shipped_suites
+from experiments.suite import built_in_suites, expand, load_suite
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC
 
@@ -122,7 +122,7 @@ def test_the_server_starts_nothing_that_the_form_would_refuse(results: ResultInd
     ]
     for changes in refused:
         assert "was not started" in post(client, start_request(client, **changes)).text, changes
-    for query in (f"suite={shipped_suites()['demo']}", "folder=..", "set=service=os:SERVICE"):
+    for query in (f"suite={built_in_suites()['demo']}", "folder=..", "set=service=os:SERVICE"):
         assert "was not started" in post(client, start_request(client, query)).text, query
     assert results.background.running is None
     assert not list(results.root.parent.iterdir())
@@ -200,5 +200,5 @@ def test_the_form_says_that_earlier_runs_of_a_folder_are_left_out(
 
 def test_the_page_lists_every_shipped_suite_by_its_description(results: ResultIndex) -> None:
     found = links(server.PAGES["/start"].layout(results, ""))
-    for name in shipped_suites():
+    for name in built_in_suites():
         assert FormQuery(suite=name).address in found[load_suite(name).description.split("\n")[0]]

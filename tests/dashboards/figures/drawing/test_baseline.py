@@ -11,7 +11,7 @@ import pytest
 from dashboards.figures import headline
 from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import latency_by_throughput
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from tests.support.results.result_set import legend_of, with_data
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
 
@@ -38,20 +38,20 @@ def test_each_line_has_a_paler_twin_in_its_panel(
 ) -> None:
     old = sweep(**axes)
     new = halved(old, **change)
-    overlaid = draw(pair_of(old, new).study.points)
+    overlaid = draw(pair_of(old, new).sweep.points)
 
     def looks(traces: list[Any]) -> list[Any]:
         return [(each.xaxis, each.x, each.y, each.line, each.marker.symbol) for each in traces]
 
     for traces, runs in zip(pale_and_solid(overlaid), (old, new), strict=True):
-        _, alone = pale_and_solid(draw(Study(runs).points))
+        _, alone = pale_and_solid(draw(Sweep(runs).points))
         assert looks(traces) == looks(alone)
 
 
 @pytest.mark.system
 def test_bars_stand_beside_their_baseline_and_the_legend_names_the_change() -> None:
     old = sweep(network_delay_ms=[0.1])
-    figure = throughput(pair_of(old, halved(old, network_delay_ms=5.0)).study.points)
+    figure = throughput(pair_of(old, halved(old, network_delay_ms=5.0)).sweep.points)
     pale, solid = pale_and_solid(figure)
     assert [bar.y for bar in pale + solid] == [(300,), (600,), (150,), (300,)]
     assert len({bar.offsetgroup for bar in pale + solid}) == 2
@@ -62,5 +62,5 @@ def test_bars_stand_beside_their_baseline_and_the_legend_names_the_change() -> N
 @pytest.mark.system
 def test_a_reader_can_give_each_sweep_its_own_panel() -> None:
     old = sweep(clients=[1, 10])
-    figure = throughput(pair_of(old, halved(old)).study.points, View(columns="folder"))
+    figure = throughput(pair_of(old, halved(old)).sweep.points, View(columns="folder"))
     assert (figure.layout.meta["shape"], pale_and_solid(figure)[0]) == ([1, 2], [])

@@ -6,14 +6,14 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.comparison_table.answer import Cost, Enough, Form, Gain, Lead, answer
-from experiments.analysis.sweep import Study
+from experiments.analysis.comparison_table.answer import Cost, Enough, Form, Lead, Speedup, answer
+from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline
 from tests.support.facts import facts
 from tests.support.sweeps import (
     below_peak,
-    gain_by_hosts,
     missed_peaks,
+    speedup_by_hosts,
     study_of,
     sweep_of,
     without_noise,
@@ -22,8 +22,8 @@ from tests.support.sweeps import (
 WINDOWS = [1, 2, 4, 8]
 
 
-def form_of(study: Study) -> Form | None:
-    found = answer(study.table())
+def form_of(sweep: Sweep) -> Form | None:
+    found = answer(sweep.table())
     return found.form if found else None
 
 
@@ -35,8 +35,8 @@ def along_windows(**rates: Sequence[float]) -> Form | None:
 
 
 def test_a_gain_is_stated_at_both_ends_of_the_subject() -> None:
-    form = form_of(study_of(gain_by_hosts, replicas=[3, 5, 7]))
-    assert isinstance(form, Gain)
+    form = form_of(study_of(speedup_by_hosts, replicas=[3, 5, 7]))
+    assert isinstance(form, Speedup)
     assert [(row.settings["replicas"], ratio.times.value) for row, ratio in form.ends] == [
         (3, 2.0),
         (7, 6.0),
@@ -44,9 +44,9 @@ def test_a_gain_is_stated_at_both_ends_of_the_subject() -> None:
 
 
 def test_an_end_whose_direction_is_open_is_left_out() -> None:
-    runs = missed_peaks(sweep_of(gain_by_hosts, replicas=[3, 5]), "replicas == 5")
-    form = form_of(Study(without_noise(runs)))
-    assert isinstance(form, Gain)
+    runs = missed_peaks(sweep_of(speedup_by_hosts, replicas=[3, 5]), "replicas == 5")
+    form = form_of(Sweep(without_noise(runs)))
+    assert isinstance(form, Speedup)
     assert [row.settings["replicas"] for row, _ in form.ends] == [3]
 
 
@@ -85,14 +85,16 @@ def test_a_case_that_leaves_the_throughput_alone_costs_latency() -> None:
         return {"latency_ms_p50": {"a": 1.0, "b": 2.5}[case]}
 
     runs = without_noise(sweep_of(results, case=["a", "b"]))
-    assert isinstance(form_of(Study(runs)), Gain), "under saturation, latency is queueing time"
-    form = form_of(Study(below_peak(runs, "clients > 0")))
+    assert isinstance(form_of(Sweep(runs)), Speedup), "under saturation, latency is queueing time"
+    form = form_of(Sweep(below_peak(runs, "clients > 0")))
     assert isinstance(form, Cost)
     assert [ratio.difference for _, ratio in form.changes] == [1.5, 1.5]
 
 
 def test_ends_that_agree_do_not_hide_a_reversal_between_them() -> None:
-    assert not isinstance(along_windows(jpaxos=[100] * 4, spaxos=[200, 50, 50, 200]), Gain | Lead)
+    assert not isinstance(
+        along_windows(jpaxos=[100] * 4, spaxos=[200, 50, 50, 200]), Speedup | Lead
+    )
 
 
 @pytest.mark.parametrize(("gain_of_large", "has_answer"), [(3.0, True), (0.5, False)])
@@ -108,28 +110,28 @@ def test_a_further_setting_must_tell_the_same(gain_of_large: float, has_answer: 
 
 def test_three_varied_settings_have_no_answer() -> None:
     axes = {"replicas": [3, 5], "window": [1, 2], "request_bytes": [1, 2]}
-    assert form_of(study_of(gain_by_hosts, **axes)) is None
+    assert form_of(study_of(speedup_by_hosts, **axes)) is None
 
 
 def test_a_tie_of_the_protocols_gives_way_to_the_effect_of_the_subject() -> None:
     assert isinstance(along_windows(jpaxos=[100, 200, 300, 400], raft=[100, 200, 300, 400]), Cost)
-    assert isinstance(along_windows(jpaxos=[100] * 4, raft=[100] * 4), Gain)
+    assert isinstance(along_windows(jpaxos=[100] * 4, raft=[100] * 4), Speedup)
 
 
 def test_a_protocol_that_ties_does_not_hide_one_that_is_behind() -> None:
     form = along_windows(jpaxos=[100] * 4, raft=[50] * 4, spaxos=[101] * 4)
-    assert isinstance(form, Gain)
+    assert isinstance(form, Speedup)
     assert {row.protocol for row, _ in form.ends} == {"raft"}
 
 
 def test_no_value_is_named_for_its_gain_while_another_is_below_its_peak() -> None:
     runs = sweep_of(protocol=["raft"], case=["a", "b", "c"]).assign(throughput_rps=[1.0, 2.0, 3.0])
-    assert isinstance(form_of(Study(without_noise(runs))), Cost)
-    assert form_of(Study(without_noise(missed_peaks(runs, "case == 'b'")))) is None
+    assert isinstance(form_of(Sweep(without_noise(runs))), Cost)
+    assert form_of(Sweep(without_noise(missed_peaks(runs, "case == 'b'")))) is None
 
 
 def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
-    form = form_of(Study(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
+    form = form_of(Sweep(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
     assert isinstance(form, Cost)
     assert [ratio.verdict.name for _, ratio in form.changes] == ["OPEN", "WORSE"]
 
@@ -147,13 +149,13 @@ def test_a_plateau_has_no_start_if_its_first_point_is_noisy(
         )
         for repeat in range(3)
     ]
-    form = form_of(Study(pd.concat(repeats, ignore_index=True)))
+    form = form_of(Sweep(pd.concat(repeats, ignore_index=True)))
     assert isinstance(form, Enough) == is_enough
 
 
 def test_nothing_is_enough_if_larger_values_are_below_their_peaks() -> None:
     runs = sweep_of(protocol=["raft"], window=WINDOWS).assign(throughput_rps=[1.0, 5.0, 5.0, 5.0])
-    assert not isinstance(form_of(Study(without_noise(below_peak(runs, "window > 2")))), Enough)
+    assert not isinstance(form_of(Sweep(without_noise(below_peak(runs, "window > 2")))), Enough)
 
 
 @pytest.mark.parametrize(("busy_ms", "load"), [(3.0, 100.0), (400.0, None)])
@@ -172,13 +174,13 @@ def test_an_unsustainable_protocol_does_not_hide_the_cost_for_another() -> None:
     runs = sweep_of(slow_hosts=["", "leader cpu 50%"]).assign(
         throughput_rps=[100.0, 50.0, 300.0, 280.0], limited_by=[*["CPU"] * 3, "lagging follower"]
     )
-    study = Study(without_noise(runs))
-    assert facts(headline(study, study.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
+    sweep = Sweep(without_noise(runs))
+    assert facts(headline(sweep, sweep.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
 
 
 def test_a_point_without_a_reply_has_no_ratio_and_no_answer() -> None:
     runs = sweep_of(protocol=["raft"], window=[1, 2]).assign(throughput_rps=[100.0, 0.0])
-    study = Study(without_noise(runs))
-    assert study.table().against_first(study.table().rows[1]) is None
-    assert form_of(study) is None
-    assert "no-replies" in set(study.warnings["rule"])
+    sweep = Sweep(without_noise(runs))
+    assert sweep.table().against_first(sweep.table().rows[1]) is None
+    assert form_of(sweep) is None
+    assert "no-replies" in set(sweep.warnings["rule"])

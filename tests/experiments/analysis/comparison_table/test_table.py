@@ -11,22 +11,22 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.schema import suite_order
 from experiments.storage import store
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
-from tests.support.sweeps import below_peak, gain_by_hosts, missed_peaks, sweep_of, without_noise
+from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
 NAN = pytest.approx(math.nan, nan_ok=True)
 
 
 def table_of(runs: pd.DataFrame, *, by_load: bool = False) -> pd.DataFrame:
-    return as_frame(Study(without_noise(runs)).table(), by_load=by_load)
+    return as_frame(Sweep(without_noise(runs)).table(), by_load=by_load)
 
 
 def test_a_row_is_set_against_the_first_protocol_and_against_the_first_value() -> None:
-    table = table_of(sweep_of(gain_by_hosts, replicas=[5, 3]))
+    table = table_of(sweep_of(speedup_by_hosts, replicas=[5, 3]))
     assert table[["replicas", "protocol", "vs_protocol", "vs_first"]].to_numpy().tolist() == [
         [3, "jpaxos", NAN, NAN],
         [3, "spaxos", 2.0, NAN],
@@ -41,7 +41,7 @@ def test_a_row_is_set_against_the_first_protocol_and_against_the_first_value() -
 def test_protocols_and_cases_have_the_order_of_their_suite(tmp_path: Path) -> None:
     cases: dict[str, Any] = {"memory": {}, "ssd": {}, "cloud": {}}
     suite = Suite(name="synthetic", cases=cases, axes={"protocol": ["spaxos", "jpaxos"]})
-    write_results(tmp_path, sweep_of(gain_by_hosts, case=sorted(cases)), suite)
+    write_results(tmp_path, sweep_of(speedup_by_hosts, case=sorted(cases)), suite)
     table = table_of(store.runs(tmp_path))
     assert list(table["case"][::2]) == list(cases)
     assert list(table["vs_protocol"][:2]) == [NAN, 0.5]
@@ -81,7 +81,7 @@ def test_a_folded_row_has_the_highest_throughput_and_the_latency_at_the_lowest_l
 def test_a_throughput_that_is_no_peak_makes_its_ratio_a_bound(
     without_peak: str, marks: str, direction: str
 ) -> None:
-    runs = missed_peaks(sweep_of(gain_by_hosts), without_peak)
+    runs = missed_peaks(sweep_of(speedup_by_hosts), without_peak)
     table = table_of(runs)
     assert list(table["throughput_rps_marks"] == AT_LEAST) == list(runs.eval(without_peak))
     assert table.loc[1, ["vs_protocol_marks", "vs_protocol_direction"]].tolist() == [
@@ -108,19 +108,19 @@ def test_a_throughput_above_the_capacity_gives_way_to_another_peak(
 @pytest.mark.parametrize(("times", "direction"), [(1.2, "open"), (2.0, "better")])
 def test_one_noisy_run_each_shows_only_a_large_gain(times: float, direction: str) -> None:
     runs = sweep_of().assign(throughput_rps=[1000.0, 1000.0 * times])
-    assert as_frame(Study(runs).table())["vs_protocol_direction"][1] == direction
+    assert as_frame(Sweep(runs).table())["vs_protocol_direction"][1] == direction
     assert table_of(runs)["vs_protocol_direction"][1] == "better", "a simulation has no noise"
 
 
 def test_a_warning_marks_the_numbers_that_it_concerns_and_their_ratios() -> None:
-    table = table_of(sweep_of(gain_by_hosts).assign(warmup_s=[0.0, 2.0]))
+    table = table_of(sweep_of(speedup_by_hosts).assign(warmup_s=[0.0, 2.0]))
     assert list(table["warnings"]) == ["no-warmup", ""]
     assert list(table["throughput_rps_marks"]) == [WARNED, ""]
     assert table["vs_protocol_marks"][1] == WARNED
 
 
 def test_a_short_tail_marks_the_p99_and_not_the_median() -> None:
-    table = table_of(sweep_of(gain_by_hosts).assign(completed=300.0))
+    table = table_of(sweep_of(speedup_by_hosts).assign(completed=300.0))
     assert (table["latency_ms_p99_marks"][0], table["latency_ms_p50_marks"][0]) == (WARNED, "")
 
 
@@ -135,25 +135,27 @@ def test_an_overloaded_system_loses_although_its_latency_has_no_ratio() -> None:
 
 
 def test_protocols_are_compared_only_with_equal_settings() -> None:
-    runs = sweep_of(gain_by_hosts, replicas=[3, 5, 7]).query("protocol == 'spaxos' or replicas > 3")
+    runs = sweep_of(speedup_by_hosts, replicas=[3, 5, 7]).query(
+        "protocol == 'spaxos' or replicas > 3"
+    )
     table = table_of(runs).query("protocol == 'spaxos'")
     assert list(table["vs_protocol"]) == [NAN, 4.0, 6.0]
 
 
 def test_a_simulated_case_is_not_set_against_one_that_ran_on_ray() -> None:
-    runs = sweep_of(gain_by_hosts, case=["a", "b"]).assign(backend=["ray", "simulation"] * 2)
-    assert as_frame(Study(runs).table())["vs_first"].isna().all()
+    runs = sweep_of(speedup_by_hosts, case=["a", "b"]).assign(backend=["ray", "simulation"] * 2)
+    assert as_frame(Sweep(runs).table())["vs_first"].isna().all()
 
 
 def test_the_light_load_of_an_unfinished_curve_is_no_peak() -> None:
-    runs = below_peak(sweep_of(gain_by_hosts, replicas=[3, 5], clients=[1, 100]), "clients == 1")
+    runs = below_peak(sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[1, 100]), "clients == 1")
     table = table_of(runs.query("protocol == 'spaxos' or clients == 1"))
     assert set(table["vs_protocol_marks"][1::2]) == {AT_MOST}
 
 
 @pytest.mark.parametrize("axes", [{}, {"replicas": [3, 5]}, {"clients": [10, 100]}])
 def test_a_throughput_at_a_chosen_load_is_exact(axes: dict[str, Any]) -> None:
-    table = table_of(below_peak(sweep_of(gain_by_hosts, **axes), "clients > 0"))
+    table = table_of(below_peak(sweep_of(speedup_by_hosts, **axes), "clients > 0"))
     assert {*table["throughput_rps_marks"], *table["vs_protocol_marks"]} == {""}
     assert set(table["limited_by"]) == {"clients"}
     assert set(table["vs_protocol_direction"][1::2]) == {"better"}

@@ -10,8 +10,8 @@ from experiments.analysis.estimates.guarantees import Loss, guarantees
 from experiments.analysis.estimates.ratio import Verdict, compare
 from experiments.analysis.estimates.speedups import best_of, exceeds_capacity, speedup
 from experiments.metrics.offered_load import overload_sign
-from experiments.schema.bottleneck import RESOURCES, Cause, Limit, Place, is_peak
-from experiments.schema.bottleneck_names import limit_in_words, short_name
+from experiments.schema.bottleneck import RESOURCES, Bottleneck, Cause, Place, is_peak
+from experiments.schema.bottleneck_names import describe_bottleneck, short_name
 from experiments.text.numbers import cautious_times
 from tests.support.simulated import point
 
@@ -74,10 +74,14 @@ def test_every_limit_is_read_as_it_was_stored_and_has_words(cause: Cause) -> Non
     config = point()
     settings = {key: getattr(config, key) for key in config.__struct_fields__}
     for place in places:
-        limit = Limit(cause, place)
+        limit = Bottleneck(cause, place)
         run = settings | {"limited_by": cause.value, "busiest_resource": limit.name}
-        assert Limit.named(limit.name) == Limit.of(run) == limit
-        assert bool(limit_in_words(run)) == bool(short_name(limit)) == (cause is not Cause.UNKNOWN)
+        assert Bottleneck.named(limit.name) == Bottleneck.of(run) == limit
+        assert (
+            bool(describe_bottleneck(run))
+            == bool(short_name(limit))
+            == (cause is not Cause.UNKNOWN)
+        )
 
 
 @pytest.mark.parametrize("cause", [Cause.DOWNLINK, Cause.CLIENTS])
@@ -85,9 +89,9 @@ def test_a_saturated_link_is_named_although_more_clients_would_get_more(cause: C
     """S-Paxos on 7 hosts with 24 clients: ten times the clients reach 17% more."""
     link = {"busiest_resource": "downlink of every host", "busiest_share": 0.96}
     row = _point(980.0, cause, capacity_rps=1239.0, **link)
-    limit = Limit.of(row)
-    assert limit == Limit(Cause.DOWNLINK, Place.EVERY_HOST, is_untuned=True)
-    assert limit == Limit.named(limit.name)
+    limit = Bottleneck.of(row)
+    assert limit == Bottleneck(Cause.DOWNLINK, Place.EVERY_HOST, is_untuned=True)
+    assert limit == Bottleneck.named(limit.name)
     assert not is_peak(row)
     assert short_name(limit) != short_name(limit.once_tuned)
 
@@ -136,4 +140,4 @@ def test_the_best_point_of_a_curve_is_its_highest_credible_one(curve: list, best
 
 
 def test_unsaturated_open_and_closed_loops_have_the_same_label() -> None:
-    assert short_name(Limit(Cause.OFFERED_RATE)) == short_name(Limit(Cause.CLIENTS))
+    assert short_name(Bottleneck(Cause.OFFERED_RATE)) == short_name(Bottleneck(Cause.CLIENTS))

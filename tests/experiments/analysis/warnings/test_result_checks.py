@@ -55,15 +55,15 @@ def test_valid_results_have_no_warnings() -> None:
 @pytest.mark.parametrize("name", RULES)
 def test_every_warning_is_whole_sentences_and_names_settings_only_in_commands(name: str) -> None:
     rule = RULES[name]
-    assert rule.remedy.endswith(".") or rule.proposal
-    for sentence in ". ".join(filter(None, [rule.words, rule.remedy])).split(". "):
+    assert rule.manual_fix.endswith(".") or rule.fix_recipe
+    for sentence in ". ".join(filter(None, [rule.message, rule.manual_fix])).split(". "):
         assert not sentence[0].islower()
         assert "_" not in re.sub(r"\{.*?\}", "", sentence)
 
 
 @pytest.mark.parametrize("name", RULES)
 def test_every_warning_can_be_filled_in_for_a_run_and_for_a_group(name: str) -> None:
-    words = RULES[name].words
+    words = RULES[name].message
     run = {key: "abc" if "code" in key else 2 for key in templates.columns(words)}
     assert "{" not in templates.of_run(words, run)
     assert "77" in numbers(templates.of_group(words, [run, run], 77))
@@ -104,7 +104,7 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
         ("few-repeats", 2),
         ("client-bound", 3),
     ]
-    words = {each.name: each.words for each in summed}
+    words = {each.name: each.message for each in summed}
     assert words["invalid-run"] == warnings["words"].iloc[0]
     assert numbers(words["no-warmup"]) == ["5", "0"]
     assert numbers(words["few-repeats"]) == ["2"], "two runs are one point"
@@ -113,7 +113,7 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
 def together(runs: pd.DataFrame, rule: str) -> list[str]:
     """Return the numbers in the warning of a rule about all runs."""
     found = group_by_rule(at_percentile(check_results(runs)))
-    return numbers(next(each.words for each in found if each.name == rule))
+    return numbers(next(each.message for each in found if each.name == rule))
 
 
 def test_the_warning_about_a_group_has_the_range_of_its_numbers() -> None:
@@ -128,7 +128,7 @@ def test_too_few_repeats_are_counted_by_point() -> None:
 def test_warnings_can_be_stored_and_grouped_again(tmp_path: Path) -> None:
     check_results(FAULTLESS.assign(warmup_s=0.0)).to_parquet(tmp_path / "warnings")
     (summary,) = group_by_rule(pd.read_parquet(tmp_path / "warnings"))
-    assert (summary.name, summary.runs, numbers(summary.words)) == ("no-warmup", 12, ["0"])
+    assert (summary.name, summary.runs, numbers(summary.message)) == ("no-warmup", 12, ["0"])
 
 
 # --- Runs that do not count ---------------------------------------------------------------------
@@ -145,7 +145,7 @@ def test_an_unsafe_run_is_an_error_that_the_same_command_does_not_repeat() -> No
     ((rule, words),) = rules(failed(SINGLE, 0, safety="executed twice")).items()
     assert rule == "unsafe-run"
     assert "executed twice" in words
-    assert "same command" not in RULES["unsafe-run"].remedy
+    assert "same command" not in RULES["unsafe-run"].manual_fix
 
 
 def test_a_safe_run_that_fell_behind_reports_a_slow_machine() -> None:
@@ -280,7 +280,7 @@ def test_hosts_that_share_nodes_of_a_cluster_are_reported() -> None:
 @pytest.mark.parametrize("rule", ["mixed-placement", "shared-nodes"])
 def test_the_advice_on_nodes_leads_to_new_runs(rule: str) -> None:
     """The same command would skip the runs, because they are finished."""
-    settings = [f"{key}={value}" for key, value in RULES[rule].proposal.settings.items()]
+    settings = [f"{key}={value}" for key, value in RULES[rule].fix_recipe.settings.items()]
     before = {run.run_id for run in expand(load_suite("demo"))}
     after = {run.run_id for run in expand(load_suite("demo", settings))}
     assert before.isdisjoint(after)

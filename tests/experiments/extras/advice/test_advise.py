@@ -14,7 +14,7 @@ from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import COMPUTED
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.what_if import Quantity
-from experiments.model.model_errors import Situation, shipped_validation
+from experiments.model.model_errors import Situation, built_in_validation
 from tests.experiments.extras.advice.questions import computed
 
 LINK_RPS = 1e9 / 8 / 2008
@@ -58,8 +58,8 @@ def test_the_recommendation_gives_up_only_what_the_user_does_not_need(
     advice = computed(**needs)
     assert (advice.recommended and advice.recommended.name) == recommended
     assert (advice.table["excluded"] != "").sum() == excluded
-    in_words = {None: "7 hosts", "one leader": "your single leader"}
-    assert in_words.get(recommended, recommended) in advice.sentence
+    text = {None: "7 hosts", "one leader": "your single leader"}
+    assert text.get(recommended, recommended) in advice.sentence
 
 
 def test_a_service_has_one_answer_and_one_folder_however_it_is_written() -> None:
@@ -166,7 +166,7 @@ def test_nothing_is_recommended_if_no_design_is_clearly_enough(
 
 @pytest.mark.long
 def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs() -> None:
-    errors = shipped_validation().peak_errors()
+    errors = built_in_validation().peak_errors()
     error = max(errors[Situation.LINK].highest, errors[Situation.CPU].highest)
     draw = random.Random(70)
     for _ in range(40):

@@ -13,9 +13,9 @@ from experiments.extras.advice.answer import Advice, of_designs_alone
 from experiments.extras.advice.assessment import Reservation
 from experiments.extras.advice.conclusions import Nearness, NoneIsEnough, Recommended, TooFewHosts
 from experiments.extras.advice.model_error import errors_of_peaks, peak_errors
-from experiments.extras.advice.need import Verdict
+from experiments.extras.advice.need import NeedVerdict
 from experiments.extras.advice.question import Question
-from experiments.model.model_errors import Situation, shipped_validation
+from experiments.model.model_errors import Situation, built_in_validation
 from experiments.terminal import Terminal
 from tests.experiments.extras.advice.questions import FIVE, named, with_p99
 
@@ -73,7 +73,7 @@ def test_only_the_errors_of_a_situation_like_the_users_are_stated(
     accuracy = advice.decision.accuracy
     assert (accuracy.peak and accuracy.peak.situation) == of_peak
     assert (accuracy.latency and accuracy.latency.situation) == of_latency
-    scorecard = shipped_validation()
+    scorecard = built_in_validation()
     spans = []
     if of_peak:
         spans.append(scorecard.peak_errors()[of_peak].span)
@@ -131,7 +131,7 @@ def test_the_hosts_that_are_down_stand_in_the_headings_and_in_a_row_with_fewer()
 
 
 def test_every_verdict_has_a_meaning() -> None:
-    assert design_table.MEANINGS.keys() == {*Verdict, *Reservation}
+    assert design_table.MEANINGS.keys() == {*NeedVerdict, *Reservation}
 
 
 @pytest.mark.sampled(every=2)

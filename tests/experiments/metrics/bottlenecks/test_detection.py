@@ -5,10 +5,10 @@ import math
 import pandas as pd
 import pytest
 
-from experiments.metrics.bottlenecks.detection import limited_by, with_limits
+from experiments.metrics.bottlenecks.detection import limited_by, with_bottlenecks
 from experiments.metrics.bottlenecks.evidence import EVIDENCE
 from experiments.schema.bottleneck import Cause
-from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.suite import Suite, run_of
 from tests.benchmarks.peaks import measure
 from tests.support.results.result_set import runs_of
@@ -62,7 +62,7 @@ def row(**settings: object) -> dict:
 )
 @pytest.mark.sampled(every=15, first=5)
 def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
-    assert limit_name(row(**settings)) == limit
+    assert bottleneck_name(row(**settings)) == limit
 
 
 @pytest.mark.long
@@ -101,6 +101,6 @@ def test_on_real_machines_the_harness_may_be_the_limit(measured: dict, limit: st
 def test_results_without_the_column_get_the_same_limit(settings: dict) -> None:
     new = pd.DataFrame([row(**settings)])
     older = new.drop(columns=["limited_by", "busiest_resource", *EVIDENCE])
-    both = with_limits(pd.concat([older, new], ignore_index=True))
+    both = with_bottlenecks(pd.concat([older, new], ignore_index=True))
     assert both["limited_by"].nunique() == both["busiest_resource"].nunique() == 1
     assert math.isclose(*both["busiest_share"], rel_tol=0.01)

@@ -23,7 +23,7 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
         assert suite.repeats > 1
         for config in suite.points():
             assert config.backend == "ray"
-            assert not config.is_limited
+            assert not config.is_modelled
             assert config.replicas <= max(hardware.hosts_max, hardware.hosts_apart_max)
             assert config.cores_per_host == (0 if hardware.has_quota else 1)
     peaks = planned[REPLICAS]

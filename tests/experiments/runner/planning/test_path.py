@@ -4,7 +4,7 @@ import pytest
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
-from experiments.extras.advice import cases, need, words
+from experiments.extras.advice import cases, need, phrases
 from experiments.extras.advice.answer import of_designs_alone
 from experiments.extras.advice.question import Question
 from experiments.runner.planning.load import expected_load
@@ -62,12 +62,12 @@ FAR = {"profile": "ethernet-10mbit", "network_delay_ms": DELAY_MS, "request_byte
 def asks_first(monkeypatch: pytest.MonkeyPatch) -> str:
     """Ship a protocol with one more round trip than JPaxos, and return its name."""
     protocol = load(monkeypatch, "asks_first", ASKS_FIRST)
-    shipped = PROTOCOLS.shipped() | {protocol.name: protocol}
-    monkeypatch.setattr(PROTOCOLS, "shipped", lambda: shipped)
+    built_in = PROTOCOLS.built_in() | {protocol.name: protocol}
+    monkeypatch.setattr(PROTOCOLS, "built_in", lambda: built_in)
     return protocol.name
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS.shipped())
+@pytest.mark.parametrize("protocol", PROTOCOLS.built_in())
 def test_a_lone_request_takes_the_round_trips_that_its_protocol_declares(protocol: str) -> None:
     """A decision may take one more delay to reach the host that replies, or a proxy saves one."""
     replicas = 5 if PROTOCOLS.find(protocol).is_replicated else 1
@@ -105,9 +105,9 @@ def test_the_advice_knows_the_latency_of_a_protocol_with_one_more_round_trip(
     (design,) = (design for design in others if design.name == asks_first)
     assert design.healthy.least_ms == pytest.approx(6 * DELAY_MS)
     assert need.verdict(question, baseline).meets_need
-    assert need.verdict(question, design) is need.Verdict.TOO_SLOW
+    assert need.verdict(question, design) is need.NeedVerdict.TOO_SLOW
     assert advice.table.set_index("design")["verdict"][asks_first] == "too slow"
-    assert PROTOCOLS.find(asks_first).description in words.explain(design)
+    assert PROTOCOLS.find(asks_first).description in phrases.explain(design)
 
     under_load = row(question.config(cases.load_case(question, design, design.healthy, 1000)))
     assert under_load["latency_ms_p99"] == pytest.approx(design.healthy.least_ms, rel=0.1)

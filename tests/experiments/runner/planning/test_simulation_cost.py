@@ -62,7 +62,7 @@ def test_loading_a_large_store_counts() -> None:
     assert large > 10 * small
 
 
-@pytest.mark.parametrize("protocol", PROTOCOLS.shipped())
+@pytest.mark.parametrize("protocol", PROTOCOLS.built_in())
 @pytest.mark.parametrize("rate_rps", [0, 100, 1e6])
 def test_every_protocol_has_an_estimate_under_any_load(protocol: str, rate_rps: float) -> None:
     estimate = estimate_s(protocol=protocol, replicas=1, arrival_rate_rps=rate_rps)

@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 from msgspec.structs import replace
 
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import matching
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.suite_run import run_suite
@@ -82,8 +82,8 @@ def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     assert (runs["window"]["jpaxos", 1], runs["window"]["jpaxos", 16]) == (2, 16)
     assert not missing_runs(suite, tmp_path)
 
-    study = Study(store.runs(tmp_path), tmp_path)
-    assert study.table().question.subjects == ["clients"]
+    sweep = Sweep(store.runs(tmp_path), tmp_path)
+    assert sweep.table().question.subjects == ["clients"]
 
 
 def test_runs_with_other_planned_windows_are_the_same_point() -> None:

@@ -347,7 +347,7 @@ def test_a_repeated_run_has_its_reason(tmp_path: Path, watched: Watched) -> None
     with monitor:
         sweep.started(first)
         watched.wait_for(lambda now: bool(now.run and not now.run.repeat_reason))
-        monitor.repeated(first, "too slow")
+        monitor.retried(first, "too slow")
         sweep.started(first)
         watched.wait_for(lambda now: bool(now.run and now.run.repeat_reason == "too slow"))
         sweep.finished(first, ROW)

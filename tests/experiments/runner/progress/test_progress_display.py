@@ -10,7 +10,7 @@ from experiments.analysis.warnings.result_checks import check_results
 from experiments.cli.run import warnings_table
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
-from experiments.schema.measures import WAITS
+from experiments.schema.measures import DOWNTIMES
 from experiments.schema.validity import OK
 from experiments.storage.store import Row
 from experiments.suite import Suite, describe_run, expand
@@ -30,7 +30,7 @@ RUNS = expand(SUITE)
 def _row(throughput_rps: float = 1000.0, outcome: str = OK, safety: str = OK) -> Row:
     measures = ("latency_ms_p50", "latency_ms_p95", "latency_ms_p99", "cpu_us_per_request")
     verdicts = {"outcome": outcome, "safety": safety, "faults": "", "wall_s": 9.0, "dilation": 1.0}
-    verdicts |= {"outage": "", "failed": 0, "unknown": 0} | dict.fromkeys(WAITS, math.nan)
+    verdicts |= {"outage": "", "failed": 0, "unknown": 0} | dict.fromkeys(DOWNTIMES, math.nan)
     verdicts["retry_wait_s"] = math.nan
     limit = {
         "limited_by": "uplink",

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 import paxoscope
 from experiments.analysis.estimates.estimate import AT_LEAST
-from experiments.analysis.sweep import Study
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.schema.bottleneck import RESOURCES
@@ -41,8 +41,8 @@ def run(folder: Path, **chosen: object):
 
 def advised(results) -> list[str]:
     """Return the options that the first warning about a peak advises."""
-    study = Study(results.runs, results.folder)
-    summaries = group_by_rule(study.warnings)
+    sweep = Sweep(results.runs, results.folder)
+    summaries = group_by_rule(sweep.warnings)
     return next(each.fix for each in summaries if each.rule.is_about_peak).options.split()
 
 

@@ -46,12 +46,12 @@ def test_a_protocol_of_the_user_has_no_citation() -> None:
 
 
 @pytest.mark.sampled(every=2)
-@pytest.mark.parametrize(("options", "is_shipped"), [("", True), ("main_class=my.Service", False)])
+@pytest.mark.parametrize(("options", "is_built_in"), [("", True), ("main_class=my.Service", False)])
 def test_the_echo_services_in_java_are_not_said_to_do_the_same_work(
-    options: str, is_shipped: bool
+    options: str, is_built_in: bool
 ) -> None:
     java = runs(protocol="spaxos_java", system_version="1", protocol_options=options)
-    assert ("20,000" in about("snapshot", java)) == is_shipped
+    assert ("20,000" in about("snapshot", java)) == is_built_in
     assert not about("snapshot", runs())
 
 

@@ -11,7 +11,7 @@ from dashboards.app.components import warnings_alert
 from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs import selection_view
-from dashboards.app.pages.runs.plot_catalog import Selection
+from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.latency import latency_by_clients

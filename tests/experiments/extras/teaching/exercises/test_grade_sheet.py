@@ -6,8 +6,8 @@ import io
 import pytest
 
 from experiments.extras.teaching.exercises.grade_sheet import as_csv
-from experiments.extras.teaching.exercises.hand_ins import HandIn
 from experiments.extras.teaching.exercises.judge import Verdict
+from experiments.extras.teaching.exercises.submitted_files import SubmittedFile
 
 
 @pytest.mark.parametrize(
@@ -21,7 +21,7 @@ from experiments.extras.teaching.exercises.judge import Verdict
     ],
 )
 def test_a_cell_is_neither_a_formula_nor_converted(written: str, cell: str) -> None:
-    content = as_csv({HandIn(written, student=written): Verdict(reason=written)})
+    content = as_csv({SubmittedFile(written, student=written): Verdict(reason=written)})
     (row,) = csv.DictReader(io.StringIO(content.decode("utf-8-sig")))
     assert [row["student"], row["reason"], row["file"]] == [cell] * 3
     assert (row["points"], row["result"]) == ("0", "failed")

@@ -1,6 +1,6 @@
 """Chooses and draws the figure of the page "Runs", and gives the `Recipe` that draws the same.
 
-The page makes a `Selection` of points, calls `select_plot` to choose a figure of the `CATALOGUE`,
+The page makes a `Selection` of points, calls `select_figure` to choose a figure of the `CATALOGUE`,
 and then `draw` and `code`. The settings get their places from `dashboards.figures.drawing.layout`.
 """
 
@@ -111,10 +111,10 @@ def can_draw(name: str, points: pd.DataFrame) -> bool:
     entry = CATALOGUE[name]
     if not entry.takes_points and varies(points["folder"]):
         return False  # It needs further tables, which can be read from only one folder.
-    return entry.suits(points)
+    return entry.applies_to(points)
 
 
-def select_plot(state: RunsState, points: pd.DataFrame) -> str:
+def select_figure(state: RunsState, points: pd.DataFrame) -> str:
     """Return the name of the chosen figure or, if it cannot be drawn, of a suitable one."""
     chosen = current_name(state.figure, [CUSTOM])
     if chosen in CATALOGUE and can_draw(chosen, points):
@@ -122,22 +122,22 @@ def select_plot(state: RunsState, points: pd.DataFrame) -> str:
     # The search always ends, because `CUSTOM` is an overview.
     overviews = (name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
     return next(
-        name for name in overviews if name == CUSTOM or CATALOGUE[name].suits_unasked(points)
+        name for name in overviews if name == CUSTOM or CATALOGUE[name].applies_unasked(points)
     )
 
 
-def plot_of(chosen: Selection) -> str:
+def figure_type_of(chosen: Selection) -> str:
     """Return the name of the figure for a selection, which must have points.
 
     A figure with a layout stays when a filter leaves one value of its setting, since the reader may
     put another on its axis.
     """
-    name = select_plot(chosen.state, chosen.all_points)
+    name = select_figure(chosen.state, chosen.all_points)
     entry = CATALOGUE[name]
     is_chosen = name == current_name(chosen.state.figure, [CUSTOM])
     if is_chosen and entry.takes_view and entry.takes_points and chosen.is_by_settings:
         return name
-    name = select_plot(chosen.state, chosen.points)
+    name = select_figure(chosen.state, chosen.points)
     return name if CATALOGUE[name].takes_points or len(chosen.folders) == 1 else CUSTOM
 
 

@@ -7,21 +7,25 @@ from pathlib import Path
 import pytest
 
 from experiments.errors import InputError
-from experiments.extras.teaching.exercises import hand_ins
+from experiments.extras.teaching.exercises import submitted_files
 from experiments.extras.teaching.exercises.catalogue import find_exercise
-from experiments.extras.teaching.exercises.hand_ins import FILE_BYTES_MAX, HandIn, collect
+from experiments.extras.teaching.exercises.submitted_files import (
+    FILE_BYTES_MAX,
+    SubmittedFile,
+    collect,
+)
 from tests.support.zip_files import zipped
 
 QUORUM = b'PROTOCOL = Protocol("small_quorum")'
 LATE = b'PROTOCOL = Protocol("late_message")'
 
 
-def from_zip(folder: Path, content: bytes, exercise: str = "") -> list[HandIn]:
+def from_zip(folder: Path, content: bytes, exercise: str = "") -> list[SubmittedFile]:
     (folder / "all.zip").write_bytes(content)
     return collect([folder / "all.zip"], find_exercise("", exercise))[0]
 
 
-def who(found: list[HandIn]) -> list[tuple[str, str, bytes]]:
+def who(found: list[SubmittedFile]) -> list[tuple[str, str, bytes]]:
     return [(each.student, each.student_id, each.content) for each in found]
 
 
@@ -216,7 +220,7 @@ def test_a_link_in_a_folder_is_not_followed(tmp_path: Path) -> None:
 def test_a_bad_upload_fails_only_its_student(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(hand_ins, "UPLOAD_BYTES_MAX", 2 * FILE_BYTES_MAX)
+    monkeypatch.setattr(submitted_files, "UPLOAD_BYTES_MAX", 2 * FILE_BYTES_MAX)
     files = {
         "a/large.py": bytes(FILE_BYTES_MAX + 1),
         "b/many.zip": zipped({f"{n}.py": bytes(FILE_BYTES_MAX) for n in range(3)}),

@@ -21,71 +21,71 @@ from dashboards.figures.time_series.side_by_side import faults_over_time
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable, is_latency
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Study
-from experiments.schema.measures import WAIT
+from experiments.analysis.sweep import Sweep
+from experiments.schema.measures import DOWNTIME
 
 CARDS = (latency_by_throughput, latency_breakdown, usage_of_hosts)
 """The figures directly below the table, in order."""
 
 
-class Illustration(NamedTuple):
+class FigureChoice(NamedTuple):
     """A figure, and the arguments with which `Results.figure` draws it."""
 
-    plot: theme.Plot[...]
+    plot: theme.FigureType[...]
     options: Mapping[str, Any] = {}
 
-    def with_options(self, **options: object) -> "Illustration":
+    def with_options(self, **options: object) -> "FigureChoice":
         """Return the same figure with further arguments."""
         return self._replace(options={**self.options, **options})
 
-    def draw(self, study: Study) -> go.Figure | Failure:
+    def draw(self, sweep: Sweep) -> go.Figure | Failure:
         """Draw the figure from the runs of a study that count. It must have a folder."""
-        return attempt(self.plot, partial(self._figure, study))
+        return attempt(self.plot, partial(self._figure, sweep))
 
-    def _figure(self, study: Study) -> go.Figure:
+    def _figure(self, sweep: Sweep) -> go.Figure:
         options = dict(self.options)
         view = View.taken_from(options)
-        return entry_of(self.plot).draw_study(study, view, **options)
+        return entry_of(self.plot).draw_sweep(sweep, view, **options)
 
 
-def first_figures(study: Study, question: Question) -> list[Illustration]:
+def first_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     """Return the two figures of the first screen, that of the main measure first."""
-    is_usual = question.subject == Question.of(study.points).subject
+    is_usual = question.subject == Question.of(sweep.points).subject
     options = {} if is_usual else {"subject": question.subject}
-    throughput = Illustration(headline.throughput, options)
-    latency = Illustration(headline.latency, options)
-    if question.measure == WAIT:
-        has_faults = study.points["faults"].any()
-        beside = Illustration(faults_over_time) if has_faults else latency
-        return [Illustration(headline.longest_wait, options), beside]
+    throughput = FigureChoice(headline.throughput, options)
+    latency = FigureChoice(headline.latency, options)
+    if question.measure == DOWNTIME:
+        has_faults = sweep.points["faults"].any()
+        beside = FigureChoice(faults_over_time) if has_faults else latency
+        return [FigureChoice(headline.longest_wait, options), beside]
     if question.measure in headline.COSTS:
-        cost = Illustration(headline.request_cost, {**options, "measure": question.measure})
+        cost = FigureChoice(headline.request_cost, {**options, "measure": question.measure})
         return [cost, latency if is_latency(question.measure) else throughput]
     return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
 
 
 def further_figures(
-    study: Study, table: ComparisonTable, percentile: str = ""
-) -> list[Illustration]:
+    sweep: Sweep, table: ComparisonTable, percentile: str = ""
+) -> list[FigureChoice]:
     """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures."""
-    all_points = study.points if study.p99_ms_max == math.inf else aggregate_repeats(study.runs)
+    all_points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
     left_out: set[object] = {*CARDS, latency_by_region}
     # Curves by client count add nothing if they are single markers, or all on the first screen.
-    has_curves = has_curves_by_clients(study.points)
-    if not (has_curves and headline.place(study.points, table.question).printed):
+    has_curves = has_curves_by_clients(sweep.points)
+    if not (has_curves and headline.place(sweep.points, table.question).printed):
         left_out.update(BY_CLIENTS)
-    plots = [plot for plot in of_report(all_points, study.p99_ms_max) if plot not in left_out]
-    return [*card_figures(study, table, percentile), *map(Illustration, plots)]
+    plots = [plot for plot in of_report(all_points, sweep.p99_ms_max) if plot not in left_out]
+    return [*card_figures(sweep, table, percentile), *map(FigureChoice, plots)]
 
 
 def card_figures(
-    study: Study, table: ComparisonTable, percentile: str = ""
-) -> Iterator[Illustration]:
+    sweep: Sweep, table: ComparisonTable, percentile: str = ""
+) -> Iterator[FigureChoice]:
     """Yield the `CARDS` that apply to a study. `percentile` defaults to its suite's."""
-    if study.p99_ms_max < math.inf:
+    if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
-    if has_latency(study.points) and any(row.loads for row in table.folded):
-        yield Illustration(latency_by_throughput, {"percentile": percentile or study.percentile})
-    if has_breakdown(study.points):
-        yield Illustration(latency_breakdown)
-    yield Illustration(usage_of_hosts)
+    if has_latency(sweep.points) and any(row.loads for row in table.folded):
+        yield FigureChoice(latency_by_throughput, {"percentile": percentile or sweep.percentile})
+    if has_breakdown(sweep.points):
+        yield FigureChoice(latency_breakdown)
+    yield FigureChoice(usage_of_hosts)

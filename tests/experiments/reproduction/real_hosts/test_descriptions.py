@@ -6,8 +6,8 @@ import pandas as pd
 import pytest
 
 from experiments.reproduction.real_hosts import hardware
+from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
-from experiments.reproduction.real_hosts.words import hardware_in_words
 from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster, machines
 
 RUN = {
@@ -21,7 +21,7 @@ RUN = {
 
 
 def described(found: Hardware, **second_run: object) -> str:
-    return " ".join(hardware_in_words(found, {"real_links": pd.DataFrame([RUN, RUN | second_run])}))
+    return " ".join(describe_hardware(found, {"real_links": pd.DataFrame([RUN, RUN | second_run])}))
 
 
 @pytest.mark.parametrize(

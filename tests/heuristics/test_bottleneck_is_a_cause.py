@@ -6,7 +6,7 @@ from actors.protocols.config import CPU_COSTS
 from experiments.model.capacity import batch_settings
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
-from experiments.schema.bottleneck_names import limit_name
+from experiments.schema.bottleneck_names import bottleneck_name
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import PATIENT, REGIONS, Draw, Settings, rate, row, steady
 from tests.support.simulated import point
@@ -32,7 +32,7 @@ def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
     return settings | changed | waiting
 
 
-def wrong_limit(load: Settings) -> str | None:
+def wrong_bottleneck(load: Settings) -> str | None:
     settings = steady(load | PATIENT)
     run = row(point(**settings), with_cause=True)
     limit, batches = run["limited_by"], batch_settings(point(**settings))
@@ -61,7 +61,7 @@ def wrong_limit(load: Settings) -> str | None:
 @pytest.mark.system
 @scored_on("loads", misses=0, of=20)
 def test_the_named_limit_is_a_cause(corpus: Corpus) -> None:
-    corpus.score(wrong_limit)
+    corpus.score(wrong_bottleneck)
 
 
 @pytest.mark.long
@@ -78,7 +78,7 @@ def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -
     load = {"request_bytes": 4000, "clients": 1000, "warmup_s": 1.5, "duration_s": 4}
     found = row(point(**load, profile="tcp-100mbit", protocol="mencius", replicas=5, window=8))
     assert found["throughput_rps"] == pytest.approx(2980, rel=0.02)
-    assert limit_name(found) == "downlink of every host"
+    assert bottleneck_name(found) == "downlink of every host"
 
 
 @pytest.mark.long

@@ -32,7 +32,7 @@ _SYMBOLS = {
 }
 
 
-def limit_curves(advice: Advice, along: str) -> go.Figure:
+def capacity_curves(advice: Advice, along: str) -> go.Figure:
     """Plot a line for each design, whose markers show its limit, and a mark at the question."""
     question = advice.question
     asked_value = getattr(question.config(), along)

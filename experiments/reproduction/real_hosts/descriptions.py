@@ -11,7 +11,7 @@ from experiments.schema.validity import is_valid
 from experiments.storage.placements import are_hosts_apart
 
 
-def hosts_in_words(hardware: Hardware, hosts_run: int = 0) -> str:
+def describe_hosts(hardware: Hardware, hosts_run: int = 0) -> str:
     """Return the hosts in a few words, such as "up to 7 hosts on 12 machines".
 
     `hosts_run` is the largest run's host count. A test bed fits more hosts if links are the limit.
@@ -22,7 +22,7 @@ def hosts_in_words(hardware: Hardware, hosts_run: int = 0) -> str:
     return f"{hosts} {place_of_hardware(hardware)}"
 
 
-def hardware_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
+def describe_hardware(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
     """Return what a reader must know about the hosts of a measurement, a sentence for each fact."""
     # The kernel's release is like 6.6.87.2-microsoft-standard-WSL2.
     systems = {system.lower() for runs in runs_by_suite.values() for system in runs["os"]}
@@ -31,18 +31,18 @@ def hardware_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFra
     hosts_run = max((runs["replicas"].max() for runs in runs_by_suite.values()), default=0)
     client_actors = counted(hardware.client_actors(hardware.hosts_max), "process", "processes")
     return [
-        f"Measured with {hosts_in_words(hardware, hosts_run)}, with {cores} in total "
+        f"Measured with {describe_hosts(hardware, hosts_run)}, with {cores} in total "
         f"({listed(hardware.cpu_models)}).",
-        _cpu_in_words(hardware, is_on_wsl=is_on_wsl),
-        *_placement_in_words(hardware, runs_by_suite),
-        _links_in_words(hardware),
+        _describe_cpu(hardware, is_on_wsl=is_on_wsl),
+        *_describe_placement(hardware, runs_by_suite),
+        _describe_links(hardware),
         "Clients in one process share one connection per host, and peak runs use "
         f"{client_actors}. In the peak runs and load curves with small requests, each request is "
         "sent in its own frame.",
     ]
 
 
-def _cpu_in_words(hardware: Hardware, *, is_on_wsl: bool) -> str:
+def _describe_cpu(hardware: Hardware, *, is_on_wsl: bool) -> str:
     if is_on_wsl and not hardware.has_quota:
         return "Each host runs on a WSL2 virtual core, which Windows may move or share."
     if not hardware.has_quota:
@@ -55,7 +55,7 @@ def _cpu_in_words(hardware: Hardware, *, is_on_wsl: bool) -> str:
     return sentence
 
 
-def _links_in_words(hardware: Hardware) -> str:
+def _describe_links(hardware: Hardware) -> str:
     if hardware.setup is Setup.TEST_BED:
         return (
             f"Links are limited to {hardware.link_mbit_s:,g} Mbit/s in runs with large requests "
@@ -67,7 +67,7 @@ def _links_in_words(hardware: Hardware) -> str:
     return f"The nodes' links report {speed}."
 
 
-def _placement_in_words(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
+def _describe_placement(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
     """Say where the runs had their hosts. A cluster may have changed since its survey."""
     if hardware.setup is not Setup.CLUSTER or not hardware.hosts_apart_max:
         return []

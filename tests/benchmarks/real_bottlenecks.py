@@ -1,6 +1,6 @@
 """Tests whether runs on real hosts name their true limit. It needs root, and a quiet machine.
 
-    python -m tests.benchmarks.real_limits [--draws 20] [--first 0] [--others] [--bed NUMBER]
+    python -m tests.benchmarks.real_bottlenecks [--draws 20] [--first 0] [--others] [--bed NUMBER]
 
 Each seed draws a CPU quota and a link for the three hosts of a test bed, a protocol and a load. A
 third of the links state a rate of 10 Gbit/s, which is not their limit. The draw runs once, and once
@@ -21,9 +21,9 @@ from msgspec.structs import replace
 
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.causes import relax
-from experiments.runner.sweep import limit_of
-from experiments.schema.bottleneck import Cause, Kind, cause_of
-from experiments.schema.bottleneck_names import limit_name
+from experiments.runner.sweep import with_bottleneck
+from experiments.schema.bottleneck import Cause, CauseKind, cause_of
+from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import testbed
@@ -100,7 +100,7 @@ def raised(drawn: Draw, cause: Cause, run: Run) -> Draw | None:
         return drawn._replace(uplink_mbit_s=2 * drawn.uplink_mbit_s)
     if cause is Cause.DOWNLINK:
         return drawn._replace(downlink_mbit_s=2 * drawn.downlink_mbit_s)
-    if cause.kind is Kind.SETTING:
+    if cause.kind is CauseKind.SETTING:
         return drawn._replace(config=relax(drawn.config, cause, 1e-3 * run["latency_ms_mean"]))
     return None
 
@@ -123,7 +123,7 @@ class Bench:
             self._bed.network.limit_cpu(host, drawn.cores)
             self._bed.network.limit_rate(host, drawn.uplink_mbit_s, drawn.downlink_mbit_s)
         self._bed.declare_rate(drawn.uplink_mbit_s if drawn.states_its_rate else STATED_MBIT_S)
-        return limit_of(drawn.config, self._backend.run(drawn.config))
+        return with_bottleneck(drawn.config, self._backend.run(drawn.config))
 
     def gain(self, drawn: Draw, run: Run, cause: Cause) -> float:
         """Return the factor by which raising a limit raises the throughput; nan if it cannot."""
@@ -147,7 +147,7 @@ def _evidence(drawn: Draw, run: Run) -> str:
 
 def measure(bed: Testbed, seeds: range, *, raises_others: bool = False) -> int:
     """Print a line for each seed, and return how many of the named limits were true."""
-    true_limits = 0
+    true_bottlenecks = 0
     with RayBackend("auto") as backend:
         bench = Bench(bed, backend)
         bench.start_actors()
@@ -155,17 +155,17 @@ def measure(bed: Testbed, seeds: range, *, raises_others: bool = False) -> int:
             drawn = draw(seed)
             run = bench.run(drawn)
             gain = bench.gain(drawn, run, cause_of(run))
-            true_limits += gain >= GAIN_MIN
+            true_bottlenecks += gain >= GAIN_MIN
             line = f"{seed:3} {drawn}: {run['throughput_rps']:6,.0f} requests/s, "
-            line += f"{limit_name(run)}, {gain:.2f} times, {gain >= GAIN_MIN}"
+            line += f"{bottleneck_name(run)}, {gain:.2f} times, {gain >= GAIN_MIN}"
             line += f" ({_evidence(drawn, run)})"
             for other in _GUESSES if raises_others else ():
                 if other is not cause_of(run):
                     line += f"; {other} {bench.gain(drawn, run, other):.2f}"
             print(line, flush=True)
         bed.set_limits(UNLIMITED)  # The actors end sooner.
-    print(f"{true_limits} of {len(seeds)} runs named their true limit")
-    return true_limits
+    print(f"{true_bottlenecks} of {len(seeds)} runs named their true limit")
+    return true_bottlenecks
 
 
 def main() -> None:
@@ -177,7 +177,7 @@ def main() -> None:
     parser.add_argument("--bed", type=int)
     arguments = parser.parse_args()
     if arguments.bed is None:
-        sys.exit(run_on_new_bed("tests.benchmarks.real_limits", HOSTS, sys.argv[1:]))
+        sys.exit(run_on_new_bed("tests.benchmarks.real_bottlenecks", HOSTS, sys.argv[1:]))
     seeds = range(arguments.first, arguments.first + arguments.draws)
     measure(testbed.find(arguments.bed), seeds, raises_others=arguments.others)
 

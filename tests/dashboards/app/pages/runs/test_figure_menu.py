@@ -11,15 +11,15 @@ from plotly.io import to_json
 from typer.testing import CliRunner
 
 from dashboards.app.pages.runs import controls, for_paper, selection_view
-from dashboards.app.pages.runs.plot_catalog import (
+from dashboards.app.pages.runs.figure_menu import (
     CUSTOM,
     Selection,
     can_draw,
     code,
     draw,
-    plot_of,
+    figure_type_of,
     recipe,
-    select_plot,
+    select_figure,
 )
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
@@ -29,7 +29,7 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import place_settings
 from experiments.cli.app import app
 from experiments.errors import InputError
-from tests.support.results.designs import relieved_runs
+from tests.support.results.designs import offloaded_runs
 from tests.support.results.folders import write_results
 from tests.support.results.grids import grid_runs
 from tests.support.results.result_set import (
@@ -63,7 +63,7 @@ def results(tmp_path_factory: pytest.TempPathFactory) -> ResultIndex:
     write_results(root / "trials", trials)
     runs, tables = results_in_regions()
     write_results(root / "regions", runs, **tables)
-    write_results(root / "offloading", relieved_runs(), counters=counters_of(clients))
+    write_results(root / "offloading", offloaded_runs(), counters=counters_of(clients))
     runs, *over_time = results_with_faults(
         "2 cut host leader; +3 heal", "3 cut host leader; +3 heal"
     )
@@ -118,9 +118,9 @@ def test_an_unavailable_plot_is_replaced_by_a_suitable_one(results: ResultIndex)
         "links": "costs_of_broken_links",
     }
     for folder, figure in fitting.items():
-        assert select_plot(RunsState(figure="gone"), results.points([folder])) == figure
+        assert select_figure(RunsState(figure="gone"), results.points([folder])) == figure
     assert (
-        select_plot(RunsState(figure="usage_of_hosts"), results.points(["clients"]))
+        select_figure(RunsState(figure="usage_of_hosts"), results.points(["clients"]))
         == "usage_of_hosts"
     )
 
@@ -128,7 +128,7 @@ def test_an_unavailable_plot_is_replaced_by_a_suitable_one(results: ResultIndex)
 def test_an_old_link_shows_the_same_figure(results: ResultIndex) -> None:
     points = results.points(["clients"])
     for old, name in (("percentiles", "latency_by_clients"), ("hosts", "usage_of_hosts")):
-        assert select_plot(RunsState.from_query(f"?figure={old}"), points) == name
+        assert select_figure(RunsState.from_query(f"?figure={old}"), points) == name
 
 
 def test_a_setting_without_panels_has_a_printed_value_and_a_selector(results: ResultIndex) -> None:
@@ -218,7 +218,7 @@ VIEWS = {
 
 def assert_is_drawn_again(chosen: Selection, monkeypatch: pytest.MonkeyPatch) -> None:
     """Assert that the command and the Python code of a selection draw the figure of the page."""
-    name = plot_of(chosen)
+    name = figure_type_of(chosen)
     again: list[go.Figure] = []
     monkeypatch.setattr(go.Figure, "show", lambda _: None)  # It would open a browser.
     monkeypatch.setattr(images, "save", lambda figures, _: again.extend(figures.values()))
@@ -242,7 +242,7 @@ def test_the_command_and_the_python_code_draw_the_figure_of_the_page(
     results: ResultIndex, state: RunsState, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     chosen = select_all(results, state)
-    assert plot_of(chosen) == state.figure
+    assert figure_type_of(chosen) == state.figure
     assert_is_drawn_again(chosen, monkeypatch)
 
 

@@ -1,7 +1,7 @@
 """Finds what students have handed in: in files, in folders, and in zip files, also nested ones.
 
 `collect` reads all files, infers from their paths which student each belongs to, and selects those
-to judge. Each selected `HandIn` becomes a row in the table of grades.
+to judge. Each selected `SubmittedFile` becomes a row in the table of grades.
 
 Archives are read in memory and never extracted, so their paths cannot overwrite a file. What is
 wrong with one student's upload fails only that student. Nobody is left out silently: a student
@@ -54,7 +54,7 @@ _IS_ENCRYPTED = 0x1
 _HAS_UTF_8_NAME = 0x800
 
 
-class HandIn(NamedTuple):
+class SubmittedFile(NamedTuple):
     """A Python file of a student, or the reason why there is none to judge."""
 
     path: str
@@ -81,27 +81,27 @@ class HandIn(NamedTuple):
 
 def collect(
     paths: Sequence[Path], exercise: Exercise | None = None
-) -> tuple[list[HandIn], list[str]]:
+) -> tuple[list[SubmittedFile], list[str]]:
     """Return the hand-ins (for `exercise`) in files, folders and zip files, and the skipped paths.
 
     Raises InputError if a path does not exist or cannot be opened, or if there is nothing to judge.
     """
     distinct_files = dict.fromkeys(file for path in paths for file in _read_argument(path))
     files = list(_assign_students(list(distinct_files)))
-    files_by_student: dict[tuple[str, str], list[HandIn]] = {}
+    files_by_student: dict[tuple[str, str], list[SubmittedFile]] = {}
     for file in files:
         files_by_student.setdefault((file.student, file.student_id), []).append(file)
-    hand_ins: list[HandIn] = []
+    submitted_files: list[SubmittedFile] = []
     for student_files in files_by_student.values():
-        hand_ins.extend(_select_files_to_judge(student_files, exercise))
-    if not hand_ins:
+        submitted_files.extend(_select_files_to_judge(student_files, exercise))
+    if not submitted_files:
         wanted = f"file for {exercise.name}" if exercise else "Python file"
         raise InputError(
             f"{paths[0]}: has no {wanted}; give solutions, or their folder or zip file"
         )
-    files_to_judge = {hand_in for hand_in in hand_ins if hand_in.may_be_solution}
+    files_to_judge = {submitted for submitted in submitted_files if submitted.may_be_solution}
     skipped_paths = [file.path for file in files if file not in files_to_judge]
-    return hand_ins, skipped_paths
+    return submitted_files, skipped_paths
 
 
 # --- Reading ------------------------------------------------------------------------------------
@@ -121,11 +121,11 @@ class _ArchiveMember(NamedTuple):
     entry: zipfile.ZipInfo
 
 
-def _no_solution(path: str) -> HandIn:
-    return HandIn(path, problem="no Python file (.py) was handed in", may_be_solution=False)
+def _no_solution(path: str) -> SubmittedFile:
+    return SubmittedFile(path, problem="no Python file (.py) was handed in", may_be_solution=False)
 
 
-def _read_argument(path: Path) -> list[HandIn]:
+def _read_argument(path: Path) -> list[SubmittedFile]:
     """Return the files in a path that the lecturer has given: a folder, a zip file or a file."""
     if path.is_dir():
         return list(_read_folder(path))
@@ -135,7 +135,7 @@ def _read_argument(path: Path) -> list[HandIn]:
         return [_read_with_limit(str(path), _opener(path), FILE_BYTES_MAX)]
     try:
         with zipfile.ZipFile(path) as archive:
-            files: list[HandIn] = []
+            files: list[SubmittedFile] = []
             for entry_path, opener in _list_archive(str(path), archive):
                 files.extend(_read_file_or_zip(entry_path, opener))
             return files
@@ -145,11 +145,13 @@ def _read_argument(path: Path) -> list[HandIn]:
         ) from error
 
 
-def _read_folder(folder: Path) -> Iterator[HandIn]:
+def _read_folder(folder: Path) -> Iterator[SubmittedFile]:
     try:
         paths = sorted(folder.iterdir())
     except OSError as error:
-        yield HandIn(str(folder), problem=f"the folder cannot be read: {_describe_error(error)}")
+        yield SubmittedFile(
+            str(folder), problem=f"the folder cannot be read: {_describe_error(error)}"
+        )
         return
     if not paths:
         yield _no_solution(str(folder / _EMPTY_FOLDER_MARKER))
@@ -157,7 +159,7 @@ def _read_folder(folder: Path) -> Iterator[HandIn]:
         if not _may_be_student_work(path.name) or _is_special_file(path):
             yield _no_solution(str(path))
         elif path.is_symlink():  # It may lead to a file of the lecturer, or of another student.
-            yield HandIn(str(path), problem="it is a link, not a file")
+            yield SubmittedFile(str(path), problem="it is a link, not a file")
         elif path.is_dir():
             yield from _read_folder(path)
         else:
@@ -173,7 +175,7 @@ def _opener(path: Path) -> _Opener:
     return lambda: path.open("rb")
 
 
-def _read_file_or_zip(path: str, opener: _Opener) -> list[HandIn]:
+def _read_file_or_zip(path: str, opener: _Opener) -> list[SubmittedFile]:
     """Return a file, or the files in it if it is a student's own zip file."""
     if not (path.lower().endswith(".zip") and _may_be_student_work(basename(path))):
         return [_read_if_python(path, opener)]
@@ -191,9 +193,11 @@ def _read_file_or_zip(path: str, opener: _Opener) -> list[HandIn]:
                 is_refused = file.may_be_solution and bool(file.problem)
                 remaining_bytes -= FILE_BYTES_MAX if is_refused else len(file.content)
                 if remaining_bytes < 0:
-                    return [HandIn(path, problem=_describe_too_large(UPLOAD_BYTES_MAX))]
+                    return [SubmittedFile(path, problem=_describe_too_large(UPLOAD_BYTES_MAX))]
     except _READ_ERRORS as error:
-        return [HandIn(path, problem=f"the zip file cannot be read: {_describe_error(error)}")]
+        return [
+            SubmittedFile(path, problem=f"the zip file cannot be read: {_describe_error(error)}")
+        ]
     return files or [_no_solution(path)]
 
 
@@ -242,22 +246,22 @@ def _open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
     return archive.open(entry)
 
 
-def _read_if_python(path: str, opener: _Opener) -> HandIn:
+def _read_if_python(path: str, opener: _Opener) -> SubmittedFile:
     is_python = path.lower().endswith((".py", ".py.txt"))  # Windows hides the second suffix.
     if is_python and _may_be_student_work(basename(path)):
         return _read_with_limit(path, opener, FILE_BYTES_MAX)
     return _no_solution(path)
 
 
-def _read_with_limit(path: str, opener: _Opener, bytes_max: int) -> HandIn:
+def _read_with_limit(path: str, opener: _Opener, bytes_max: int) -> SubmittedFile:
     try:
         with opener() as file:
             content = file.read(bytes_max + 1)
     except _READ_ERRORS as error:
-        return HandIn(path, problem=f"the file cannot be read: {_describe_error(error)}")
+        return SubmittedFile(path, problem=f"the file cannot be read: {_describe_error(error)}")
     if len(content) > bytes_max:
-        return HandIn(path, problem=_describe_too_large(bytes_max))
-    return HandIn(path, content)
+        return SubmittedFile(path, problem=_describe_too_large(bytes_max))
+    return SubmittedFile(path, content)
 
 
 def _may_be_student_work(name: str) -> bool:
@@ -276,7 +280,7 @@ def _describe_error(error: Exception) -> str:
 # --- Students -----------------------------------------------------------------------------------
 
 
-def _assign_students(files: Sequence[HandIn]) -> Iterator[HandIn]:
+def _assign_students(files: Sequence[SubmittedFile]) -> Iterator[SubmittedFile]:
     """Name the students by one layout for all files: that of a platform, or a folder for each."""
     paths = [_normalize_path(os.path.abspath(file.path)) for file in files]
     solutions = [path for path, file in zip(paths, files, strict=True) if file.may_be_solution]
@@ -371,7 +375,9 @@ def _normalize_path(path: str) -> str:
     return unicodedata.normalize("NFC", path.encode(errors="replace").decode())
 
 
-def _select_files_to_judge(files: Sequence[HandIn], exercise: Exercise | None) -> list[HandIn]:
+def _select_files_to_judge(
+    files: Sequence[SubmittedFile], exercise: Exercise | None
+) -> list[SubmittedFile]:
     """Return which files of one student get a row. Files without a student form one group."""
     solutions = [file for file in files if file.may_be_solution]
     has_student = bool(files[0].student)
