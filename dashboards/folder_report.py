@@ -11,9 +11,9 @@ from dashboards.report import suite_report
 from dashboards.reproduction import model_reports, reproduction_report
 from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
 from experiments.model.model_errors import VALIDATION_FILE
-from experiments.storage.atomic_files import replace_file
+from experiments.storage import REPORT_FILE, RUNS_FILE, replace_file
 from experiments.storage.reproduction_files import SCORECARD
-from experiments.storage.store import REPORT_FILE, RUNS_FILE, result_folder
+from experiments.storage.store import result_folder
 
 
 def write(folder: Path) -> Path:

@@ -28,7 +28,7 @@ from dashboards.playground.site import downloads, modules
 from experiments.errors import InputError
 from experiments.extras.teaching.exercises.catalogue import TUTORIAL, Exercise
 from experiments.extras.teaching.play_requests import FILES, answer_plays
-from experiments.storage.atomic_files import make_folder, replace_files
+from experiments.storage import make_folder, replace_files
 
 _PAGE = "index.html"
 _ARCHIVE = "paxoscope.tar.xz"

@@ -6,27 +6,18 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import counted_values
 from dashboards.figures import headline as figures
 from dashboards.figures.compared_pair import ProtocolPair, largest_speedup
 from dashboards.figures.designs import designs
 from dashboards.figures.selection.choices import first_figures
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.estimates.ratio import leading
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import REGION, ComparisonTable, Row, Sweep, aggregate_repeats, leading
 from experiments.extras.advice.answer import stored_advice
 from experiments.metrics.health import failure_reason
+from experiments.schema import MEASURES, THROUGHPUT, Point, Variant, is_valid, runs_in
 from experiments.schema.bottleneck import is_unsustainable
 from experiments.schema.bottleneck_names import describe_bottleneck
-from experiments.schema.measures import MEASURES, THROUGHPUT
-from experiments.schema.rows import Point, runs_in
-from experiments.schema.validity import is_valid
-from experiments.schema.variants import Variant
-from experiments.text import numbers
-from experiments.text.headline import headline
-from experiments.text.names import Names
+from experiments.text import Names, cell_text, counted_values, headline_of, numbers
 
 
 class Fact(NamedTuple):
@@ -86,7 +77,7 @@ def findings_of(sweep: Sweep) -> Findings:
     if sweep.points.empty:
         return _without_points(sweep)
     table = sweep.table()
-    head = headline(sweep, table)
+    head = headline_of(sweep, table)
     names = Names(table)
     main, *_ = first_figures(sweep, table.question)
     facts = [_fact(table, names, row) for row in table.rows]
@@ -115,7 +106,7 @@ def _without_points(sweep: Sweep) -> Findings:
 def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
     measure = table.question.measure
     phrases = [names.phrase(key, value) for key, value in row.settings.items()]
-    value = f"{numbers.cell_text(row.cell(measure))} {MEASURES[measure].unit}"
+    value = f"{cell_text(row.cell(measure))} {MEASURES[measure].unit}"
     text = ""
     if row.baseline and (ratio := table.against_protocol(row)) and ratio.has_number:
         baseline = names.contender(row.baseline.contender)

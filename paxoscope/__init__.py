@@ -40,5 +40,6 @@ if TYPE_CHECKING:
     from paxoscope._suites import compare as compare, load as load, run as run
     from paxoscope._tables import measurements as measurements, runs as runs
 else:
-    from paxoscope._on_demand import PUBLIC as __all__  # noqa: F401, N811 # Python reads it.
-    from paxoscope._on_demand import __dir__ as __dir__, __getattr__ as __getattr__
+    from experiments import on_demand as _on_demand
+
+    __getattr__, __dir__ = _on_demand.exports_of(__name__)

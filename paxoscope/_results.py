@@ -26,10 +26,10 @@ from experiments.errors import InputError
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import is_valid
 from experiments.terminal import Terminal
-from experiments.text.headline import headline
-from experiments.text.methods.paragraph import methods
+from experiments.text.headline import headline_of
+from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import MARKDOWN
-from experiments.text.text_table import text_table
+from experiments.text.text_table import text_table_of
 
 _SETTINGS = ("protocol", "replicas", "clients")
 _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
@@ -204,7 +204,7 @@ class Results:
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
-        return methods(self._runs_to_describe(), MARKDOWN, self.folder)
+        return methods_paragraph(self._runs_to_describe(), MARKDOWN, self.folder)
 
     def _runs_to_describe(self) -> pd.DataFrame:
         """Return the runs. Raise InputError if none of them is valid."""
@@ -233,11 +233,11 @@ class Results:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.
 
         table = None if self._sweep.points.empty else self._sweep.table()
-        texts = table and text_table(self._sweep, table, ROWS_MAX)
+        texts = table and text_table_of(self._sweep, table, ROWS_MAX)
         warnings = group_by_rule(
             texts.unstated(self.warnings) if texts else self.warnings, self.runs
         )
-        head = headline(self._sweep, table)
+        head = headline_of(self._sweep, table)
         text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
         display({"text/plain": repr(self), "text/html": text}, raw=True)
         # On a terminal, IPython would open a browser for it.

@@ -112,7 +112,7 @@ def load(folder: str | PathLike[str]) -> Results:
     """
     path = store.result_folder(expand_home(folder))
     is_complete = is_finished(path)  # First, because the sweep may finish meanwhile.
-    return Results(path, store.runs(path), is_complete=is_complete)
+    return Results(path, store.read_runs(path), is_complete=is_complete)
 
 
 def compare(

@@ -30,7 +30,7 @@ def runs(folder: str | PathLike[str]) -> pd.DataFrame:
         >>> set(table["safety"])
         {'ok'}
     """
-    return store.runs(expand_home(folder))
+    return store.read_runs(expand_home(folder))
 
 
 def measurements(

@@ -2,15 +2,7 @@
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.presentation import Paper
-from actors.systems.system import (
-    Connection,
-    Deployment,
-    Host,
-    Operation,
-    Redirect,
-    Refused,
-    System,
-)
+from actors.systems.system import Connection, Deployment, Host, Operation, Redirect, Refused, System
 
 __all__ = [
     "Connection",

@@ -50,7 +50,7 @@ def test_a_sweep_on_ray_reaches_its_report_and_the_dashboard(tmp_path: Path) -> 
     ended = command.run("run", "tiny.toml", folder=tmp_path)
     assert ended.code == 0, ended
     folder = tmp_path / "results" / "tiny"
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     assert_safe(*runs["safety"])
     assert sorted(runs.query("backend == 'ray' and completed > 0")["protocol"]) == [
         "jpaxos",

@@ -8,9 +8,7 @@ from typing import NamedTuple
 from actors.checker.monitor import LogStep, Proposal, Rules
 from actors.checker.tags import Request, request_of, untagged
 from actors.checker.violations import Fact
-from actors.protocols.execution.service import (
-    Service,
-)
+from actors.protocols.execution.service import Service
 from actors.protocols.groups.group import Group
 from actors.protocols.quorums import Majority, Quorums
 from actors.protocols.types import ReplicaId

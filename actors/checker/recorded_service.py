@@ -9,13 +9,8 @@ import msgspec
 from actors.checker.history import ExecutionLog, InstalledState, Moment
 from actors.checker.tags import untagged
 from actors.checker.violations import Fact
-from actors.protocols.execution.service import (
-    ReadableService,
-    Service,
-)
-from actors.protocols.request_batch import (
-    ByteStringArray,
-)
+from actors.protocols.execution.service import ReadableService, Service
+from actors.protocols.request_batch import ByteStringArray
 from actors.protocols.types import RemoteProtocolError, ReplicaId
 from actors.simulation.process import WriteState
 

@@ -7,16 +7,8 @@ from typing import NamedTuple, cast
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.protocols.execution.service import (
-    ReadableWorkload,
-    Workload,
-    is_keyed,
-)
-from actors.protocols.request_batch import (
-    U32,
-    ByteStringArray,
-    U32s,
-)
+from actors.protocols.execution.service import ReadableWorkload, Workload, is_keyed
+from actors.protocols.request_batch import U32, ByteStringArray, U32s
 
 _TAG = struct.Struct("<II")
 DRAWN_AHEAD = 16

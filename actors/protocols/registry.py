@@ -17,14 +17,7 @@ import msgspec
 
 import actors.protocols
 from actors.plugins.extensions import Extensions
-from actors.protocols.config import (
-    AcceptTo,
-    Clients,
-    Config,
-    CrashModel,
-    ReadsFrom,
-    WorkloadConfig,
-)
+from actors.protocols.config import AcceptTo, Clients, Config, CrashModel, ReadsFrom, WorkloadConfig
 from actors.protocols.execution.executor import Executor
 from actors.protocols.execution.service import Service
 from actors.protocols.messages import GROUP_MESSAGES, SHARED_MESSAGES, Accept, Message, Propose

@@ -8,11 +8,10 @@ from dashboards.figures.selection.choices import FigureChoice
 from dashboards.report import cards, html, suite_report
 from dashboards.report.cards import Card, Face
 from dashboards.summary import findings_of
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep
 from experiments.extras.advice.answer import ADVICE_FILE, Advice
-from experiments.storage import store
-from experiments.storage.store import ResultsError
-from experiments.text.headline import Headline
+from experiments.storage import ResultsError, read_runs
+from experiments.text import Headline
 from experiments.text.tags import Tag
 
 
@@ -26,7 +25,7 @@ def render(folder: Path) -> str:
 
     Raises ResultsError if the runs cannot be read.
     """
-    sweep = Sweep(store.runs(folder), folder)
+    sweep = Sweep(read_runs(folder), folder)
     try:
         advice = Advice.stored(folder)
     except ResultsError as error:

@@ -10,12 +10,11 @@ from dashboards.figures.style import theme
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.computing import tuned_config
 from experiments.model.capacity import capacity
+from experiments.schema import short_name
 from experiments.schema.bottleneck import Cause
-from experiments.schema.bottleneck_names import short_name
-from experiments.text import setting_names
-from experiments.text.markup import figure_text
+from experiments.text import figure_text, setting_title
 
-ALONG = {key: setting_names.title(key) for key in ("request_bytes", "replicas")}
+ALONG = {key: setting_title(key) for key in ("request_bytes", "replicas")}
 """The settings against which it can plot, with the titles of their axes."""
 
 _VALUES = {

@@ -10,7 +10,7 @@ from experiments.extras.advice.assessment import Assessment
 from experiments.extras.advice.decision import Decision
 from experiments.extras.advice.design import Design
 from experiments.extras.advice.plan import Purpose
-from experiments.text.markup import figure_text
+from experiments.text import figure_text
 
 SHOWN_LOADS = 5
 """Loads above this multiple of the needed one are left out. They would squeeze it to the axis."""

@@ -19,6 +19,7 @@ from dashboards.app.background import Task
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
+from experiments.storage import RUNS_FILE, SUITE_FILE
 from experiments.storage.notes import update_notes
 from experiments.storage.progress_file import (
     STALE_AFTER_S,
@@ -27,7 +28,7 @@ from experiments.storage.progress_file import (
     mark_unfinished,
 )
 from experiments.storage.reproduction_files import OPTIONS_FILE
-from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite
 
 _NS_PER_S = 1e9

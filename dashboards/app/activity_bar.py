@@ -13,14 +13,14 @@ from urllib.parse import urlencode
 from dash import Dash
 from flask import request
 
-from actors.notation.formatting import format_duration
 from dashboards.app import activity, following, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.background import FailedCommand
 from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
-from experiments.storage.progress_file import CurrentRun
+from experiments.storage import CurrentRun
+from experiments.text import format_duration
 
 PATH = "/activity"
 LIVE_PATH = "/live"

@@ -21,7 +21,7 @@ from typing import IO, NamedTuple
 
 from dashboards.app import server_pipe
 from experiments.errors import EXIT_FAILED, EXIT_INTERRUPTED, EXIT_TERMINATED, InputError
-from experiments.storage.atomic_files import make_folder, replace_file
+from experiments.storage import make_folder, replace_file
 
 RESUME_FILE = ".resume"
 """Exists in the root while a resumable command runs, and if a signal has ended that command."""

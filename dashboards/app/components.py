@@ -18,8 +18,8 @@ from dashboards.app import export, form_links, prefix
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
-from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.warnings.result_checks import RULES, group_by_rule
+from experiments.analysis import Question, group_by_rule
+from experiments.analysis.warnings.rules import RULES
 
 # The export menu replaces Plotly's own button for images.
 _GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}

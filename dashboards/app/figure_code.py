@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from dashboards.figures.selection.choices import FigureChoice
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep
 from experiments.storage.joined_runs import BASELINE_PATH
 
 

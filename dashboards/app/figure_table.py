@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 
 from dashboards.figures.drawing.grid import PLACEHOLDER
-from experiments.text.markup import plain_text, plain_values
+from experiments.text import plain_text, plain_values
 
 Json = Mapping[str, Any]
 

@@ -22,9 +22,9 @@ from dash import Output, html
 
 from dashboards.app import activity
 from dashboards.app.result_index import ResultIndex, Stamp
+from experiments.storage import RUNS_FILE
 from experiments.storage.progress_file import Progress
 from experiments.storage.reproduction_files import SCORECARD
-from experiments.storage.store import RUNS_FILE
 
 _TIME_STEP_S = 5.0
 """Tokens count the remaining time of a command in steps of this size, so that they change less."""

@@ -18,7 +18,7 @@ from dashboards.app.form import destination, origins
 from dashboards.app.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry
 from dashboards.app.form.origins import Origin
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.warnings.fixes import Change
+from experiments.analysis import Change
 from experiments.analysis.warnings.result_checks import RuleSummary
 from experiments.errors import InputError
 

@@ -20,29 +20,24 @@ from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.sweep_pair import Side, SweepPair
-from experiments.analysis.variation import rows_of
+from experiments.analysis import Sweep, SweepPair, aggregate_repeats, rows_of
+from experiments.analysis.sweep_pair import Side
 from experiments.analysis.warnings.result_checks import (
     COLUMNS,
-    MIXED_FRAMES,
     PERCENTILE,
     at_percentile,
     check_comparable,
     check_results,
 )
-from experiments.schema import suite_order
-from experiments.schema.points import POINT
-from experiments.storage import progress_file, store
+from experiments.analysis.warnings.rules import MIXED_FRAMES
+from experiments.schema import POINT, suite_order
+from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs
 from experiments.storage.atomic_files import link_out
-from experiments.storage.notes import read_notes
 from experiments.storage.progress_file import PROGRESS_FILE, Progress
 from experiments.storage.reproduction_files import SCORECARD
-from experiments.storage.store import RUNS_FILE, ResultsError
-from experiments.suite.evaluations import FIGURES
+from experiments.suite import FIGURES, RunConfig
 from experiments.suite.revisions import former_leaders
-from experiments.suite.run_config import NEW_SETTINGS, RunConfig
+from experiments.suite.run_config import NEW_SETTINGS
 
 DEPTH_MAX = 3
 """Levels below the root that are searched. A reproduction's result folders lie two levels down."""
@@ -61,7 +56,7 @@ class _CachedFolder:
 
     def __init__(self, name: str, folder: Path, stamp: Stamp) -> None:
         self.stamp = stamp
-        runs = store.runs(folder)
+        runs = read_runs(folder)
         self.runs = runs.assign(point=_point_ids(name, runs), folder=name)
         self._name = name
         self._folder = folder

@@ -17,13 +17,13 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links
 from dashboards.app.result_index import ResultIndex, printable
-from experiments.analysis.sweep import Sweep, suite_description
+from experiments.analysis import Sweep
+from experiments.analysis.sweep import suite_description
 from experiments.errors import InputError
 from experiments.extras.advice.answer import stored_advice
-from experiments.storage import store
-from experiments.storage.notes import read_notes
-from experiments.storage.store import RUNS_FILE, SUITE_FILE
-from experiments.text.summary import Summary, load_summary, save_summary, stamp_of, summarize
+from experiments.storage import RUNS_FILE, SUITE_FILE, read_notes, read_runs
+from experiments.text import save_summary, stamp_of, summarize
+from experiments.text.summary import Summary, load_summary
 from experiments.text.tags import Tone
 
 _log = logging.getLogger(__name__)
@@ -89,7 +89,7 @@ class SweepList:
         stamp = stamp_of(folder)
         try:
             # This bypasses the index, which would keep every folder's tables in memory.
-            summary = summarize(Sweep(store.runs(self._results.path(name)), folder), stamp)
+            summary = summarize(Sweep(read_runs(self._results.path(name)), folder), stamp)
             if advice := stored_advice(folder):
                 summary = replace(summary, answer=advice.sentence)
         except Exception as error:  # One bad folder must not hide the others.

@@ -14,8 +14,8 @@ from dashboards.app import activity
 from dashboards.app.result_index import ResultIndex, printable
 from dashboards.app.sweep_list import SweepList
 from experiments.errors import InputError
-from experiments.storage import trash
-from experiments.storage.notes import StaleEditError, edit_notes, read_notes
+from experiments.storage import read_notes, trash
+from experiments.storage.notes import StaleEditError, edit_notes
 
 PATH = "/activity/sweeps"
 """A new top-level route would rule out a proxy prefix of the same name."""

@@ -22,7 +22,7 @@ from dashboards.app.form.fields import NAME
 from dashboards.app.form.review import ready_to_start, review
 from experiments.errors import InputError
 from experiments.runner.progress.suite_estimate import expected_total_s
-from experiments.storage import progress_file, store
+from experiments.storage import SUITE_FILE, ResultsError, progress_file, read_suite
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 
@@ -70,7 +70,7 @@ def task_of_folder(name: object, root: Path) -> Task:
 
 def stored_task(folder: str, root: Path) -> Task:
     """Return the task that runs the suite in a folder, which the caller has checked."""
-    suite_file = root.absolute() / folder / store.SUITE_FILE
+    suite_file = root.absolute() / folder / SUITE_FILE
     return Task(folder, folder, ("run", str(suite_file)), is_resumable=True)
 
 
@@ -83,7 +83,7 @@ def conflict(task: Task, root: Path) -> str:
     if task not in all_tasks().values():  # It runs whatever its folder holds.
         return ""
     folder = root / task.folder
-    has_suite = os.path.isfile(folder / store.SUITE_FILE)
+    has_suite = os.path.isfile(folder / SUITE_FILE)
     has_options = os.path.isfile(folder / OPTIONS_FILE)  # Only a reproduction writes this file.
     if task.folder == REPRODUCTION:
         holds_other_results = has_suite or (has_options and not _has_quick_options(folder))
@@ -104,8 +104,8 @@ def _has_quick_options(folder: Path) -> bool:
 def _has_built_in_suite(folder: Path) -> bool:
     """Return whether the suite that ran last in a folder is the shipped one of the same name."""
     try:
-        stored = msgspec.convert(store.read_suite(folder), Suite)
-    except (store.ResultsError, msgspec.ValidationError):
+        stored = msgspec.convert(read_suite(folder), Suite)
+    except (ResultsError, msgspec.ValidationError):
         return False
     built_in = load_suite(folder.name)
     return replace(stored, description=built_in.description) == built_in
@@ -113,7 +113,7 @@ def _has_built_in_suite(folder: Path) -> bool:
 
 def _has_other_suite(folder: Path) -> bool:
     """Return whether a folder has the name of a shipped suite, but stores another one."""
-    has_suite = folder.name in built_in_suites() and os.path.isfile(folder / store.SUITE_FILE)
+    has_suite = folder.name in built_in_suites() and os.path.isfile(folder / SUITE_FILE)
     return has_suite and not _has_built_in_suite(folder)
 
 

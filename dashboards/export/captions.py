@@ -14,7 +14,6 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import counted_values, either, format_span, format_values
 from dashboards.export.tables import table_caveats
 from dashboards.figures.catalogue import entry_of
 from dashboards.figures.drawing.curves import at_lowest_load, size_name, varies
@@ -24,29 +23,28 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import delay_measures
 from dashboards.figures.offloading import baseline_protocol, low_load_points
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.table import REGION
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.regions import placement
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.variation import KEYS
-from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, P99
-from experiments.schema.peak_roles import BELOW, has_peaks
-from experiments.schema.rows import runs_in
-from experiments.schema.validity import is_valid
-from experiments.storage.presentations import protocol_name
-from experiments.suite.definition import PERCENTILES
-from experiments.text.fault_descriptions import describe_faults
-from experiments.text.methods.about_hosts import target_of_leader_faults
-from experiments.text.methods.about_workload import describe_read_paths, workload_name
-from experiments.text.methods.clauses import protocol_names, sentence
-from experiments.text.methods.setup import (
+from experiments.analysis import KEYS, REGION, Sweep, aggregate_repeats, place_in_regions
+from experiments.schema import BELOW, DOWNTIME, MEAN_LATENCY, P99, has_peaks, is_valid, runs_in
+from experiments.storage import protocol_name
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import (
     BESIDE_HOST_0,
+    counted_values,
+    describe_faults,
+    describe_read_paths,
+    either,
+    format_span,
+    format_values,
     has_clients_beside_host_0,
     hosts_of,
+    kind_of_intervals,
+    protocol_names,
+    sentence,
+    setting_noun,
+    target_of_leader_faults,
     where_clients_were,
+    workload_name,
 )
-from experiments.text.phrases import kind_of_intervals
-from experiments.text.setting_names import noun
 
 
 def of_table(sweep: Sweep) -> str:
@@ -60,7 +58,7 @@ def of_table(sweep: Sweep) -> str:
     parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
-    is_p99_shown = P99 in (PERCENTILES[sweep.percentile], table.question.measure)
+    is_p99_shown = P99 in (PERCENTILE_COLUMNS[sweep.percentile], table.question.measure)
     if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in table.unfolded):
         parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
     if (table.points["overloaded"] > 0).any():
@@ -116,7 +114,7 @@ def _axes_sentence(figure: go.Figure) -> str:
         return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
 
     x = names("x_title")
-    relation = f"vs. {x}" if x else f"by {noun(facts['x'] or REGION)}"
+    relation = f"vs. {x}" if x else f"by {setting_noun(facts['x'] or REGION)}"
     return sentence(f"{names('y_title')} {relation}")
 
 
@@ -268,7 +266,7 @@ def _round_trips_phrase(runs: pd.DataFrame) -> str:
     deployments = runs[["regions", "replicas", "client_actors"]].drop_duplicates().to_numpy()
     between_regions_ms: list[float] = []
     for regions, replicas, client_actors in deployments:
-        between_regions_ms += placement(regions, replicas, client_actors).round_trips_ms
+        between_regions_ms += place_in_regions(regions, replicas, client_actors).round_trips_ms
     delayed = runs.query("network_delay_ms > 0")
     without_regions_ms = 2 * delayed.query("regions == ''")["network_delay_ms"]
     added_ms = 2 * delayed.query("regions != ''")["network_delay_ms"]

@@ -19,18 +19,19 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.selection.questions import BY_CLIENTS, of_paper
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep, aggregate_repeats
 from experiments.errors import InputError
-from experiments.schema.validity import is_valid
-from experiments.storage import store
-from experiments.storage.atomic_files import make_folder, replace_files
-from experiments.storage.bundle import PAPER
-from experiments.storage.table_files import digest
-from experiments.text.markup import latex_text, markdown_text
-from experiments.text.methods import references
-from experiments.text.methods.paragraph import cited, methods
-from experiments.text.methods.references import LATEX, MARKDOWN
+from experiments.schema import is_valid
+from experiments.storage import PAPER, RUNS_FILE, digest, make_folder, read_runs, replace_files
+from experiments.text import (
+    LATEX,
+    MARKDOWN,
+    bibtex,
+    cited,
+    latex_text,
+    markdown_text,
+    methods_paragraph,
+)
 
 LATEX_FILE, MARKDOWN_FILE, REFERENCES_FILE = "results.tex", "results.md", "references.bib"
 
@@ -69,7 +70,7 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
 
     Raises InputError if there is no valid run, or no browser to draw with.
     """
-    sweep = Sweep(store.runs(folder), folder)
+    sweep = Sweep(read_runs(folder), folder)
     if not is_valid(sweep.runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     figure_by_name, caption_by_name = {}, {}
@@ -81,7 +82,7 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     texts = {
         LATEX_FILE: f"{head}\n{_latex_document(sweep, caption_by_name, float_by_name)}",
         MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
-        REFERENCES_FILE: references.bibtex(cited(sweep.runs)),
+        REFERENCES_FILE: bibtex(cited(sweep.runs)),
     }
     replace_files({out / name: text.encode() for name, text in texts.items()}, out)
 
@@ -135,7 +136,9 @@ def _latex_document(
         _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
         for name in caption_by_name
     )
-    return "\n".join([f"{methods(sweep.runs, LATEX, sweep.folder)}\n", table, *figure_blocks])
+    return "\n".join(
+        [f"{methods_paragraph(sweep.runs, LATEX, sweep.folder)}\n", table, *figure_blocks]
+    )
 
 
 def _markdown_document(sweep: Sweep, caption_by_name: Mapping[str, str]) -> str:
@@ -145,12 +148,14 @@ def _markdown_document(sweep: Sweep, caption_by_name: Mapping[str, str]) -> str:
     figure_blocks = (
         f"![{markdown_text(caption_by_name[name])}]({name}.pdf)\n" for name in caption_by_name
     )
-    return "\n".join([f"{methods(sweep.runs, MARKDOWN, sweep.folder)}\n", table, *figure_blocks])
+    return "\n".join(
+        [f"{methods_paragraph(sweep.runs, MARKDOWN, sweep.folder)}\n", table, *figure_blocks]
+    )
 
 
 def _results_stamp(folder: Path) -> str:
     """Return a text with a digest of the table of runs, which changes whenever that table does."""
-    return f"from {store.RUNS_FILE} {digest((folder / store.RUNS_FILE).read_bytes())}"
+    return f"from {RUNS_FILE} {digest((folder / RUNS_FILE).read_bytes())}"
 
 
 def _latex_float(kind: str, content: str, caption: str) -> str:

@@ -9,7 +9,7 @@ from dashboards.export.print_style import SMALL_TEXT
 from dashboards.export.text_size import height_of, width_of, wrap
 from dashboards.figures.drawing.grid import NOTES, facts_of
 from dashboards.figures.style import theme
-from experiments.text.markup import figure_text
+from experiments.text import figure_text
 
 _LEGEND_ROW, _LEGEND_SYMBOL = 13, 43
 """Height of a row of the legend, and the width of an entry without its name."""

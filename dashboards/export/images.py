@@ -20,8 +20,8 @@ from dashboards.export.page_layout import arrange
 from dashboards.export.print_style import SMALL_TEXT, TEXT, style
 from dashboards.figures.style import theme
 from experiments.errors import InputError
-from experiments.storage.atomic_files import replace_file
-from experiments.text.markup import shorten
+from experiments.storage import replace_file
+from experiments.text import shorten
 
 COLUMN_CM = 8.4
 """Width of a column in most papers with two columns."""

@@ -16,7 +16,7 @@ from dashboards.export.names import AxisNames
 from dashboards.export.text_size import in_one_line
 from dashboards.export.ticks import Scale
 from dashboards.figures.drawing.grid import facts_of
-from experiments.text.markup import figure_text
+from experiments.text import figure_text
 
 
 class PrintSubplot(NamedTuple):

@@ -20,8 +20,8 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import custom, label_by_folder
 from dashboards.figures.selection import figures
 from experiments.errors import InputError
-from experiments.storage import store
-from experiments.suite.overrides import selection
+from experiments.storage import read_runs
+from experiments.suite import selection
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ class Recipe:
         """The runs to draw from. Raises InputError if one of `run_ids` is missing."""
         parts = []
         for folder, label in zip(self.folders, folder_names(self.folders), strict=True):
-            runs = store.runs(folder)
+            runs = read_runs(folder)
             wanted = self.run_ids.get(folder, ())
             if missing := set(wanted) - set(runs["run_id"]):
                 raise InputError(f"--runs {min(missing)}: must be the id of a run in {folder}")

@@ -11,24 +11,51 @@ from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
-from actors.notation.formatting import MISSING_VALUE, format_significant
-from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
-from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.cell import WARNED, Cell
-from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, Estimate
-from experiments.analysis.estimates.ratio import TIE
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.variation import LOADS, is_quantity, swept_settings
-from experiments.schema import suite_order
-from experiments.schema.measures import MEASURES, THROUGHPUT, has_own_latencies, in_tables
-from experiments.schema.rows import cell, points_in
-from experiments.suite import SHOWN_CHOICES
-from experiments.suite.definition import PERCENTILES
-from experiments.text import setting_names
-from experiments.text.caveats import Caveat, footnotes, marked_caveats, sweep_caveats
-from experiments.text.markup import latex_text, markdown_text
-from experiments.text.names import Names
-from experiments.text.numbers import ends_text, marked_heading, measure_heading, safely_rounded
+from experiments.analysis import (
+    AT_LEAST,
+    AT_MOST,
+    LOADS,
+    TIE,
+    WARNED,
+    Cell,
+    ColumnMarks,
+    ComparisonTable,
+    Estimate,
+    Marking,
+    Row,
+    Sweep,
+    is_quantity,
+    swept_settings,
+)
+from experiments.schema import (
+    MEASURES,
+    THROUGHPUT,
+    cell,
+    has_own_latencies,
+    in_tables,
+    named_by_suite,
+    points_in,
+)
+from experiments.suite import PERCENTILE_COLUMNS, SHOWN_CHOICES
+from experiments.text import (
+    MISSING_VALUE,
+    Caveat,
+    Names,
+    ends_text,
+    footnotes,
+    format_significant,
+    latex_text,
+    markdown_text,
+    marked_caveats,
+    marked_heading,
+    measure_heading,
+    safely_rounded,
+    setting_heading,
+    sweep_caveats,
+    unit_label,
+    unused_lengths,
+    value_texts,
+)
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
 """Measures for which a paper has no room."""
@@ -114,12 +141,12 @@ def _setting_column(
     key: str, values: Sequence[Any], table: ComparisonTable
 ) -> tuple[str, Sequence[object]]:
     """Return the title of a setting and its cells: plain numbers if all have a scale, or words."""
-    heading = setting_names.heading(key, table.points["service"])
-    unused = setting_names.unused_lengths(key, table.points)
+    heading = setting_heading(key, table.points["service"])
+    unused = unused_lengths(key, table.points)
     if not unused and all(is_quantity(key, value) for value in values):
-        unit = setting_names.unit(key)
+        unit = unit_label(key)
         return f"{heading} ({unit})" if unit else heading, values
-    texts = setting_names.value_texts(key, set(values), table.points)
+    texts = value_texts(key, set(values), table.points)
     return heading, [texts[value] for value in values]
 
 
@@ -131,7 +158,7 @@ def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
     if has_own_latencies(runs):
         hidden.add("latency_ms_p50")
     titles = {}
-    tail = PERCENTILES.get(percentile) or PERCENTILES[suite_order.named(runs).percentile]
+    tail = PERCENTILE_COLUMNS.get(percentile) or PERCENTILE_COLUMNS[named_by_suite(runs).percentile]
     for measure in in_tables(runs, tail):
         if measure.column not in hidden:
             prefix = "Latency " if measure.column.startswith("latency") else ""

@@ -7,7 +7,7 @@ heights are in its unit.
 import re
 from collections.abc import Iterator
 
-from experiments.text.markup import plain_text
+from experiments.text import plain_text
 
 _LINE_HEIGHT = 1.25
 """Height of a line, relative to its font."""

@@ -17,7 +17,7 @@ from dashboards.export.print_style import SMALL_TEXT
 from dashboards.export.text_size import height_of, width_of
 from dashboards.figures.drawing.ranges import range_for
 from dashboards.figures.style import theme
-from experiments.text.markup import plain_values
+from experiments.text import plain_values
 
 _OVERHANG = 3
 """How far a label may reach beyond either end of a horizontal axis."""

@@ -12,7 +12,6 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_three_digits
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.figures.drawing.highest_load import load_notes, with_drawn_runs
@@ -25,13 +24,11 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis.variation import LOADS, usual_load
+from experiments.analysis import LOADS, usual_load
 from experiments.errors import InputError
-from experiments.schema.peak_roles import has_peaks
-from experiments.schema.phases import ALL, PHASE_COLUMNS, PHASES, SLOWEST, Phase, mean_phases
-from experiments.suite.run_config import one_of
-from experiments.text.numbers import OVERLOADED
-from experiments.text.setting_names import phrase
+from experiments.schema import ALL, PHASE_COLUMNS, PHASES, SLOWEST, Phase, has_peaks, mean_phases
+from experiments.suite import one_of
+from experiments.text import OVERLOADED, format_three_digits, setting_phrase
 
 REQUESTS = {ALL: "All requests", SLOWEST: "Slowest 1%"}
 """The values of the option `requests`, with their labels."""
@@ -199,7 +196,8 @@ def _bars(curve: Curve, phases: pd.DataFrame, requests: str, split: Split) -> It
 def _notes(runs: pd.DataFrame, phases: pd.DataFrame) -> Iterator[str]:
     for clients, own in runs[runs["clients"] < runs["replicas"]].groupby("clients"):
         if phases.loc[phases["run_id"].isin(own["run_id"]), "leads"].all():
-            yield f"With {phrase('clients', clients)}, only the leader's host serves requests."
+            load = setting_phrase("clients", clients)
+            yield f"With {load}, only the leader's host serves requests."
     if (error_ms := np.max(runs.get("clock_error_ms", 0.0))) > 0:
         error = format_three_digits(error_ms)
         yield f"Clock skew may shift up to {error} ms between To host and To client."

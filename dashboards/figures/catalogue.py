@@ -34,15 +34,12 @@ from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.figures.transport_cost import cost_per_curve, transport_costs
-from experiments.analysis.estimates.cell import WARNINGS
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.last_suite import accepted_p99_ms
-from experiments.analysis.sweep import Sweep, read_regions
+from experiments.analysis import WARNINGS, Sweep, accepted_p99_ms, aggregate_repeats, read_regions
 from experiments.errors import InputError
-from experiments.schema.validity import is_valid
-from experiments.storage.joined_runs import measurements_of
-from experiments.suite.evaluations import FIGURES as OF_REPRODUCTION
-from experiments.text.setting_names import phrase
+from experiments.schema import is_valid
+from experiments.storage import measurements_of
+from experiments.suite import FIGURES as OF_REPRODUCTION
+from experiments.text import setting_phrase
 
 Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
 """Reads the arguments of a figure from a result folder, for some of its runs."""
@@ -188,7 +185,9 @@ def _with_filter(
         ]
         return figure.update_layout(meta={**facts, "printed": offers})
     phrases = (
-        " or ".join(phrase(key, value, runs["service"]) for value in offered_values(shown, key))
+        " or ".join(
+            setting_phrase(key, value, runs["service"]) for value in offered_values(shown, key)
+        )
         for key in view.where
     )
     return with_printed_values(figure, "; ".join(phrases))

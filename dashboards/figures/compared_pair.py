@@ -7,11 +7,8 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.figures.drawing.curves import Curve
-from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.ratio import Ratio, Verdict, compare
-from experiments.analysis.estimates.speedups import speedup
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import Point
+from experiments.analysis import ComparisonTable, Ratio, Row, Verdict, compare, speedup
+from experiments.schema import THROUGHPUT, Point
 
 
 class ProtocolPair(NamedTuple):

@@ -24,16 +24,20 @@ from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.latency import delay_measure_for
 from dashboards.figures.offloading import in_order
 from dashboards.figures.style import theme
-from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, THROUGHPUT
-from experiments.schema.peak_roles import without_lower_loads
-from experiments.schema.rows import Point, points_in
-from experiments.schema.variants import Variant, has_groups, variant_of
-from experiments.storage import presentations
-from experiments.storage.presentations import protocol_name
-from experiments.text import setting_names
-from experiments.text.fault_descriptions import name_faults
-from experiments.text.markup import figure_text, shorten
+from experiments.schema import (
+    DOWNTIME,
+    MEAN_LATENCY,
+    THROUGHPUT,
+    Bottleneck,
+    Point,
+    Variant,
+    has_groups,
+    points_in,
+    variant_of,
+    without_lower_loads,
+)
+from experiments.storage import find_presentation, protocol_name
+from experiments.text import figure_text, name_faults, setting_phrase, shorten
 
 _SETUP = ("replicas", "request_bytes", "arrival_rate_rps", "profile", "disk")
 """The settings that the title of a panel names, unless all panels share them."""
@@ -108,7 +112,7 @@ def panel_of(point: Point) -> DesignPanel:
 def design_name(point: Point) -> str:
     """Return the protocol of a point and its way of offloading, as plain text."""
     variant = Variant.named(variant_of(point))
-    way = variant.groups_text or presentations.find(variant.protocol).offloading
+    way = variant.groups_text or find_presentation(variant.protocol).offloading
     return f"{protocol_name(variant.protocol)} ({way or 'one leader'})"
 
 
@@ -131,7 +135,7 @@ def classified(points: pd.DataFrame) -> pd.DataFrame:
         _DesignOrder(
             has_groups=row["groups"] != 1,
             replicas_per_group=row["group_replicas"],
-            is_offloaded=bool(presentations.find(row["protocol"]).offloading),
+            is_offloaded=bool(find_presentation(row["protocol"]).offloading),
             protocol_position=protocols.index(row["protocol"]),
             hosts=row["replicas"],
         )
@@ -250,7 +254,7 @@ def _title(panel: DesignPanel, points: pd.DataFrame, all_points: pd.DataFrame) -
         value, *others = points[key].unique().tolist()
         is_own = not others and varies(all_points[key])
         if value and is_own and key != stated.get(panel.condition):
-            phrases.append(setting_names.phrase(key, value, points["service"]))
+            phrases.append(setting_phrase(key, value, points["service"]))
     title = figure_text(shorten(panel.title, _TITLE_CHARACTERS_MAX))
     setup = wrapped(", ".join(phrases), _SETUP_CHARACTERS_MAX)
     return f'{title}<br><span style="font-size: 11px">{setup}</span>' if phrases else title

@@ -24,10 +24,8 @@ from dashboards.figures.drawing.highest_load import (
 from dashboards.figures.drawing.layout import AUTOMATIC, View
 from dashboards.figures.drawing.traces import step_line
 from dashboards.figures.style import theme
-from experiments.metrics.latency_tables import distribution, histogram
-from experiments.metrics.measurement_window import in_window, measured_window
-from experiments.metrics.window_latency import waiting_at
-from experiments.schema.rows import Run, as_run
+from experiments.analysis import distribution, histogram, in_window, measured_window, waiting_at
+from experiments.schema import Run, as_run
 
 FEW_REQUESTS = 10
 """Minimum number of requests above a percentile for it to be meaningful."""

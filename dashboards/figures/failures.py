@@ -6,7 +6,7 @@ from typing import NamedTuple
 import plotly.graph_objects as go
 
 from dashboards.figures.style import theme
-from experiments.storage.store import ResultsError
+from experiments.storage import ResultsError
 
 
 class Failure(NamedTuple):

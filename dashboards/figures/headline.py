@@ -7,21 +7,24 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures.compared_pair import ProtocolPair
-from dashboards.figures.drawing.curves import LATENCIES, PERCENTILES
+from dashboards.figures.drawing.curves import LATENCIES
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.figures.drawing.measure_panels import measure_panels
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.comparison_table.table import BELOW_PEAK, REGION, with_bounds
-from experiments.analysis.variation import PROTOCOL
+from experiments.analysis import BELOW_PEAK, PROTOCOL, REGION, Question, with_bounds
 from experiments.errors import InputError
-from experiments.schema import suite_order
-from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
-from experiments.schema.peak_roles import as_asked
-from experiments.schema.points import FOLDER
-from experiments.schema.variants import with_variants
-from experiments.suite.definition import MAIN_MEASURES
-from experiments.suite.run_config import one_of
+from experiments.schema import (
+    DOWNTIME,
+    FOLDER,
+    MEASURES,
+    MEDIAN,
+    THROUGHPUT,
+    as_asked,
+    baseline_name,
+    named_by_suite,
+    with_variants,
+)
+from experiments.suite import MAIN_MEASURES, PERCENTILE_COLUMNS, one_of
 
 COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, DOWNTIME, *LATENCIES.values())]
 """The main measures that `request_cost` plots: CPU time, network cost and the phases."""
@@ -49,8 +52,8 @@ def throughput(
 @theme.plot("Latency", "Lower is better.", caption="Latency vs. the swept setting.")
 def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the median latency and a further percentile, for each region if the points have one."""
-    percentile = view.percentile or suite_order.named(points).percentile
-    offered = PERCENTILES if REGION in points else LATENCIES
+    percentile = view.percentile or named_by_suite(points).percentile
+    offered = PERCENTILE_COLUMNS if REGION in points else LATENCIES
     if percentile not in offered:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")
     further = {} if offered[percentile] == MEDIAN else {percentile: offered[percentile]}
@@ -78,7 +81,7 @@ def request_cost(
     measure: str = "",
 ) -> go.Figure:
     """Plot a cost `measure`: by default the suite's, or else `bytes_per_request`."""
-    of_suite = suite_order.named(points).measure
+    of_suite = named_by_suite(points).measure
     measure = measure or (of_suite if of_suite in COSTS else "bytes_per_request")
     if measure not in COSTS:
         raise InputError(f"measure {measure!r}: {one_of(measure, COSTS)}")
@@ -116,7 +119,7 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     counts = {key: asked[key].nunique() for key in question.varied}
     counts[question.load] = _most_loads(asked, question)
     keys = dict.fromkeys([question.subject, *question.varied, question.load])
-    has_baseline = bool(suite_order.baseline(points))
+    has_baseline = bool(baseline_name(points))
     if has_baseline:
         keys.pop(FOLDER, None)  # `place_settings` overlays the two sweeps.
     free = [key for key in keys if counts.get(key, 0) > 1 and key not in chosen]

@@ -17,20 +17,24 @@ from dashboards.figures.compared_pair import ProtocolPair
 from dashboards.figures.drawing.grid import with_printed_values
 from dashboards.figures.drawing.layout import place_settings
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
-from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.estimates.points import medians
-from experiments.analysis.variation import matching
-from experiments.metrics.bottlenecks.host_resources import RESOURCE_OF_USAGE, limits_of
-from experiments.metrics.bottlenecks.unequal_hosts import slow_resources, utilization_by_host
-from experiments.metrics.host_usage import follow_leader, lead_shares, usage_by_host
-from experiments.metrics.measurement_window import measured_window
-from experiments.schema.rows import Point, Run, as_point, as_run, cell, runs_in
-from experiments.schema.validity import is_valid
-from experiments.schema.variants import with_variants
-from experiments.storage.joined_runs import measurements_of
-from experiments.text import setting_names
-from experiments.text.numbers import format_ends
+from experiments.analysis import (
+    RESOURCE_OF_USAGE,
+    Estimate,
+    follow_leader,
+    lead_shares,
+    letters,
+    limits_of,
+    matching,
+    measured_window,
+    medians,
+    repeats_protocol,
+    slow_resources,
+    usage_by_host,
+    utilization_by_host,
+)
+from experiments.schema import Point, Run, as_point, as_run, cell, is_valid, runs_in, with_variants
+from experiments.storage import measurements_of
+from experiments.text import format_ends, setting_phrase
 
 _HEIGHT_PIXELS = 330
 
@@ -180,7 +184,7 @@ def compared_settings(comparison: ProtocolPair, points: pd.DataFrame) -> str:
     pair = comparison.slower, comparison.faster
     phrases = []
     for key in (*layout.in_legend, *(each.setting for each in layout.printed)):
-        texts = [setting_names.phrase(key, cell(p, key), [p["service"]]) for p in pair]
+        texts = [setting_phrase(key, cell(p, key), [p["service"]]) for p in pair]
         if texts[0] == texts[1]:
             phrases.append(texts[0])
         else:

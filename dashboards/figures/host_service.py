@@ -18,12 +18,11 @@ from dashboards.figures.drawing.highest_load import (
 )
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.points import medians
+from experiments.analysis import measured_window, medians
+from experiments.analysis import service_by_host as service_of_run
 from experiments.errors import InputError
-from experiments.metrics.measurement_window import measured_window
-from experiments.metrics.served_clients import service_by_host as service_of_run
-from experiments.schema.rows import points_in, runs_in
-from experiments.text.numbers import measure_text
+from experiments.schema import points_in, runs_in
+from experiments.text import measure_text
 
 PANELS = {"throughput_rps": "Throughput (requests/s)", "latency_ms_mean": "Mean latency (ms)"}
 

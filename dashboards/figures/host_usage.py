@@ -9,7 +9,6 @@ from typing import NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import MISSING_VALUE, format_three_digits
 from dashboards.figures.drawing.bar_groups import measured_bars
 from dashboards.figures.drawing.curves import Curve, varies
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
@@ -28,16 +27,19 @@ from dashboards.figures.drawing.horizontal_bars import (
 )
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.points import medians
-from experiments.analysis.estimates.ratio import TIE_SHARE
+from experiments.analysis import (
+    TIE_SHARE,
+    capacities_by_host,
+    has_real_hosts,
+    lead_shares_by_run,
+    limits_of,
+    medians,
+    usage_by_run,
+)
 from experiments.errors import InputError
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts, limits_of
-from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host
-from experiments.metrics.host_usage import lead_shares_by_run, usage_by_run
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import cell, points_in, runs_in
-from experiments.suite.run_config import one_of
-from experiments.text.numbers import measure_text
+from experiments.schema import THROUGHPUT, cell, points_in, runs_in
+from experiments.suite import one_of
+from experiments.text import MISSING_VALUE, format_three_digits, measure_text
 
 UTILIZATION, PER_REQUEST, ABSOLUTE = _SCALES = "utilization", "per_request", "absolute"
 

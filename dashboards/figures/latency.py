@@ -13,13 +13,11 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_significant
 from dashboards.figures.drawing import world_map
 from dashboards.figures.drawing.bar_groups import group_names, measured_bars
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import (
     LATENCIES,
-    PERCENTILES,
     Curve,
     has_closed_loads,
     has_curves_by_clients,
@@ -34,18 +32,29 @@ from dashboards.figures.open_loop import has_offered_loads
 from dashboards.figures.scatter import latency_axis
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.partitions import has_partitions
-from experiments.analysis.estimates.ratio import TIE_SHARE, Verdict, compare, leading
-from experiments.analysis.regions import region_names
-from experiments.analysis.variation import LOADS, usual_load
+from experiments.analysis import (
+    LOADS,
+    TIE_SHARE,
+    Verdict,
+    compare,
+    leading,
+    region_names,
+    usual_load,
+)
 from experiments.errors import InputError
-from experiments.schema.bottleneck import measures_latency
-from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, MEASURES, THROUGHPUT
-from experiments.schema.rows import cell, points_in
-from experiments.schema.validity import is_valid
-from experiments.schema.variants import with_variants
-from experiments.text.fault_descriptions import only_slows
-from experiments.text.numbers import measure_text
-from experiments.text.places import PLACES, place_name
+from experiments.schema import (
+    DOWNTIME,
+    MEAN_LATENCY,
+    MEASURES,
+    THROUGHPUT,
+    cell,
+    is_valid,
+    measures_latency,
+    points_in,
+    with_variants,
+)
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import PLACES, format_significant, measure_text, only_slows, place_name
 
 # --- Against clients ----------------------------------------------------------------------------
 
@@ -66,7 +75,7 @@ def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
         layout = place_settings(points, view, x="clients", directions=["rows"])
         measures = [
             Shown(Axis.of(measure, "Latency (ms)", is_log=True), name)
-            for name, measure in PERCENTILES.items()
+            for name, measure in PERCENTILE_COLUMNS.items()
         ]
     title = title_against(layout, "clients", latency_by_clients.title, "Latency percentiles")
     return lines(title, layout, measures, measures_in="columns")
@@ -78,7 +87,7 @@ def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
 _KNEE = "knee"
 _KNEE_MEANING = "A pale disc marks the knee, where throughput / median latency is highest."
 _KNEE_PERCENTILE = "p50"
-_KNEE_MEASURE = PERCENTILES[_KNEE_PERCENTILE]
+_KNEE_MEASURE = PERCENTILE_COLUMNS[_KNEE_PERCENTILE]
 
 
 @theme.plot(
@@ -385,7 +394,7 @@ def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
 def _region_trace(curve: Curve, percentile: str) -> dict[str, Any]:
     """Return the bars or the dots of one protocol in all regions."""
     protocol, name, rows = curve.protocol, curve.name, curve.rows
-    measure = PERCENTILES[percentile]
+    measure = PERCENTILE_COLUMNS[percentile]
     hovers = [
         f"{name}, {percentile}: {measure_text(row, measure, 'ms')}" for row in points_in(rows)
     ]

@@ -18,21 +18,19 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.variation import usual_load
-from experiments.errors import InputError
-from experiments.metrics.measurement_window import measured_window
-from experiments.metrics.window_latency import (
+from experiments.analysis import (
+    Estimate,
     is_lower_bound,
+    measured_window,
     percentiles_ms,
+    usual_load,
     waiting_at,
     window_bins,
 )
-from experiments.schema.bottleneck import Bound
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import Point, runs_in
-from experiments.suite.run_config import one_of
-from experiments.text.numbers import estimate_text
+from experiments.errors import InputError
+from experiments.schema import THROUGHPUT, Bound, Point, runs_in
+from experiments.suite import one_of
+from experiments.text import estimate_text
 
 PERCENTILES = ("p50", "p90", "p99")
 """The percentiles that the figure can show."""

@@ -14,7 +14,6 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_si
 from dashboards.figures.drawing.bar_groups import bar_labels, groups_layout, measured_bars
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve
@@ -22,9 +21,8 @@ from dashboards.figures.drawing.guides import guide
 from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import as_point
-from experiments.schema.variants import with_variants
+from experiments.schema import THROUGHPUT, as_point, with_variants
+from experiments.text import format_si
 
 # --- Computed capacity, virtual time and Ray ----------------------------------------------------
 

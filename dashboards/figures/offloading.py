@@ -15,7 +15,6 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_ratio
 from dashboards.figures.drawing.bar_groups import grouped_bars, groups_layout, measure_axis
 from dashboards.figures.drawing.curves import size_name, varies
 from dashboards.figures.drawing.grid import with_printed_values
@@ -23,19 +22,21 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import Layout, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.ratio import Ratio, Verdict
-from experiments.analysis.estimates.speedups import best_of, speedup
-from experiments.analysis.variation import KEYS, Variation
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import as_asked, has_peaks, with_most_clients
-from experiments.schema.rows import Point, cell, points_in
-from experiments.schema.variants import has_groups
-from experiments.storage import presentations
-from experiments.storage.presentations import protocol_name
-from experiments.text.markup import figure_text
-from experiments.text.numbers import with_bound
+from experiments.analysis import KEYS, Ratio, Variation, Verdict, best_of, speedup
+from experiments.schema import (
+    THROUGHPUT,
+    Point,
+    as_asked,
+    cell,
+    has_groups,
+    has_peaks,
+    points_in,
+    with_most_clients,
+)
+from experiments.storage import built_in_protocols, find_presentation, protocol_name
+from experiments.text import figure_text, format_ratio, with_bound
 
-_BUILT_IN = presentations.built_in()
+_BUILT_IN = built_in_protocols()
 """The descriptions of the protocols that come with Paxoscope, by name."""
 
 _BASELINES = {protocol.baseline for protocol in _BUILT_IN.values()}
@@ -165,7 +166,7 @@ def network_name(mbit_s: float) -> str:
 
 def way(protocol: str) -> str:
     """Return the way in which a protocol offloads its leader, such as "relays", as plain text."""
-    return presentations.find(protocol).offloading or protocol_name(protocol)
+    return find_presentation(protocol).offloading or protocol_name(protocol)
 
 
 def in_order(protocols: Iterable[str]) -> list[str]:

@@ -8,7 +8,6 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_si, format_significant
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.facets import Shown, lines, title_against
@@ -17,8 +16,9 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.metrics.offered_load import sustained_load
-from experiments.schema.rows import Point, cell
+from experiments.analysis import sustained_load
+from experiments.schema import Point, cell
+from experiments.text import format_si, format_significant
 
 
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:

@@ -17,10 +17,10 @@ from dashboards.figures.drawing.facets import Shown, lines, setting_axis
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.view import such_as
 from dashboards.figures.style import theme
-from experiments.analysis.variation import SETTINGS
+from experiments.analysis import SETTINGS
 from experiments.errors import InputError
-from experiments.schema.measures import MEASURES, THROUGHPUT
-from experiments.suite.run_config import RunConfig, one_of
+from experiments.schema import MEASURES, THROUGHPUT
+from experiments.suite import RunConfig, one_of
 
 LATENCY = "latency"
 """The name of an axis that shows whichever percentile of the latency the reader has chosen."""

@@ -7,7 +7,7 @@ from enum import IntEnum
 
 import pandas as pd
 
-from experiments.schema.phases import PHASE_COLUMNS
+from experiments.schema import PHASE_COLUMNS
 
 _DIFFERENT_TIMES = 1.2
 """Hosts differ if their mean latencies differ by more than this factor.

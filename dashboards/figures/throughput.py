@@ -10,12 +10,8 @@ from dashboards.figures.drawing.facets import Shown, bars, lines, title_against
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.peak_marks import throughput_lines
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import ENDS
-from experiments.analysis.variation import swept_settings
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import as_asked, without_lower_loads
-from experiments.schema.rows import points_in
-from experiments.schema.variants import with_variants
+from experiments.analysis import ENDS, swept_settings
+from experiments.schema import THROUGHPUT, as_asked, points_in, with_variants, without_lower_loads
 
 
 @theme.plot(

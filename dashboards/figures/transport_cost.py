@@ -19,12 +19,10 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.metrics.host_usage import host_us_per_message
-from experiments.schema.measures import MEASURES
-from experiments.schema.points import varying_settings
-from experiments.schema.rows import Point, cell, points_in
-from experiments.storage.store import CONFIGURATION_COLUMNS
-from experiments.text.numbers import measure_text, relative_text
+from experiments.analysis import host_us_per_message
+from experiments.schema import MEASURES, Point, cell, points_in, varying_settings
+from experiments.storage import CONFIGURATION_COLUMNS
+from experiments.text import measure_text, relative_text
 
 _PER_MESSAGE = "host_us_per_message"
 

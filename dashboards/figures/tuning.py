@@ -11,7 +11,6 @@ import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_si
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import Curve, at_lowest_load, has_few_settings
 from dashboards.figures.drawing.facets import Shown, bars, can_share
@@ -21,16 +20,26 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.figures.style import theme
-from experiments.analysis.sweep import within_bound
-from experiments.analysis.variation import LOADS, swept_settings
-from experiments.schema.measures import MEASURES, THROUGHPUT, has_own_latencies
-from experiments.schema.peak_roles import as_asked
-from experiments.schema.points import varying_settings
-from experiments.schema.rows import Point, cell, points_in
-from experiments.suite.run_config import DECLARED
-from experiments.text import setting_names
-from experiments.text.markup import plain_text
-from experiments.text.setting_names import READS
+from experiments.analysis import LOADS, swept_settings, within_bound
+from experiments.schema import (
+    MEASURES,
+    THROUGHPUT,
+    Point,
+    as_asked,
+    cell,
+    has_own_latencies,
+    points_in,
+    varying_settings,
+)
+from experiments.suite import DECLARED
+from experiments.text import (
+    READS,
+    format_si,
+    plain_text,
+    setting_noun,
+    setting_phrase,
+    setting_title,
+)
 
 # --- Many settings ------------------------------------------------------------------------------
 
@@ -124,7 +133,7 @@ def _search_traces(panel: Panel, tuned: Sequence[str], p99_ms_max: float) -> lis
 
 def _trial_hover_text(name: str, point: Point, tuned: Sequence[str]) -> str:
     """Add the tuned settings to a hover label, because the figure has no place for them."""
-    settings = ", ".join(setting_names.phrase(key, cell(point, key)) for key in tuned)
+    settings = ", ".join(setting_phrase(key, cell(point, key)) for key in tuned)
     return hover_text(name, point, {"Settings": settings} if tuned else {})
 
 
@@ -132,10 +141,10 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
     """Yield in what the markers differ and, if there is one panel, the best settings."""
     if not tuned:
         return
-    yield f"Markers differ in: {', '.join(map(setting_names.noun, tuned))}."
+    yield f"Markers differ in: {', '.join(map(setting_noun, tuned))}."
     for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
         for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
-            phrases = (setting_names.phrase(key, cell(best, key)) for key in tuned)
+            phrases = (setting_phrase(key, cell(best, key)) for key in tuned)
             yield f"Best for {plain_text(curve.name)}: {', '.join(phrases)}."
 
 
@@ -190,7 +199,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
         horizontal_spacing=_SPACING,
     )
     for column, protocol in enumerate(protocols, start=1):
-        window_title, batch_title = map(setting_names.title, _HEAT_MAPS[protocol])
+        window_title, batch_title = map(setting_title, _HEAT_MAPS[protocol])
         right_edge = figure.get_subplot(1, column).xaxis.domain[1]
         cells = _heat_map(protocol, points[points["protocol"] == protocol], right_edge)
         figure.add_trace(cells, row=1, col=column)
@@ -203,7 +212,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
 def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
     """Return a heat map. `right` is the position of its scale, from 0 to 1 of the plot width."""
     name = theme.label(protocol)
-    axes = {key: setting_names.title(key) for key in _HEAT_MAPS[protocol]}
+    axes = {key: setting_title(key) for key in _HEAT_MAPS[protocol]}
     hovers = [
         hover_text(name, row, {title: f"{cell(row, key):,}" for key, title in axes.items()})
         for row in points_in(rows)

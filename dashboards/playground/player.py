@@ -14,8 +14,7 @@ from typing import Any
 from dashboards.figures.style import theme
 from dashboards.playground.lessons import LESSONS, Lesson
 from experiments.extras.teaching.playground import offered, play, read_script
-from experiments.storage import presentations
-from experiments.storage.presentations import protocol_name
+from experiments.storage import presentations, protocol_name
 
 SCRIPTS = resources.files("dashboards.playground") / "scripts"
 """The folder of the modules and style sheets."""

@@ -17,7 +17,7 @@ from dashboards.figures.latency import latency_by_throughput
 from dashboards.figures.selection.choices import CARDS, FigureChoice
 from dashboards.figures.style import theme
 from dashboards.report import first_screen
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep
 
 _TRIMMED_PIXELS = 70
 """Brings a single row of line charts down to the first screen's height."""

@@ -11,11 +11,9 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
-from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.comparison_table.table import REGION
-from experiments.analysis.sweep import Sweep
-from experiments.suite import definition
-from experiments.text.markup import figure_text
+from experiments.analysis import REGION, Question, Sweep
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import figure_text
 
 PERCENTILES = ("p95", "p99", "p99.9")
 """The percentiles that a reader can choose beside the median."""
@@ -52,7 +50,7 @@ class FigureSlot(NamedTuple):
 
 def percentiles(*shown: str) -> list[str]:
     """Return the names of the percentiles to choose from, in order: the usual ones, and `shown`."""
-    return [name for name in definition.PERCENTILES if name in (*PERCENTILES, *shown)]
+    return [name for name in PERCENTILE_COLUMNS if name in (*PERCENTILES, *shown)]
 
 
 def places(sweep: Sweep, question: Question) -> Sequence[FigureSlot]:

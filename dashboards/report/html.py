@@ -10,12 +10,10 @@ from markupsafe import Markup
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
-from experiments.analysis.estimates.cell import WARNED
-from experiments.analysis.estimates.ratio import INCONCLUSIVE
-from experiments.analysis.warnings.fixes import Change
-from experiments.schema.rows import Point
-from experiments.storage.presentations import protocol_name
-from experiments.text.text_table import TextTable
+from experiments.analysis import INCONCLUSIVE, WARNED, Change
+from experiments.schema import Point
+from experiments.storage import protocol_name
+from experiments.text import TextTable
 
 PLOTLY_CONFIG = {
     "responsive": True,

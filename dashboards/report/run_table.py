@@ -9,26 +9,32 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import MISSING_VALUE, format_si, format_value
-from experiments.analysis.estimates.points import medians
-from experiments.analysis.variation import SETTINGS, swept_settings
-from experiments.metrics.bottlenecks.host_resources import are_real
-from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEAN_LATENCY, MEASURES, THROUGHPUT, in_tables
-from experiments.schema.peak_roles import AT
-from experiments.schema.rows import cell, points_in
-from experiments.schema.suite_order import in_order, named
-from experiments.schema.validity import is_valid
-from experiments.schema.variants import with_variants
-from experiments.storage.presentations import protocol_name
-from experiments.storage.store import MACHINE_COLUMNS
-from experiments.suite import SHOWN_CHOICES
-from experiments.suite.definition import PERCENTILES
-from experiments.suite.run_config import SYSTEM_SETTINGS, RunConfig
-from experiments.text import setting_names
-from experiments.text.numbers import measure_text
-from experiments.text.setting_names import unused_lengths
+from experiments.analysis import SETTINGS, are_real, medians, swept_settings
+from experiments.schema import (
+    AT,
+    MEAN_LATENCY,
+    MEASURES,
+    THROUGHPUT,
+    Bottleneck,
+    cell,
+    in_order,
+    in_tables,
+    is_valid,
+    named_by_suite,
+    points_in,
+    short_name,
+    with_variants,
+)
+from experiments.storage import MACHINE_COLUMNS, protocol_name
+from experiments.suite import PERCENTILE_COLUMNS, SHOWN_CHOICES, SYSTEM_SETTINGS, RunConfig
+from experiments.text import (
+    MISSING_VALUE,
+    format_si,
+    format_value,
+    measure_text,
+    setting_phrase,
+    unused_lengths,
+)
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
 _SETTINGS = ("protocol", *_SETTINGS_OF_A_PROTOCOL)
@@ -59,7 +65,7 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     runs = with_variants(runs)
     varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
     settings = ["protocol", *(key for key in varied if key not in shown), *shown]
-    measures = in_tables(runs, PERCENTILES[named(runs).percentile])
+    measures = in_tables(runs, PERCENTILE_COLUMNS[named_by_suite(runs).percentile])
     headings = {measure.column: measure.heading for measure in measures}
     if runs[MEAN_LATENCY].notna().any():
         headings = {THROUGHPUT: MEASURES[THROUGHPUT].heading, MEAN_LATENCY: "Mean (ms)"} | headings
@@ -153,7 +159,7 @@ def _format_cell(key: str, value: Any) -> str:
     if key == "protocol":
         return protocol_name(str(value))
     if key == "tuned":
-        return setting_names.phrase(key, value)
+        return setting_phrase(key, value)
     if key == "memory_bytes":
         return f"{format_si(value)}B"
     return format_value(value) if value != "" else MISSING_VALUE

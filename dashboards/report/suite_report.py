@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 import pandas as pd
 from markupsafe import Markup
 
-from actors.notation.formatting import listed
 from dashboards.export.tables import latex_with_notes
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
@@ -20,31 +19,35 @@ from dashboards.figures.selection.figures import draw as draw  # noqa: PLC0414 #
 from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
 from dashboards.report.first_screen import FigureSlot
-from dashboards.report.run_table import (
-    constant_settings,
-    environment,
-    peak_table,
-    run_table,
+from dashboards.report.run_table import constant_settings, environment, peak_table, run_table
+from experiments.analysis import Sweep, SweepPair, group_by_rule, place_in_regions
+from experiments.schema import is_valid
+from experiments.storage import (
+    REPORT_FILE,
+    SUITE_FILE,
+    ResultsError,
+    read_notes,
+    read_runs,
+    read_suite,
+    replace_file,
 )
-from experiments.analysis.regions import placement
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.sweep_pair import SweepPair
-from experiments.analysis.warnings.result_checks import group_by_rule
-from experiments.schema.validity import is_valid
-from experiments.storage import store
-from experiments.storage.atomic_files import replace_file
-from experiments.storage.notes import read_notes
-from experiments.storage.store import ResultsError
-from experiments.suite.profile_file import Profile, is_own
-from experiments.text.commands import rerun_command
-from experiments.text.differences import pair_text
-from experiments.text.headline import Headline, headline
-from experiments.text.markup import plain_text, shorten
-from experiments.text.methods.paragraph import methods
-from experiments.text.methods.references import PLAIN
-from experiments.text.places import place_name
-from experiments.text.summary import save_summary, stamp_of, summarize
-from experiments.text.text_table import text_table
+from experiments.suite import Profile, is_own
+from experiments.text import (
+    PLAIN,
+    Headline,
+    headline_of,
+    listed,
+    methods_paragraph,
+    pair_text,
+    place_name,
+    plain_text,
+    rerun_command,
+    save_summary,
+    shorten,
+    stamp_of,
+    summarize,
+    text_table_of,
+)
 
 _ROWS_MAX = 200
 """The folded table of all runs has the other points."""
@@ -71,8 +74,8 @@ class _Section(NamedTuple):
 
 def write(folder: Path, sweep: Sweep | None = None) -> Path:
     """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
-    sweep = sweep or Sweep(store.runs(folder), folder)
-    path = folder / store.REPORT_FILE
+    sweep = sweep or Sweep(read_runs(folder), folder)
+    path = folder / REPORT_FILE
     replace_file(path, render_folder(folder, sweep).encode())
     save_summary(folder, summarize(sweep, stamp_of(folder)))
     return path
@@ -84,14 +87,14 @@ def render_folder(folder: Path, sweep: Sweep | None = None) -> str:
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
     files, and names the figures that cannot be drawn.
     """
-    sweep = sweep or Sweep(store.runs(folder), folder)
+    sweep = sweep or Sweep(read_runs(folder), folder)
     return html.render("suite.html", **sweep_page(sweep))
 
 
 def render_pair(pair: SweepPair) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
     commands = [
-        rerun_command(sweep.runs, ["run", f"{name}/{store.SUITE_FILE}", "--out", f"again/{name}"])
+        rerun_command(sweep.runs, ["run", f"{name}/{SUITE_FILE}", "--out", f"again/{name}"])
         for name, sweep in (pair.baseline, pair.current)
     ]
     values = sweep_page(pair.sweep) | {
@@ -115,7 +118,7 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
     assert folder is not None
     read_error = ""
     try:
-        store.read_suite(folder)
+        read_suite(folder)
     except ResultsError as error:
         read_error = str(error)
     _, introduction = sweep.description
@@ -125,7 +128,7 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         screen,
         title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
         compared=None,
-        commands=[rerun_command(sweep.runs, ["run", store.SUITE_FILE, "--out", "again"])],
+        commands=[rerun_command(sweep.runs, ["run", SUITE_FILE, "--out", "again"])],
         user_note=read_notes(folder).note,
         period=_period(runs),
         percentile=sweep.percentile,
@@ -135,7 +138,7 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         warnings=[each for each in summaries if each.rule.severity != "error"],
         peaks=None,
         runs=run_table(runs, sweep.shown(warnings)),
-        methods=methods(runs, PLAIN, folder) if is_valid(runs).any() else "",
+        methods=methods_paragraph(runs, PLAIN, folder) if is_valid(runs).any() else "",
         settings=constant_settings(runs),
         environment=environment(runs),
     )
@@ -144,15 +147,15 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
 def _of_sweep(sweep: Sweep) -> dict[str, Any]:
     """Return the first screen and the further figures, as arguments of the template."""
     if sweep.points.empty:
-        return without_table(headline(sweep, None), [])
+        return without_table(headline_of(sweep, None), [])
     table = sweep.table()
     first = [_draw_first(place, sweep) for place in first_screen.places(sweep, table.question)]
     further = [cards.draw(each, sweep) for each in further_figures(sweep, table)]
-    parts = without_table(headline(sweep, table), further)
+    parts = without_table(headline_of(sweep, table), further)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
         "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
-        "table": text_table(sweep, table, _ROWS_MAX),
+        "table": text_table_of(sweep, table, _ROWS_MAX),
         "latex": latex_with_notes(sweep, table),
     }
 
@@ -221,6 +224,6 @@ def _notes_on_regions(runs: pd.DataFrame) -> Iterator[str]:
     runs_in_regions = runs[runs["regions"] != ""]
     most_replicas = runs_in_regions.groupby("regions")["replicas"].max()
     for setting, replicas in most_replicas.items():
-        names = map(place_name, placement(str(setting), replicas, 0).hosts)
+        names = map(place_name, place_in_regions(str(setting), replicas, 0).hosts)
         which = f" (regions = {shorten(str(setting))})" if runs["regions"].nunique() > 1 else ""
         yield f"Hosts 0 to {replicas - 1} are in {listed(names)}, in this order{which}."

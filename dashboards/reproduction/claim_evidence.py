@@ -12,11 +12,10 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_significant
 from dashboards.figures.drawing import bound_marks
 from dashboards.figures.style import theme
 from experiments.storage.claim_evidence import Evidence, Mark, Series
-from experiments.text.markup import figure_text
+from experiments.text import figure_text, format_significant
 
 HEIGHT_PIXELS = 300
 

@@ -12,14 +12,15 @@ from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_table import Side
-from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis import aggregate_repeats
 from experiments.reproduction.claims import find_claim, in_groups
 from experiments.reproduction.of_real_hosts import both_speedups
-from experiments.schema.validity import is_valid
+from experiments.schema import is_valid
+from experiments.storage import RUNS_FILE
 from experiments.storage.claim_evidence import Series
 from experiments.storage.reproduction_files import Score, runs_of_suite
-from experiments.storage.store import RUNS_FILE
-from experiments.text.numbers import TIMES, times_text, with_bound
+from experiments.text import with_bound
+from experiments.text.numbers import TIMES, times_text
 
 _ROOM_FOR_LABELS = 1.12
 

@@ -6,11 +6,13 @@ from typing import NamedTuple, Self
 
 import pandas as pd
 
-from experiments.analysis.warnings.result_checks import RULES, TOO_SHORT, RuleSummary, group_by_rule
+from experiments.analysis import group_by_rule
+from experiments.analysis.warnings.result_checks import RuleSummary
+from experiments.analysis.warnings.rules import RULES, TOO_SHORT
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.reproduction.claims import CLAIMS, Claim
 from experiments.reproduction.groups import is_testable
-from experiments.schema.validity import is_valid
+from experiments.schema import is_valid
 from experiments.storage.reproduction_files import Score
 
 

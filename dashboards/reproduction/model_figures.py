@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_percent
 from dashboards.figures.drawing.guides import guide, shaded_area
 from dashboards.figures.style import theme
 from experiments.extras.calibration.calibration_file import Calibration
@@ -20,7 +19,7 @@ from experiments.model.model_errors import (
     Statistic,
     ValidationPoint,
 )
-from experiments.text.markup import figure_text
+from experiments.text import figure_text, format_percent
 
 _SYMBOLS = ("circle", "square", "diamond", "triangle-up", "triangle-down", "pentagon", "hexagon")
 _MARGIN = 1.5

@@ -6,7 +6,6 @@ predicts beside measured ones.
 
 from pathlib import Path
 
-from actors.notation.formatting import format_percent, format_significant
 from dashboards.report import html
 from dashboards.reproduction.model_figures import (
     latency_against_measured,
@@ -26,9 +25,9 @@ from experiments.model.model_errors import (
     Statistic,
     Validation,
 )
-from experiments.storage import presentations
+from experiments.storage import find_presentation
 from experiments.storage.side_files import read_json
-from experiments.text.numbers import format_ends
+from experiments.text import format_ends, format_percent, format_significant
 
 
 def render_validation(folder: Path) -> str:
@@ -80,7 +79,7 @@ def render_calibration(folder: Path) -> str:
         title=f"Paxoscope: a model of {calibration.system}",
         calibration=calibration,
         advice=Advice.stored(folder / ADVICE_FOLDER),
-        stand_in=presentations.find(calibration.stand_in).label,
+        stand_in=find_presentation(calibration.stand_in).label,
         figure=peaks_by_hosts(calibration),
         measured=[point for point in calibration.points if point.measured_rps],
         predicted=[point for point in calibration.points if not point.measured_rps],

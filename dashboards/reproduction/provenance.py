@@ -9,15 +9,13 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import MISSING_VALUE, format_duration
 from dashboards.figures.style.setting_labels import point_name, repeat_name
 from experiments.metrics.health import failure_reason
-from experiments.schema.rows import Run, runs_in
-from experiments.schema.validity import is_valid
+from experiments.schema import Run, is_valid, runs_in
 from experiments.storage.reproduction_files import COMMANDS
 from experiments.suite.evaluations import Figure
 from experiments.suite.run_config import Trait, settings_with
-from experiments.text.setting_names import title
+from experiments.text import MISSING_VALUE, format_duration, setting_title
 from experiments.text.tags import places
 
 _LIMITS = ("egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "modelled_cores")
@@ -55,7 +53,7 @@ def limits(runs: pd.DataFrame, profiles: Sequence[str]) -> list[list[str]]:
     rows = []
     for key in (*_LIMITS, *costs):
         values = [_describe_setting(profile_runs, key) for profile_runs in runs_by_profile]
-        rows.append([title(key), *values])
+        rows.append([setting_title(key), *values])
     return rows
 
 

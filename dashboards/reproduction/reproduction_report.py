@@ -20,7 +20,6 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_span
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
@@ -33,22 +32,20 @@ from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim, draw_speedups
 from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.claim_warnings import ClaimWarnings
-from experiments.analysis.warnings.result_checks import (
-    RuleSummary,
-    at_percentile,
-    check_results,
-    group_by_rule,
-)
+from experiments.analysis import group_by_rule
+from experiments.analysis.warnings.result_checks import RuleSummary, at_percentile, check_results
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
 from experiments.reproduction.real_hosts.suites import why_left_out
-from experiments.schema.validity import is_valid
+from experiments.schema import is_valid
+from experiments.storage import RUNS_FILE
 from experiments.storage.reproduction_files import MESSAGES, Score, known_options, runs_of_suite
-from experiments.storage.store import RUNS_FILE, read_table
-from experiments.storage.table_files import to_pandas
-from experiments.suite.evaluations import DEFAULT, EVALUATIONS, FIGURES, Evaluation, Figure
+from experiments.storage.table_files import read_table, to_pandas
+from experiments.suite import FIGURES
+from experiments.suite.evaluations import DEFAULT, EVALUATIONS, Evaluation, Figure
+from experiments.text import format_span
 from experiments.text.tags import rule_name
 
 COUNTS = Path(MESSAGES) / "counts.parquet"

@@ -23,7 +23,7 @@ from experiments.schema.points import CHOSEN, POINT, varying_settings
 from experiments.schema.rows import runs_in
 from experiments.storage import store
 from experiments.suite import AUTO, Suite
-from experiments.suite.defaults import defaults
+from experiments.suite.defaults import default_settings
 from experiments.suite.derived import DERIVED, SOURCES
 from experiments.suite.revisions import BALANCED_SINCE, MEASURED_SINCE, PLANNED_SINCE, options_today
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
@@ -61,7 +61,7 @@ def accepted_p99_ms(folder: Path | None) -> float:
 
 def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
     """Return which runs have one of the values. A derived default replaces the global one."""
-    default = defaults().get(key)
+    default = default_settings().get(key)
     if key not in DERIVED or AUTO not in values or default not in values:
         return runs[key].isin(values)
     is_derived = pd.Series(has_derived_default(runs, key), runs.index)
@@ -82,7 +82,7 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     if case not in cases:
         return {}
     chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
-    values = {key: [value, *chosen_by_search] for key, value in defaults(*names).items()}
+    values = {key: [value, *chosen_by_search] for key, value in default_settings(*names).items()}
     if suite.revision >= PLANNED_SINCE:
         values |= {key: [CHOSEN] for key in WINDOWS}
     if suite.revision >= MEASURED_SINCE:

@@ -27,7 +27,7 @@ class Placement(NamedTuple):
     """From each host to the hosts and clients in other regions, without `network_delay_ms`."""
 
 
-def placement(regions: str, replicas: int, client_actors: int) -> Placement:
+def place_in_regions(regions: str, replicas: int, client_actors: int) -> Placement:
     """Return where the hosts and client actors of a run with these three settings are."""
     table = parse(regions)
     # A client actor is in the same region as the host with its number.

@@ -16,7 +16,8 @@ from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
-from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
+from experiments.analysis.warnings.result_checks import at_percentile, check_results
+from experiments.analysis.warnings.rules import RULES
 from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
@@ -29,7 +30,7 @@ from experiments.schema.variants import with_variants
 from experiments.storage import store
 from experiments.storage.joined_runs import measurements_of
 from experiments.storage.notes import read_notes
-from experiments.storage.store import ResultsError
+from experiments.storage.table_files import ResultsError
 from experiments.suite import definition
 from experiments.suite.definition import split_description
 
@@ -63,11 +64,11 @@ class Sweep:
     @property
     def percentile(self) -> str:
         """The name of the percentile that the suite shows beside the median, such as "p99"."""
-        return suite_order.named(self.all_runs).percentile
+        return suite_order.named_by_suite(self.all_runs).percentile
 
     def shown(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Return some warnings without those about percentiles that are not shown."""
-        return at_percentile(warnings, definition.PERCENTILES[self.percentile])
+        return at_percentile(warnings, definition.PERCENTILE_COLUMNS[self.percentile])
 
     @cached_property
     def runs(self) -> pd.DataFrame:
@@ -75,7 +76,7 @@ class Sweep:
         runs = self.all_runs
         if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
             return runs
-        if suite_order.baseline(runs):  # Each of the two sweeps has chosen its runs already.
+        if suite_order.baseline_name(runs):  # Each of the two sweeps has chosen its runs already.
             return runs
         last = runs[is_of_last_suite(runs, self.folder)]
         valid = last[is_valid(last)]

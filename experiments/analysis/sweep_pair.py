@@ -16,7 +16,8 @@ from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import PROTOCOL
-from experiments.analysis.warnings.result_checks import MIXED_FRAMES, check_comparable
+from experiments.analysis.warnings.result_checks import check_comparable
+from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.errors import InputError
 from experiments.schema import suite_order
 from experiments.schema.points import FOLDER, POINT, varying
@@ -97,9 +98,9 @@ class SweepPair:
         runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.sweep.folder)})
         # If only the protocol tells the sweeps apart, the ratio between protocols compares them.
         shares_protocol = not set(before[PROTOCOL]).isdisjoint(after[PROTOCOL])
-        named = suite_order.named(after)
+        named = suite_order.named_by_suite(after)
         if shares_protocol:
-            axes = dict.fromkeys([*named.axes, *suite_order.named(before).axes, FOLDER])
+            axes = dict.fromkeys([*named.axes, *suite_order.named_by_suite(before).axes, FOLDER])
             named = named._replace(axes=tuple(axes), subject=FOLDER)
         suite_order.remember_baseline(runs, baseline.name, named)
         return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))

@@ -31,7 +31,7 @@ from experiments.schema.measures import MEASURES
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
 from experiments.terminal import Terminal
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 
 _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
@@ -48,7 +48,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Print the comparison of two folders; return 1 if B is worse or either is unfinished."""
     folders = {"A": store.result_folder(folder_a), "B": store.result_folder(folder_b)}
     unfinished = [name for name, folder in folders.items() if not is_finished(folder)]
-    a, b = (Sweep(store.runs(folder), folder) for folder in folders.values())
+    a, b = (Sweep(store.read_runs(folder), folder) for folder in folders.values())
     pair = SweepPair.of(a, b)
     runs_a, runs_b = pair.runs_to_judge
     compared = regressions.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
@@ -92,7 +92,7 @@ def _changes_table(changed: pd.DataFrame) -> RenderableType:
 def _render_answer(pair: SweepPair) -> Iterator[RenderableType]:
     """Yield the answer line that the dashboard shows for the two sweeps, if there is one."""
     has_table = pair.is_comparable and not pair.sweep.points.empty
-    if has_table and (answer := headline(pair.sweep, pair.sweep.table()).answer):
+    if has_table and (answer := headline_of(pair.sweep, pair.sweep.table()).answer):
         yield Text(f"\n{answer}\n", "bold")
 
 

@@ -15,9 +15,9 @@ from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix
 from experiments.schema.bottleneck_names import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
-from experiments.text.headline import Headline, headline
+from experiments.text.headline import Headline, headline_of
 from experiments.text.tags import Tone
-from experiments.text.text_table import TextRow, TextTable, text_table
+from experiments.text.text_table import TextRow, TextTable, text_table_of
 
 ROWS_MAX = 100
 
@@ -40,17 +40,17 @@ def unstated_warnings(sweep: Sweep) -> pd.DataFrame:
     warnings = sweep.shown(sweep.all_warnings)
     if sweep.points.empty:
         return warnings
-    return text_table(sweep, sweep.table(), ROWS_MAX).unstated(warnings)
+    return text_table_of(sweep, sweep.table(), ROWS_MAX).unstated(warnings)
 
 
 def print_result(console: Terminal, sweep: Sweep) -> None:
     """Print what the first screen of a study shows, but for its figures."""
     table = None if sweep.points.empty else sweep.table()
-    head = headline(sweep, table)
+    head = headline_of(sweep, table)
     _print_head(console, head)
     if table is None:
         return
-    texts = text_table(sweep, table, ROWS_MAX)
+    texts = text_table_of(sweep, table, ROWS_MAX)
     columns = list(_columns(texts))
     shown = _fitted(columns, console.width)
     console.print(_table(shown, console.width), crop=False)

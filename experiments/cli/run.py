@@ -13,7 +13,8 @@ from rich.text import Text
 
 from actors.notation.formatting import joined
 from experiments.analysis.sweep import Sweep
-from experiments.analysis.warnings.result_checks import Severity, group_by_rule
+from experiments.analysis.warnings.result_checks import group_by_rule
+from experiments.analysis.warnings.rule import Severity
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
 from experiments.cli.result_table import print_result, unstated_warnings
@@ -87,7 +88,7 @@ def dry_run(
 def print_outcome(console: Terminal, finished: SuiteResults) -> Sweep:
     """Print the warnings and the result of a suite that has stored runs; return its study."""
     # The folder may also hold runs with earlier settings, which its report lists, too.
-    sweep = Sweep(store.runs(finished.folder), finished.folder)
+    sweep = Sweep(store.read_runs(finished.folder), finished.folder)
     _print_peaks(console, finished.suite)
     _print_shortfalls(console, finished)
     _print_warnings(console, unstated_warnings(sweep), finished.runs)

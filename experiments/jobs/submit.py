@@ -31,7 +31,8 @@ from experiments.runner.suite_plan import rows_of, stored_ids
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.storage import environment
-from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs, arrow, encode
+from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs
+from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, visible

@@ -78,7 +78,7 @@ def _nearest_bin_s(time_s: float) -> float:
 def main(folder: Path) -> int:
     """Print the costs of each point of a result folder, and return the exit code."""
     try:
-        by_point = costs_by_point(folder, runs_in(store.runs(folder)))
+        by_point = costs_by_point(folder, runs_in(store.read_runs(folder)))
     except (ResultsError, RunFailed) as error:
         print(error, file=sys.stderr)
         return 2

@@ -14,10 +14,10 @@ from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.suite_run import Command, this_command
 from experiments.runner.sweep import missing_runs
 from experiments.storage import reproduction_files as files
-from experiments.storage import store
 from experiments.storage.atomic_files import link_out, make_folder, replace_file
 from experiments.storage.reproduction_files import Score
 from experiments.storage.store import RUNS_FILE
+from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, evaluations
 from experiments.terminal import Terminal
 
@@ -120,7 +120,7 @@ def _store(folder: Path, scores: list[Score]) -> list[Score]:
     This happens after each suite, so that the dashboard shows the verdicts as they come in.
     """
     earlier: list[Score] = []
-    with suppress(store.ResultsError):  # The first reproduction has no scorecard yet.
+    with suppress(ResultsError):  # The first reproduction has no scorecard yet.
         earlier = files.read_scores(folder)
     rows = {score["id"]: score for score in [*earlier, *scores]}
     ordered = [rows[claim.claim_id] for claim in CLAIMS if claim.claim_id in rows]

@@ -49,7 +49,7 @@ def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Find
     evidence = Evidence(
         x_title="Request size (bytes)",
         y_title="Speedup over JPaxos",
-        series=(series_of(presentations.find(protocol).label, protocol, ratios),),
+        series=(series_of(presentations.find_presentation(protocol).label, protocol, ratios),),
         mark=Mark(f"claimed: {claimed:g} times", "y", claimed),
         is_x_log=True,
     )

@@ -111,7 +111,7 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
     for table in tables:
         for value, rows in table.groupby(key):
             best = fastest(rows)
-            name = presentations.find(best["protocol"]).label
+            name = presentations.find_presentation(best["protocol"]).label
             bound = Bottleneck.of(best).bound
             if bound == "at most":
                 return (

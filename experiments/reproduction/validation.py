@@ -159,7 +159,7 @@ def _compare_latencies(study: Source, runs: Mapping[str, Run]) -> Iterator[Laten
 def _compare_faults(study: Source, costs: Mapping[tuple[str, str], Costs]) -> Iterator[FaultCost]:
     """Yield each measured cost of a fault with the simulated one."""
     for fault in study.faults:
-        name = f"{presentations.find(fault.protocol).label}, {fault.case}"
+        name = f"{presentations.find_presentation(fault.protocol).label}, {fault.case}"
         for measure, measured in fault.by_measure.items():
             model = round(costs[fault.protocol, fault.case][measure], 3)
             yield FaultCost(name, measure, model, measured, fault.cause)

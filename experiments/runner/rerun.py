@@ -18,6 +18,7 @@ from experiments.errors import InputError
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
 from experiments.storage import store
 from experiments.storage.notes import update_notes
+from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
@@ -74,8 +75,8 @@ def hardware_change(
     if not os.path.isfile(folder / store.RUNS_FILE):
         return None
     hosts = [point.replicas for point in suite.points() if point.backend != "simulation"]
-    with suppress(store.ResultsError):  # Whoever opens the folder reports that.
-        if hosts and (before := RealHardware.of(store.runs(folder))):
+    with suppress(ResultsError):  # Whoever opens the folder reports that.
+        if hosts and (before := RealHardware.of(store.read_runs(folder))):
             now = _hardware_at(address)
             if now != before and not now.kind == before.kind == "cluster":
                 return HardwareChange(folder.absolute().name, before, now, max(hosts))

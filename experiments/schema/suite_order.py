@@ -13,7 +13,7 @@ import msgspec
 import pandas as pd
 
 from experiments.schema.points import CHOSEN, FOLDER
-from experiments.suite.definition import PERCENTILES
+from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.run_config import RunConfig
 
 _ORDER = "suite_order"
@@ -64,7 +64,7 @@ def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
     table.attrs[_NAMED] = asked.subject, asked.measure, asked.percentile, *asked.axes
 
 
-def baseline(table: pd.DataFrame) -> str:
+def baseline_name(table: pd.DataFrame) -> str:
     """Return the baseline's value of `FOLDER`, or "" unless the table compares two sweeps."""
     return next(iter(positions(table, FOLDER)), "")
 
@@ -77,11 +77,11 @@ def _protocols(listed: _Listed) -> list[Any]:
     return [protocol for protocols in of_cases for protocol in protocols]
 
 
-def named(table: pd.DataFrame) -> Named:
+def named_by_suite(table: pd.DataFrame) -> Named:
     """Return what the suite of a table says about its question."""
     subject, measure, percentile, *axes = table.attrs.get(_NAMED, ("", "", ""))
     asked = Named(tuple(axes), subject, measure)
-    return asked._replace(percentile=percentile) if percentile in PERCENTILES else asked
+    return asked._replace(percentile=percentile) if percentile in PERCENTILE_COLUMNS else asked
 
 
 def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:

@@ -65,7 +65,7 @@ Files = dict[str, bytes]
 
 def _result_folder_files(folder: Path) -> Files:
     """Return the files of a result folder, and the code that repeats its runs."""
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     backends = " and ".join(sorted(runs["backend"].unique()))
     readme = _RESULTS_README.read_text("utf-8").format(
         name=folder.name, suite=runs["suite"].iloc[0], runs=len(runs), backends=backends
@@ -88,7 +88,9 @@ def _reproduction_files(folder: Path) -> Files:
             raise InputError(f"{folder}: no {name} here; {remedy}")
     if journal := next(folder.glob(f"*/{JOURNAL_FILE}"), None):
         raise InputError(f"{journal.parent}: {_UNFINISHED_SWEEP} `paxoscope reproduce` first")
-    suites = {path.parent.name: store.runs(path.parent) for path in folder.glob(f"*/{RUNS_FILE}")}
+    suites = {
+        path.parent.name: store.read_runs(path.parent) for path in folder.glob(f"*/{RUNS_FILE}")
+    }
     files = {name: (folder / name).read_bytes() for name in _TOP_LEVEL_FILES}
     for path in folder.glob(f"{MESSAGES}/*.parquet"):
         files[_relative_name(path, folder)] = read_file(path, folder)

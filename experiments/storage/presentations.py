@@ -12,25 +12,12 @@ from pathlib import Path
 
 import msgspec
 
-from actors.protocols.presentation import Paper, Presentation, presentation_of
+from actors.protocols.presentation import Presentation, presentation_of
 from actors.protocols.registry import PROTOCOLS, Protocol
 from actors.systems.registry import SYSTEMS, as_protocol
 from experiments.schema.variants import Variant
 from experiments.storage.atomic_files import is_inside, replace_file
 from experiments.storage.table_files import ResultsError
-
-__all__ = [
-    "FILE",
-    "Paper",
-    "built_in",
-    "comparisons",
-    "find",
-    "load",
-    "names",
-    "own",
-    "protocol_name",
-    "save",
-]  # fmt: skip
 
 FILE = "protocols.json"
 
@@ -39,12 +26,12 @@ _loaded: dict[str, Presentation] = {}
 
 
 @cache
-def built_in() -> dict[str, Protocol]:
+def built_in_protocols() -> dict[str, Protocol]:
     """Return the shipped protocols by name, in the order of their `rank`."""
     return dict(sorted(PROTOCOLS.built_in().items(), key=lambda item: item[1].rank))
 
 
-def find(name: str) -> Presentation:
+def find_presentation(name: str) -> Presentation:
     """Return the presentation of a protocol. It is empty if the protocol has none or is unknown."""
     return _built_in_presentations().get(name) or own().get(name, _EMPTY)
 
@@ -52,11 +39,11 @@ def find(name: str) -> Presentation:
 def protocol_name(protocol: str) -> str:
     """Return the display name of a protocol or of a `Variant`, as plain text."""
     variant = Variant.named(protocol)
-    name = find(variant.protocol).label or variant.protocol
+    name = find_presentation(variant.protocol).label or variant.protocol
     return f"{name} ({variant.groups_text})" if variant.groups != 1 else name
 
 
-def names() -> list[str]:
+def presented_protocols() -> list[str]:
     """Return the names of all protocols and real systems that `find` knows."""
     return [*_built_in_presentations(), *own()]
 
@@ -85,12 +72,12 @@ def comparisons() -> list[str]:
     """
 
     def sort_key(names: tuple[str, ...]) -> tuple[float, ...]:
-        members = [built_in()[name] for name in names]
-        baseline = built_in().get(members[0].baseline, members[0])
+        members = [built_in_protocols()[name] for name in names]
+        baseline = built_in_protocols().get(members[0].baseline, members[0])
         return baseline.rank, len(names), *(member.rank for member in members)
 
     suggested = dict.fromkeys(
-        names for protocol in built_in().values() for names in protocol.comparisons
+        names for protocol in built_in_protocols().values() for names in protocol.comparisons
     )
     return [",".join(names) for names in sorted(suggested, key=sort_key)]
 
@@ -128,7 +115,10 @@ def _read_stored(folder: Path) -> dict[str, Presentation]:
 def _built_in_presentations() -> dict[str, Presentation]:
     """Return the presentations of the shipped protocols and real systems, by name."""
     systems = {name: as_protocol(system) for name, system in SYSTEMS.built_in().items()}
-    return {name: presentation_of(protocol) for name, protocol in (built_in() | systems).items()}
+    return {
+        name: presentation_of(protocol)
+        for name, protocol in (built_in_protocols() | systems).items()
+    }
 
 
 def _imported_user_protocols() -> dict[str, Protocol]:

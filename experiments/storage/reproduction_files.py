@@ -93,7 +93,7 @@ def runs_of_suite(folder: Path) -> pd.DataFrame:
     A folder that an earlier release began may also hold runs of another length, without cases, or
     with fixed clients in place of a search. These count only until today's suite has a run.
     """
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     try:
         suite = store.read_suite(folder)
     except ResultsError:

@@ -21,9 +21,10 @@ A run's tables are on disk before its row is written. So a run has a row and all
 or none of them, even after a power cut. The row has the digest of each table, and a table
 with another digest is refused.
 
-`runs` and `measurements` read a folder, also one of an earlier release. `ResultsWriter` writes it.
-Rewriting runs.parquet after each run would slow down a large sweep. So the writer then appends new
-rows to the *journal*, and merges them into runs.parquet from time to time. Readers combine both.
+`read_runs` and `measurements` read a folder, also one of an earlier release. `ResultsWriter` writes
+it. Rewriting runs.parquet after each run would slow down a large sweep. So the writer then appends
+new rows to the *journal*, and merges them into runs.parquet from time to time. Readers combine
+both.
 """
 
 import math
@@ -49,16 +50,20 @@ from experiments.schema.points import varying
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import TABLES
 from experiments.schema.validity import is_valid
-from experiments.storage import journal, presentations, table_files
+from experiments.storage import journal, presentations
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
 from experiments.storage.derived_costs import with_derived_costs
-from experiments.storage.journal import JOURNAL_FILE, Journal
+from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
 from experiments.storage.table_files import (
+    ResultsError,
+    arrow,
     digest,
     digests_of,
+    encode,
     parse,
     read_file,
+    read_table,
     reading,
     table_path,
     to_pandas,
@@ -75,13 +80,6 @@ from experiments.suite.revisions import (
     upgraded,
 )
 from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
-
-# Other modules import these names from here.
-ResultsError = table_files.ResultsError
-Row = journal.Row
-arrow = table_files.arrow
-encode = table_files.encode
-read_table = table_files.read_table
 
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
@@ -158,7 +156,7 @@ def result_folder(path: str | Path) -> Path:
     return path.parent if path.is_file() else path
 
 
-def runs(folder: str | Path) -> pd.DataFrame:
+def read_runs(folder: str | Path) -> pd.DataFrame:
     """Return a row for each run that `distinct` keeps. Raise ResultsError if there are none."""
     return distinct(all_runs(folder))
 
@@ -311,7 +309,7 @@ def measurements(
 ) -> pd.DataFrame:
     """Return a table of `TABLES`, of all runs or of those with `run_ids`; raises ResultsError."""
     folder = result_folder(folder)
-    run_ids = list(runs(folder)["run_id"] if run_ids is None else run_ids)
+    run_ids = list(read_runs(folder)["run_id"] if run_ids is None else run_ids)
     checksums_by_run = _checksums_by_run(_read_runs(folder, _CHECKSUM_COLUMNS)) if run_ids else {}
     tables = []
     for run_id in run_ids:

@@ -1,17 +1,37 @@
-"""Suites: their settings, how they are read, and the runs that they expand into."""
+"""What to run: the settings of suites, how they are read, and the runs that they expand into."""
 
-from experiments.suite.definition import AUTO as AUTO
-from experiments.suite.definition import Suite as Suite
-from experiments.suite.expansion import DEFAULT_POINT_KEYS as DEFAULT_POINT_KEYS
-from experiments.suite.expansion import SHOWN_CHOICES as SHOWN_CHOICES
-from experiments.suite.expansion import RunSpec as RunSpec
-from experiments.suite.expansion import describe_point as describe_point
-from experiments.suite.expansion import describe_run as describe_run
-from experiments.suite.expansion import expand as expand
-from experiments.suite.expansion import repeats as repeats
-from experiments.suite.expansion import run_id_of as run_id_of
-from experiments.suite.expansion import run_of as run_of
-from experiments.suite.parsing import RUNS_MAX as RUNS_MAX
-from experiments.suite.parsing import built_in_suites as built_in_suites
-from experiments.suite.parsing import load_suite as load_suite
-from experiments.suite.parsing import parse as parse
+from typing import TYPE_CHECKING
+
+from experiments.on_demand import exports_of
+
+if TYPE_CHECKING:
+    from experiments.suite.defaults import default_settings
+    from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILE_COLUMNS, Suite
+    from experiments.suite.derived import derived_defaults
+    from experiments.suite.evaluations import FIGURES
+    from experiments.suite.expansion import (
+        DEFAULT_POINT_KEYS,
+        SHOWN_CHOICES,
+        RunSpec,
+        describe_point,
+        describe_run,
+        expand,
+        repeats,
+        run_id_of,
+        run_of,
+    )
+    from experiments.suite.measured_suites import SUITES_OF_PEAKS
+    from experiments.suite.overrides import selection
+    from experiments.suite.parsing import RUNS_MAX, built_in_suites, load_suite, parse
+    from experiments.suite.profile_file import Profile, is_own
+    from experiments.suite.run_config import (
+        BIN_S,
+        DECLARED,
+        IMPLIED,
+        NAMES,
+        SYSTEM_SETTINGS,
+        RunConfig,
+        one_of,
+    )
+else:
+    __getattr__, __dir__ = exports_of(__name__)

@@ -12,7 +12,7 @@ from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
 
 
 @cache
-def defaults(*names: str) -> Mapping[str, Any]:
+def default_settings(*names: str) -> Mapping[str, Any]:
     """Return the default of each setting, given the names of a profile, a workload and a disk.
 
     These three settings, `IMPLIED`, are presets: each changes the defaults of several others.

@@ -51,7 +51,7 @@ MAIN_MEASURES = (
 """The measures by which the table of a sweep can compare its rows."""
 
 
-PERCENTILES = {
+PERCENTILE_COLUMNS = {
     "p50": "latency_ms_p50",
     "p95": "latency_ms_p95",
     "p99": "latency_ms_p99",

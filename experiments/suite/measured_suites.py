@@ -8,3 +8,6 @@ CRASHES = "real_crashes"
 
 NAMES = (REPLICAS, LINKS, CLIENTS, UNLOADED, CRASHES)
 """In the order in which they run: that of the main claim first."""
+
+SUITES_OF_PEAKS = (REPLICAS, LINKS)
+"""Figures present these as peaks, although they use a fixed load."""

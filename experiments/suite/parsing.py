@@ -23,7 +23,7 @@ from actors.notation.spelling import did_you_mean, find_name, parse_number
 from actors.operating_system import expand_home
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
-from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILES, Suite
+from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILE_COLUMNS, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated
@@ -232,7 +232,9 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
         "the name of a setting other than the protocol, such as replicas",
     ),
     "measure": _TopLevelKey(_one_of(MAIN_MEASURES), f"one of {', '.join(MAIN_MEASURES)}"),
-    "percentile": _TopLevelKey(Literal[*PERCENTILES], f"one of {', '.join(PERCENTILES)}"),
+    "percentile": _TopLevelKey(
+        Literal[*PERCENTILE_COLUMNS], f"one of {', '.join(PERCENTILE_COLUMNS)}"
+    ),
     "repeats": _TopLevelKey(Annotated[int, Meta(ge=1, le=1000)], "a whole number from 1 to 1,000"),
     "precision": _TopLevelKey(Annotated[float, Meta(ge=0, le=100)], "a percentage from 0 to 100"),
     "repeats_max": _TopLevelKey(

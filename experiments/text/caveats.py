@@ -25,8 +25,8 @@ from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
-from experiments.analysis.warnings.result_checks import RULES, RuleSummary, group_by_rule
-from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RUN_LONGER
+from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
+from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RULES, RUN_LONGER
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.points import FOLDER
@@ -126,7 +126,7 @@ def marked_caveats(
     names = [reason.cause for reason in marked if isinstance(reason.cause, str)]
     measures = {cell.measure for cells in marked.values() for cell in cells}
     summaries = {each.name: each for each in _summaries(sweep, names, measures)}
-    baseline = suite_order.baseline(table.points)
+    baseline = suite_order.baseline_name(table.points)
     on_headings = {reason for column in columns for reason in column.shared}
     caveats = []
     for reason in sorted(marked, key=lambda each: BY_SERIOUSNESS.index(each.mark)):

@@ -100,8 +100,8 @@ def _of_settings(
         before, after = (
             [texts[value] for value in sorted(set(runs[key]), key=order)] for runs in sides
         )
-        unit = _shared_unit([*before, *after]) if setting_names.unit(key) else ""
-        name = setting_names.noun(key, both["service"])
+        unit = _shared_unit([*before, *after]) if setting_names.unit_label(key) else ""
+        name = setting_names.setting_noun(key, both["service"])
         yield Difference(name, _listed(before, unit), _listed(after, unit) + unit, is_setting=True)
 
 

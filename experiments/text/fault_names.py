@@ -22,7 +22,7 @@ _FAULTS_NAMED_MAX = 2
 _WORDS_OF_PARTS = {"client_actor": "client process", "node": "node"}
 
 
-def fault_names(schedules: Iterable[str]) -> dict[str, str]:
+def schedule_names(schedules: Iterable[str]) -> dict[str, str]:
     """Return a different name for each schedule.
 
     A name has the first faults. Schedules that agree in these also get the events in which they

@@ -31,7 +31,7 @@ class Headline(NamedTuple):
         return "; ".join([*self.further_conditions, *(tag.text for tag in self.tags)])
 
 
-def headline(sweep: Sweep, table: ComparisonTable | None) -> Headline:
+def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     """Return the head of a study. It has no `table` if it has no points."""
     title, _ = sweep.description
     about_runs = list(tags.about_runs(sweep))

@@ -28,7 +28,7 @@ class Names:
 
     def heading(self, key: str) -> str:
         """Return the heading of the column of a setting."""
-        return setting_names.heading(key, self._services)
+        return setting_names.setting_heading(key, self._services)
 
     def value(self, row: Row, key: str) -> str:
         """Return a setting of a row as it stands below its heading."""
@@ -48,7 +48,7 @@ class Names:
     def phrase(self, key: str, value: Any) -> str:
         """Return a value of a setting in words that need no heading."""
         if key not in self._phrases:
-            self._phrases[key] = setting_names.phrases(
+            self._phrases[key] = setting_names.setting_phrases(
                 key, self._values(key), self._services, self._table.points
             )
         return self._phrases[key][value]
@@ -91,9 +91,9 @@ class Names:
         if origin := next((row.origin for row in rows if row.origin), None):
             subject = table.question.subject
             base = self.phrase(subject, origin.settings[subject])
-            if setting_names.unit(subject):
+            if setting_names.unit_label(subject):
                 base = self.briefly(origin, subject)
-            if subject == FOLDER and suite_order.baseline(table.points):
+            if subject == FOLDER and suite_order.baseline_name(table.points):
                 base = "baseline"
             yield base, table.against_first
 

@@ -18,7 +18,7 @@ from experiments.schema.points import CHOSEN
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
 from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
-from experiments.text.fault_names import fault_names
+from experiments.text.fault_names import schedule_names
 from experiments.text.places import place_name
 
 READS = {
@@ -62,23 +62,25 @@ def sized_item(services: Iterable[str]) -> str:
     return "record" if set(services) == {"kv"} else "request"
 
 
-def heading(key: str, services: Iterable[str] = ()) -> str:
+def setting_heading(key: str, services: Iterable[str] = ()) -> str:
     """Return the name of a setting for a table or an axis, without a unit."""
     return _label(key).heading.format(Item=sized_item(services).title())
 
 
-def title(key: str) -> str:
+def setting_title(key: str) -> str:
     """Return the heading of a setting with its unit, such as "Request size (bytes)"."""
-    return f"{heading(key)} ({unit(key)})" if unit(key) else heading(key)
+    return (
+        f"{setting_heading(key)} ({unit_label(key)})" if unit_label(key) else setting_heading(key)
+    )
 
 
-def noun(key: str, services: Iterable[str] = ()) -> str:
+def setting_noun(key: str, services: Iterable[str] = ()) -> str:
     """Return the name of a setting within a sentence."""
-    name = heading(key, services)
+    name = setting_heading(key, services)
     return name if name[:2].isupper() else name[0].lower() + name[1:]
 
 
-def unit(key: str) -> str:
+def unit_label(key: str) -> str:
     """Return the unit in which a setting is given, or ""."""
     name = setting_unit(key)
     return name if name == "bytes" else _UNITS.get(name, "")
@@ -92,7 +94,7 @@ def value_texts(
     `points` give the context for a value whose meaning depends on other settings.
     """
     if key == "faults":
-        return fault_names(values)
+        return schedule_names(values)
     texts = {value: _value_text(key, value) for value in values}
     if key == "disk" and "none" in texts and points is not None:
         texts["none"] = _storage_without_preset(points) or texts["none"]
@@ -103,7 +105,7 @@ def value_texts(
     return texts
 
 
-def phrases(
+def setting_phrases(
     key: str,
     values: Iterable[Any],
     services: Iterable[str] = (),
@@ -111,7 +113,7 @@ def phrases(
 ) -> dict[Any, str]:
     """Return each of some values of a setting in words that are clear without a heading."""
     services = set(services)
-    words = {"noun": noun(key, services), "item": sized_item(services)}
+    words = {"noun": setting_noun(key, services), "item": sized_item(services)}
     result = {}
     for value, text in value_texts(key, values, points).items():
         if (key, value) in _SPECIAL_VALUES:
@@ -124,11 +126,11 @@ def phrases(
     return result
 
 
-def phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
+def setting_phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     """Return the `phrases` of a single value, such as "3 hosts"."""
     if (key, value) == ("clients", AUTO):
         value = CHOSEN
-    return phrases(key, [value], services)[value]
+    return setting_phrases(key, [value], services)[value]
 
 
 def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:
@@ -176,11 +178,11 @@ def _value_text(key: str, value: Any) -> str:
 def _number_text(key: str, value: float) -> str:
     if key.endswith("_fraction"):
         return f"{100 * value:,.10g}%"
-    if unit(key) == "bytes":
+    if unit_label(key) == "bytes":
         return _bytes_text(value)
-    if unit(key) == "Mbit/s" and value >= 1000:
+    if unit_label(key) == "Mbit/s" and value >= 1000:
         return f"{value / 1000:,.12g} Gbit/s"
-    return f"{format_value(value)} {unit(key)}".strip()
+    return f"{format_value(value)} {unit_label(key)}".strip()
 
 
 def _name_text(key: str, value: str) -> str:

@@ -19,7 +19,7 @@ from experiments.storage.presentations import protocol_name
 from experiments.storage.side_files import read_side_file
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
 from experiments.text import setting_names, tags
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 
 SUMMARY_FILE = ".summary.json"
 
@@ -55,7 +55,7 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
         protocols=", ".join(map(protocol_name, dict.fromkeys(protocols))),
         varied=_varied(table) if table else "",
         where="; ".join(tags.places(runs)),
-        answer=headline(sweep, table).answer,
+        answer=headline_of(sweep, table).answer,
         runs=len(runs),
         failed=failed,
         unsafe=int((~is_valid(runs)).sum()) - failed,
@@ -87,4 +87,4 @@ def save_summary(folder: Path, summary: Summary) -> None:
 def _varied(table: ComparisonTable) -> str:
     keys = ["protocol"] if len(table.contenders) > 1 else []
     keys += table.question.subjects
-    return ", ".join(setting_names.noun(key, table.points["service"]) for key in keys)
+    return ", ".join(setting_names.setting_noun(key, table.points["service"]) for key in keys)

@@ -9,7 +9,7 @@ import pandas as pd
 from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.estimates.ratio import TIE_SHARE
-from experiments.analysis.regions import placement
+from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
@@ -64,7 +64,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
         return all(given) and all((asked[key] == first[key]).all() for key in keys)
 
     def phrase(key: str) -> str:
-        return setting_names.phrase(key, first[key], asked["service"].unique())
+        return setting_names.setting_phrase(key, first[key], asked["service"].unique())
 
     has_workload = first["workload"] != "none"
     load = "arrival_rate_rps" if first["arrival_rate_rps"] else "clients"
@@ -91,7 +91,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
 
 def _regions(points: pd.DataFrame) -> Iterator[str]:
     """Yield the hosts' regions and the leader's, for points that share the setting `regions`."""
-    hosts = placement(points["regions"].iloc[0], points["replicas"].max(), 0).hosts
+    hosts = place_in_regions(points["regions"].iloc[0], points["replicas"].max(), 0).hosts
     names = [place_name(region) for region in dict.fromkeys(hosts)]
     further = len(names) - _REGIONS_NAMED_MAX
     yield ", ".join(names[:_REGIONS_NAMED_MAX]) + (f" and {further} more" if further > 0 else "")
@@ -103,7 +103,8 @@ def _does_delay_matter(points: pd.DataFrame) -> bool:
     """Return whether `network_delay_ms` is noticeable beside the delays between regions."""
     keys = ["regions", "replicas", "network_delay_ms"]
     return any(
-        2 * delay_ms > TIE_SHARE * min(placement(regions, replicas, 0).round_trips_ms, default=0)
+        2 * delay_ms
+        > TIE_SHARE * min(place_in_regions(regions, replicas, 0).round_trips_ms, default=0)
         for regions, replicas, delay_ms in points[keys].drop_duplicates().itertuples(index=False)
     )
 

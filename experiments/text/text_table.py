@@ -19,7 +19,7 @@ from experiments.schema.bottleneck_names import LOAD_CAUSES, NOT_SATURATED, shor
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import BEST
 from experiments.schema.rows import Point
-from experiments.suite.definition import PERCENTILES
+from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.run_config import KINDS
 from experiments.text import numbers, setting_names
 from experiments.text.caveats import Caveat, Footnote, footnotes, marked_caveats, sweep_caveats
@@ -86,7 +86,7 @@ class TextTable(NamedTuple):
         return warnings[~warnings["rule"].isin(stated)]
 
 
-def text_table(
+def text_table_of(
     sweep: Sweep, table: ComparisonTable, rows_max: int, *, percentile: str = ""
 ) -> TextTable:
     """Return up to so many rows of a study's table, with the median and a `percentile`.
@@ -94,7 +94,7 @@ def text_table(
     That is a name such as "p95", by default that of the study.
     """
     rows = table.rows[:rows_max]
-    columns = list(_Columns(table, rows, PERCENTILES[percentile or sweep.percentile]))
+    columns = list(_Columns(table, rows, PERCENTILE_COLUMNS[percentile or sweep.percentile]))
     measure = table.question.measure
     values = (each.cell(measure).estimate.value for row in rows for each in (row, *row.loads))
     longest = max(filter(math.isfinite, values), default=0.0)
@@ -241,5 +241,5 @@ def _bottleneck(row: Row) -> Text:
     if cause in LOAD_CAUSES:
         return Text(NOT_SATURATED, busiest)
     is_setting = cause.kind is CauseKind.SETTING and cause in KINDS
-    name = setting_names.noun(cause) if is_setting else short_name(row.bottleneck)
+    name = setting_names.setting_noun(cause) if is_setting else short_name(row.bottleneck)
     return Text(name, "" if cause.kind is CauseKind.RESOURCE else busiest)

@@ -192,7 +192,7 @@ def test_a_suite_runs_in_virtual_time_without_linux(tmp_path: Path) -> None:
     settings = 'backend = "simulation"\nnetwork_delay_ms = 2\nduration_s = 0.3\n'
     (tmp_path / "s.toml").write_text(f"repeats = 2\n{SUITE}{settings}")
     without_linux(tmp_path, "run s.toml --parallel=2")
-    runs = store.runs(tmp_path / "results" / "s")
+    runs = store.read_runs(tmp_path / "results" / "s")
     assert [*runs["outcome"]] == ["ok", "ok"]
     assert {*runs["cores"]} == {os.cpu_count()}
     assert runs["cpu_model"].all()
@@ -212,7 +212,7 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
     )
     without_linux(tmp_path, "run s.toml --no-report", code=1)
     assert "default_worker.py" in (tmp_path / "processes").read_text()
-    runs = store.runs(tmp_path / "results" / "s").set_index("case")
+    runs = store.read_runs(tmp_path / "results" / "s").set_index("case")
     assert_safe(runs.loc["all", "safety"])
     assert runs.loc["all", "outcome"] == "ok"
     assert runs.loc["all", "completed"] > 0
@@ -248,7 +248,7 @@ def test_a_sweep_under_make_ends_with_its_ray_without_linux(tmp_path: Path, end:
         command.kill()
     _, left = psutil.wait_procs(of_ray, TIMEOUT_S)
     assert [process for process in left if process.status() != psutil.STATUS_ZOMBIE] == []
-    assert set(store.runs(tmp_path / "results/s")["outcome"]) == {"ok"}
+    assert set(store.read_runs(tmp_path / "results/s")["outcome"]) == {"ok"}
 
 
 @pytest.mark.parametrize(

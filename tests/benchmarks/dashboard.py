@@ -123,7 +123,7 @@ def make(root: Path, runs: int) -> None:
         with ResultsWriter(folder, SUITE) as writer, SimulatedBackend() as backend:
             run_all(SUITE, suite_runs, backend=backend, results=writer)
         shutil.copytree(folder, root / FOLDER, ignore=shutil.ignore_patterns("*.parquet"))
-        rows = list(itertools.islice(rows_like(store.runs(folder)), runs))
+        rows = list(itertools.islice(rows_like(store.read_runs(folder)), runs))
         for name in TABLES:
             seed_tables = {
                 run_id: pq.ParquetFile(folder / name / f"{run_id}.parquet").read()

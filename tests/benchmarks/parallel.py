@@ -63,7 +63,7 @@ def main() -> None:
             for cores in (1, options.cores) if pair % 2 else (options.cores, 1):
                 folder = Path(name) / f"{pair}-{cores}"
                 took_s[cores] = sweep_s(suite, folder, cores, options.ray)
-                runs = store.runs(folder).set_index("run_id").sort_index()
+                runs = store.read_runs(folder).set_index("run_id").sort_index()
                 assert set(runs["outcome"]) == {"ok"}
                 found.append(runs.drop(columns=MACHINE_COLUMNS))
             assert found[0].equals(found[1]), "several at once measure something else"

@@ -161,7 +161,7 @@ def measure_throughput(dashboard: Dashboard, seconds: float, pairs: int) -> None
                 dashboard.open(f"/live?folder={folder.name}", 1.0)
             with _run_on_ray(folder, seconds, "none") as process:
                 process.communicate()
-            rates.append(float(store.runs(folder)["throughput_rps"].iloc[0]))
+            rates.append(float(store.read_runs(folder)["throughput_rps"].iloc[0]))
     for condition, rates in rates_rps.items():
         spread = f"{min(rates):,.0f} to {max(rates):,.0f} in {len(rates)} runs"
         what = f"throughput with {condition}"

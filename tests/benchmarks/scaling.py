@@ -249,7 +249,7 @@ def results_of_many() -> None:
             folder = Path(name)
             _save_rows(folder, suite, runs, first)
             with print_duration(f"the table of {count:,} runs, read"):
-                table = store.runs(folder)
+                table = store.read_runs(folder)
             with print_duration("points and their medians"):
                 aggregate_repeats(table)
             with print_duration("warnings"):

@@ -50,7 +50,7 @@ def make(root: Path, sweeps: int) -> None:
     """Write result folders with their summaries. Only the first has the tables of its runs."""
     first = root / "sweep-0"
     write_results(first, sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[3, 6, 12, 24]))
-    save_summary(first, summarize(Sweep(store.runs(first), first), stamp_of(first)))
+    save_summary(first, summarize(Sweep(store.read_runs(first), first), stamp_of(first)))
     for number in range(1, sweeps):
         shutil.copytree(first, root / f"sweep-{number}", ignore=shutil.ignore_patterns("run-*"))
 

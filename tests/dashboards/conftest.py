@@ -54,7 +54,7 @@ def _write_results(folder: Path) -> None:
 def _simulate(suite: Suite, folder: Path) -> None:
     with ResultsWriter(folder, suite) as writer, FakeBackend(simulate) as backend:
         run_all(suite, expand(suite), backend=backend, results=writer)
-    assert set(store.runs(folder)["outcome"]) == {"ok"}
+    assert set(store.read_runs(folder)["outcome"]) == {"ok"}
 
 
 @pytest.fixture

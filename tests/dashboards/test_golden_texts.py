@@ -17,7 +17,7 @@ from experiments.analysis.warnings.result_checks import at_percentile, check_res
 from experiments.cli.result_table import print_result
 from experiments.storage import store
 from experiments.terminal import Terminal
-from experiments.text.methods.paragraph import methods
+from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
 from tests.support.results.result_set import at_peak, runs_of
 
@@ -44,7 +44,7 @@ def test_released_results_read_as_in_their_golden_file(
     name: str, golden: Golden, tmp_path: Path
 ) -> None:
     folder = Path(shutil.copytree(RELEASED / name, tmp_path / name))
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     sections = {
         f"Table: {case}": table_of(Sweep(rows, folder)) for case, rows in runs.groupby("case")
     }
@@ -52,7 +52,7 @@ def test_released_results_read_as_in_their_golden_file(
         f"{each.name}: {each.text}"
         for each in group_by_rule(at_percentile(check_results(runs)), runs)
     )
-    sections["Methods"] = methods(runs, PLAIN, folder)
+    sections["Methods"] = methods_paragraph(runs, PLAIN, folder)
     golden(f"{name}.txt", as_file(sections))
 
 

@@ -50,7 +50,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def runs_of(folder: Path, case: str) -> pd.DataFrame:
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     return runs[runs["case"] == case]
 
 

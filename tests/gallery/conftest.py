@@ -25,4 +25,4 @@ def results(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
         in_thread(stored, root / "sweep", **sweep | {"base": common | sweep.get("base", {})})
 
     folder = shared_folder(tmp_path_factory, f"gallery-{request.param}", simulate) / "sweep"
-    return Results(folder, store.runs(folder))
+    return Results(folder, store.read_runs(folder))

@@ -7,7 +7,7 @@ from msgspec.structs import asdict
 
 from experiments.model.capacity import batch_settings, request_bytes_in_batch
 from experiments.runner.search.peak_search import PeakPlan
-from experiments.storage.store import Row
+from experiments.storage.journal import Row
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, config_of
 from tests.benchmarks.peaks import best_capacity_rps

@@ -17,7 +17,8 @@ from experiments.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate, simulate_with_cause
 from experiments.runner.sweep import execute, pending_runs, row_of, run_all
 from experiments.storage import store
-from experiments.storage.store import ResultsWriter, Row
+from experiments.storage.journal import Row
+from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, parse, run_of
 from experiments.suite.run_config import BIN_S, KINDS, RunConfig, Value, conflicts, in_range
 from paxoscope._results import Results
@@ -167,7 +168,7 @@ def stored(folder: Path, base: Settings, repeats: int = 1, **parts: Any) -> tupl
     suite = parse({"name": "laws", "repeats": repeats, "base": base, **parts})
     with ResultsWriter(folder, suite) as writer, FakeBackend(simulate) as backend:
         run_all(suite, pending_runs(suite, writer), backend=backend, results=writer)
-    return suite, Results(folder, store.runs(folder))
+    return suite, Results(folder, store.read_runs(folder))
 
 
 def row(config: RunConfig, *, with_cause: bool = False) -> Row:

@@ -5,12 +5,8 @@ import pytest
 
 from dashboards.app.form.fields import FIELDS
 from experiments.analysis.warnings import result_checks
-from experiments.analysis.warnings.result_checks import (
-    RULES,
-    at_percentile,
-    check_results,
-    group_by_rule,
-)
+from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
+from experiments.analysis.warnings.rules import RULES
 from experiments.suite import load_suite
 from tests.properties.drawn import Draw, brief, row
 from tests.support.results.diagnosed import FAULTLESS

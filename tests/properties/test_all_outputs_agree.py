@@ -17,7 +17,7 @@ from experiments.analysis.estimates.points import summarise
 from experiments.analysis.regressions import compare
 from experiments.analysis.sweep import Sweep
 from experiments.runner.tuning import Trial
-from experiments.text.text_table import text_table
+from experiments.text.text_table import text_table_of
 from paxoscope._results import Results
 from tests.properties.drawn import Draw, brief, stored
 
@@ -29,7 +29,7 @@ def shown(results: Results) -> dict[str, str]:
     runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
     sweep = Sweep(runs, results.folder)
     table = sweep.table(measure="throughput_rps")  # A latency table has one row per region.
-    first_screen = text_table(sweep, table, 1)
+    first_screen = text_table_of(sweep, table, 1)
     at = [column.measure for column in first_screen.columns].index(P99)
     report = run_table(runs, results.warnings)
     rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)

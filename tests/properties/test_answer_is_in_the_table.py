@@ -15,7 +15,7 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import most_serious
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 from tests.properties.drawn import Draw, stored
 from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
 
@@ -185,7 +185,7 @@ def reader_of(table: ComparisonTable) -> Reader:
 
 def form_of(sweep: Sweep, measure: str = "") -> str:
     table = sweep.table(measure=measure)
-    line = headline(sweep, table).answer
+    line = headline_of(sweep, table).answer
     try:
         return line and reader_of(table).read(line)
     except (AssertionError, ValueError) as error:
@@ -235,7 +235,7 @@ def test_the_reader_accepts_each_form_and_refuses_it_with_one_wrong_word(
     sweep: Sweep, form: str, right: str, wrong: str
 ) -> None:
     assert form_of(sweep) == form
-    line = headline(sweep, sweep.table()).answer
+    line = headline_of(sweep, sweep.table()).answer
     swapped = re.sub(rf"\b({right}|{wrong})\b", lambda m: wrong if m[0] == right else right, line)
     with pytest.raises(AssertionError):
         reader_of(sweep.table()).read(swapped)

@@ -6,7 +6,7 @@ import pytest
 from actors.protocols.config import HostLimits
 from experiments.schema.measures import MEASURES
 from experiments.suite.run_config import KINDS, config_of
-from experiments.text.methods.paragraph import methods
+from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
 from tests.properties.drawn import Draw, Settings, brief, other_value, row
 from tests.support.facts import numbers
@@ -17,7 +17,7 @@ _PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0", "syst
 
 
 def paragraph(run: Settings) -> str:
-    return methods(pd.DataFrame([_PROVENANCE | run]), PLAIN)
+    return methods_paragraph(pd.DataFrame([_PROVENANCE | run]), PLAIN)
 
 
 def left_out(settings: Settings, keys: list[str]) -> list[str]:

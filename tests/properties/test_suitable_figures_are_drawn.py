@@ -80,7 +80,7 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
 
 
 def assert_all_are_drawn(folder: Path) -> None:
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     for name in figures.names(folder, runs):
         traces = figures.figure(folder, name, runs).data
         assert any(trace.meta != PLACEHOLDER for trace in traces), name

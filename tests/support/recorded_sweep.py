@@ -7,7 +7,8 @@ from pandas.testing import assert_frame_equal
 from experiments.runner.events import SweepObserver
 from experiments.runner.sweep import Backend, pending_runs, run_all
 from experiments.storage import store
-from experiments.storage.store import ResultsWriter, Row
+from experiments.storage.journal import Row
+from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite
 
 
@@ -55,7 +56,7 @@ def sweep(folder: Path, backend: Backend, suite: Suite = SUITE) -> Recorder:
 
 def assert_equal_results(one: Path, other: Path) -> None:
     """Check that two folders hold the same numbers of the same runs."""
-    runs = [store.runs(folder).set_index("run_id").sort_index() for folder in (one, other)]
+    runs = [store.read_runs(folder).set_index("run_id").sort_index() for folder in (one, other)]
     assert_frame_equal(*(each.drop(columns=VARYING_COLUMNS) for each in runs))
     for name in ("timeline", "latency", "service", "counters", "events"):
         tables = [getattr(store, name)(folder, runs[0].index) for folder in (one, other)]

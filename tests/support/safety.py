@@ -4,6 +4,7 @@ from pathlib import Path
 
 from actors.faults.tolerance import NEVER_RECOVERED
 from actors.protocols.verdict.safety_check import OK
+from experiments.storage.table_files import ResultsError
 
 
 class SafetyViolation(AssertionError):  # noqa: N818 # It is named after what it reports.
@@ -27,7 +28,7 @@ def assert_no_stored_violation(folder: Path) -> None:
     for path in sorted(folder.rglob(store.RUNS_FILE)):
         try:
             runs = store.all_runs(path)
-        except store.ResultsError:  # No run has ended yet, or the test has damaged the folder.
+        except ResultsError:  # No run has ended yet, or the test has damaged the folder.
             continue
         _assert_no_violation(*runs["safety"])
         for reason in (*runs["outcome"], *runs["outage"]):

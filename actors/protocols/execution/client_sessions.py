@@ -15,13 +15,7 @@ from actors.protocols.config import CLIENT_ACTORS_MAX, Config
 from actors.protocols.messages import Redirect, Replies, Requests
 from actors.protocols.milestones import ADMITTED, REPLIED, RETRY_ADMITTED
 from actors.protocols.node import EffectBuffer
-from actors.protocols.request_batch import (
-    EMPTY,
-    U32,
-    LastOccurrence,
-    RequestBatch,
-    U32s,
-)
+from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
 from actors.protocols.types import NodeId, RemoteProtocolError
 
 

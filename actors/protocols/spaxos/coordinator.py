@@ -19,12 +19,7 @@ from actors.protocols.milestones import BATCHED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.paxos.paxos import RETRANSMIT
 from actors.protocols.request_batch import RequestBatch
-from actors.protocols.spaxos.messages import (
-    BatchPayload,
-    BatchReplies,
-    BatchStatus,
-    ReplyQuery,
-)
+from actors.protocols.spaxos.messages import BatchPayload, BatchReplies, BatchStatus, ReplyQuery
 from actors.protocols.spaxos.stability import stable_up_to
 from actors.protocols.spaxos.steps import BatchSender
 from actors.protocols.types import (

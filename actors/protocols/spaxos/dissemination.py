@@ -20,12 +20,7 @@ from actors.protocols.request_batch import RequestBatch
 from actors.protocols.spaxos.batch_ids import SequenceSet
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchStatus
 from actors.protocols.spaxos.steps import DisseminationLayer
-from actors.protocols.types import (
-    NodeId,
-    RemoteProtocolError,
-    ReplicaId,
-    host_of_origin,
-)
+from actors.protocols.types import NodeId, RemoteProtocolError, ReplicaId, host_of_origin
 
 ACK = "ack"
 

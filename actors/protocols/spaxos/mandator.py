@@ -38,13 +38,7 @@ from actors.protocols.spaxos.dissemination import Dissemination
 from actors.protocols.spaxos.messages import MESSAGES, BatchAck, BatchPayload, BatchStatus
 from actors.protocols.spaxos.protocol import disseminate, order_ids
 from actors.protocols.spaxos.replica import SPaxosReplica
-from actors.protocols.types import (
-    BatchId,
-    NodeId,
-    RemoteProtocolError,
-    ReplicaId,
-    host_of_origin,
-)
+from actors.protocols.types import BatchId, NodeId, RemoteProtocolError, ReplicaId, host_of_origin
 
 
 class LaneDissemination(Dissemination):

@@ -17,7 +17,7 @@ from dashboards.app.form import origins
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError
 from experiments.schema.validity import OK
-from experiments.storage import store, trash
+from experiments.storage import RUNS_FILE, store, trash
 from experiments.suite import Suite, built_in_suites
 from experiments.suite.run_config import Value
 
@@ -71,7 +71,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         raise InputError(f"{name} is reserved for a shipped suite; choose another name")
     if _is_free(folder):
         return Destination(name, name)
-    if os.path.isfile(folder / store.RUNS_FILE):
+    if os.path.isfile(folder / RUNS_FILE):
         raise InputError(
             f"{name} holds other settings; keep all its values, or choose another name"
         )
@@ -127,7 +127,7 @@ def _is_free(folder: Path) -> bool:
 
 
 def _finished_ids(folder: Path) -> frozenset[str]:
-    if not os.path.isfile(folder / store.RUNS_FILE):
+    if not os.path.isfile(folder / RUNS_FILE):
         return frozenset()
     runs = store.all_runs(folder)
     return frozenset(runs.loc[runs["outcome"] == OK, "run_id"])

@@ -5,15 +5,15 @@ from typing import NamedTuple
 
 import msgspec
 
-from actors.notation.formatting import counted, format_duration, listed
 from dashboards.app.form import size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
 from dashboards.app.form.origins import DEFAULTS, Origin
 from dashboards.app.form.review import Review
-from experiments.suite import Suite
+from experiments.suite import DECLARED, RunConfig, Suite
 from experiments.suite.randomness import is_random
-from experiments.suite.run_config import DECLARED, RunConfig, Trait, Value, implied, settings_with
+from experiments.suite.run_config import Trait, Value, implied, settings_with
+from experiments.text import counted, format_duration, listed
 
 
 class Reading(NamedTuple):

@@ -8,13 +8,12 @@ from typing import NamedTuple
 
 from msgspec.inspect import FloatType, IntType, LiteralType
 
-from actors.notation.formatting import format_value
 from experiments.errors import InputError, brief
-from experiments.suite import AUTO, ranges, value_lists
+from experiments.suite import AUTO, DECLARED, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
-from experiments.suite.run_config import DECLARED, KINDS, Value, setting_unit
+from experiments.suite.run_config import KINDS, Value, setting_unit
 from experiments.suite.self_contained import built_in_names, is_settable, read_self_contained
-from experiments.text import setting_names
+from experiments.text import format_value, setting_heading, unit_label
 
 Entry = str | Sequence[str]
 """A typed text, or the chosen ones among some choices."""
@@ -40,7 +39,7 @@ class Field(NamedTuple):
 def _setting_field(key: str) -> Field:
     kind = KINDS[key]
     choices = kind.values if isinstance(kind, LiteralType) else built_in_names(key)
-    return Field(setting_names.heading(key), DECLARED[key].description, tuple(map(str, choices)))
+    return Field(setting_heading(key), DECLARED[key].description, tuple(map(str, choices)))
 
 
 SUITE_FIELDS: Mapping[str, Field] = {
@@ -123,7 +122,7 @@ def with_unit(key: str, value: Value) -> str:
     """Return a value of a field as it was understood, such as "2,000 bytes"."""
     if key == "arrival_rate_rps" and not value:
         return "closed loop"
-    unit = "%" if key == "precision" else setting_names.unit(key)
+    unit = "%" if key == "precision" else unit_label(key)
     return f"{format_value(value)} {unit}".strip()
 
 

@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry_of, read_entry
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
-from experiments.storage import store
+from experiments.storage import read_suite
 from experiments.suite import Suite, built_in_suites, cases, load_suite
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
@@ -99,7 +99,7 @@ def built_in(name: str) -> Origin:
 def stored(folder: Path, name: str) -> Origin:
     """Return the suite that ran last in the result folder of this name. Raise InputError."""
     try:
-        document = store.read_suite(folder)
+        document = read_suite(folder)
         suite = msgspec.convert(document, Suite)
     except msgspec.ValidationError as error:
         raise InputError(f"{name}: its suite cannot be read: {error}") from error

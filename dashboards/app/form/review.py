@@ -26,8 +26,8 @@ from dashboards.app.form.fields import (
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError, brief
 from experiments.runner.rerun import hardware_change
-from experiments.suite import Suite, parse
-from experiments.suite.run_config import RunConfig, Value, conflicts
+from experiments.suite import RunConfig, Suite, parse
+from experiments.suite.run_config import Value, conflicts
 from experiments.suite.self_contained import check_settings
 
 WHOLE_SWEEP = ""

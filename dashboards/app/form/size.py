@@ -4,14 +4,13 @@ import math
 from collections.abc import Iterable
 from functools import lru_cache
 
-from actors.notation.formatting import format_duration
 from dashboards.app.form.destination import Destination
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import still_progress
-from experiments.suite import RunSpec, Suite
-from experiments.suite.run_config import RunConfig
+from experiments.suite import RunConfig, RunSpec, Suite
+from experiments.text import format_duration
 
 RUNS_MAX = 2000
 HOURS_MAX = 6

@@ -18,17 +18,16 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
-from actors.notation.formatting import format_duration
 from dashboards.app import following
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.figures.time_series.progress import fault_events, new_data, run_in_progress
-from experiments.schema.measures import MEASURES
+from experiments.schema import MEASURES, as_run
 from experiments.schema.measures import USUAL as MAIN_MEASURES
-from experiments.schema.rows import as_run
-from experiments.storage.progress_file import CurrentRun, Progress, ProgressSample
-from experiments.text.numbers import measure_with_unit
+from experiments.storage import CurrentRun, ProgressSample
+from experiments.storage.progress_file import Progress
+from experiments.text import format_duration, measure_with_unit
 
 EVENTS_LISTED = 6
 """Number of events in the list. It holds the latest ones."""

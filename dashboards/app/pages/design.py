@@ -16,7 +16,6 @@ import dash_mantine_components as dmc
 import msgspec
 from dash import Dash, Input, Output, State, ctx, dcc, html, no_update
 
-from actors.notation.formatting import format_duration
 from dashboards.advice.capacity_curves import ALONG, capacity_curves
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
@@ -40,6 +39,7 @@ from experiments.errors import InputError
 from experiments.extras.advice import plan
 from experiments.extras.advice.answer import Advice, stored_advice, with_stored_results
 from experiments.extras.advice.question import Question
+from experiments.text import format_duration
 
 PATH = "/design"
 

@@ -16,7 +16,7 @@ from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import Design
 from experiments.extras.advice.design_table import LIMIT, PEAK, DesignTable
 from experiments.extras.advice.phrases import explain
-from experiments.schema.variants import Variant
+from experiments.schema import Variant
 
 _LESSON_ON_LOAD = "2"
 """The key of the playground's lesson in which many clients saturate the leader's uplink."""

@@ -10,11 +10,11 @@ from urllib.parse import parse_qsl
 import dash_mantine_components as dmc
 from dash import ALL, html
 
-from actors.notation.formatting import listed
 from dashboards.app.components import help_button, select
 from experiments.errors import ArgumentError, InputError
 from experiments.extras.advice.form_limits import CHOICES, MAXIMA
 from experiments.extras.advice.question import Question, format_link
+from experiments.text import listed
 
 FORM = {"design-field": ALL}
 """Matches the ids of all inputs. Dash passes their values in the order of `FIELDS`."""

@@ -37,8 +37,8 @@ from dashboards.reproduction.claim_figures import draw_cost
 from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
+from experiments.storage import ResultsError
 from experiments.storage.reproduction_files import SCORECARD, Score, read_scores
-from experiments.storage.store import ResultsError
 from experiments.suite.evaluations import Figure
 from experiments.text.tags import rule_name
 

@@ -16,7 +16,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.playground import player
 from experiments.errors import InputError
 from experiments.extras.teaching.play_requests import answer_plays, read_recorded_case
-from experiments.storage.presentations import protocol_name
+from experiments.storage import protocol_name
 
 PLAYS = "/playground/plays"
 """The address that returns the plays of a script, one for each protocol."""

@@ -13,7 +13,6 @@ import pandas as pd
 from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
-from actors.notation.formatting import format_si
 from dashboards.app.components import link, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
 from dashboards.app.pages.result_choices import Choices
@@ -26,17 +25,23 @@ from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
 from dashboards.report import cards
-from experiments.analysis.estimates.cell import Cell
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.variation import LOADS
+from experiments.analysis import LOADS, Cell, Sweep
 from experiments.analysis.warnings.result_checks import at_percentile
-from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
-from experiments.schema.rows import Point, cell, points_in, runs_in
-from experiments.suite.definition import PERCENTILES
-from experiments.text.numbers import cell_text, interval_text, measure_heading
-from experiments.text.setting_names import phrase
+from experiments.schema import (
+    DOWNTIME,
+    MEASURES,
+    MEDIAN,
+    THROUGHPUT,
+    Bottleneck,
+    Point,
+    cell,
+    points_in,
+    runs_in,
+    short_name,
+)
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import cell_text, format_si, measure_heading, setting_phrase
+from experiments.text.numbers import interval_text
 from experiments.text.windows import window_sizes
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
@@ -73,7 +78,7 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
         return None
     (point,) = points_in(sweep.points.loc[[point_id]])
     runs = sweep.runs[sweep.runs["point"] == point_id]
-    percentile = PERCENTILES[choices.percentile or sweep.percentile]
+    percentile = PERCENTILE_COLUMNS[choices.percentile or sweep.percentile]
     warnings = at_percentile(sweep.warnings[sweep.warnings["point"] == point_id], percentile)
     own = Sweep(runs, sweep.folder)
     drawn = results.cached(
@@ -123,7 +128,7 @@ def title_of(sweep: Sweep, point: Point) -> str:
     question = sweep.table().question
     varied = [*question.contender.companions, *question.varied]
     keys = [key for key in varied if key not in _IN_POINT_NAME]
-    settings = [phrase(key, cell(point, key), [point["service"]]) for key in keys]
+    settings = [setting_phrase(key, cell(point, key), [point["service"]]) for key in keys]
     return ", ".join([point_name(point), *settings])
 
 

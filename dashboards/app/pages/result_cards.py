@@ -15,7 +15,7 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice, further_figures
 from dashboards.report import cards
 from dashboards.report.cards import Card
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep
 
 
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:

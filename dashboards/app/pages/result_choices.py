@@ -10,22 +10,16 @@ from urllib.parse import parse_qs
 
 from dash import ALL, Dash, Input, Output, State
 
-from actors.notation.formatting import format_value
 from dashboards.app.components import select, switch
 from dashboards.app.result_index import ResultIndex
-from dashboards.figures.drawing.curves import PERCENTILES as COLUMNS
 from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
-from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.sweep_pair import SweepPair
-from experiments.schema.measures import DOWNTIME
-from experiments.schema.phases import PHASE_COLUMNS
+from experiments.analysis import ComparisonTable, Question, Sweep, SweepPair
+from experiments.schema import DOWNTIME, PHASE_COLUMNS
 from experiments.storage.joined_runs import BASELINE_PREFIX
-from experiments.suite.definition import MAIN_MEASURES
-from experiments.text.names import Names
-from experiments.text.numbers import measure_heading
+from experiments.suite import MAIN_MEASURES
+from experiments.suite import PERCENTILE_COLUMNS as COLUMNS
+from experiments.text import Names, format_value, measure_heading
 
 SHOWN_SWEEP = "shown-sweep"
 """The id of the element whose data attributes name the folder and the baseline of the page."""

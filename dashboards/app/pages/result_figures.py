@@ -6,7 +6,6 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 from dash import html
 
-from actors.notation.formatting import format_value
 from dashboards.app.components import bare_graph, error_alert
 from dashboards.app.figure_code import choice_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
@@ -16,8 +15,8 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.report import first_screen
 from dashboards.report.first_screen import FigureSlot
-from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.text import setting_names
+from experiments.analysis import ComparisonTable
+from experiments.text import format_value, setting_heading, setting_phrases
 
 
 class Drawn(NamedTuple):
@@ -79,9 +78,9 @@ def _selectors(figures: Iterable[Drawn]) -> list[Any]:
         printed = {each["setting"]: each for each in drawn.printed} | printed
     selectors = []
     for key, each in printed.items():
-        phrases = setting_names.phrases(key, each["values"])
+        phrases = setting_phrases(key, each["values"])
         names = {format_value(value): phrase for value, phrase in phrases.items()}
-        label = setting_names.heading(key)
+        label = setting_heading(key)
         selectors.append(selector(WHERE + key, label, names, format_value(each["value"])))
     return [html.Div(selectors, className="choices")] if selectors else []
 

@@ -15,10 +15,9 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.style import theme
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
-from experiments.analysis.warnings.fixes import Change
-from experiments.text.headline import Headline, headline
+from experiments.analysis import Change
+from experiments.text import Headline, headline_of, text_table_of
 from experiments.text.tags import Tag
-from experiments.text.text_table import text_table
 
 
 class Screen:
@@ -34,7 +33,7 @@ class Screen:
         self.table = None if self._sweep.points.empty else self._chosen.table(self._sweep)
         self.percentile = self._chosen.percentile
         self._texts = (
-            text_table(self._sweep, self.table, ROWS_MAX, percentile=self.percentile)
+            text_table_of(self._sweep, self.table, ROWS_MAX, percentile=self.percentile)
             if self.table
             else None
         )
@@ -44,7 +43,7 @@ class Screen:
 
     def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
-        parts = [head(headline(self._sweep, self.table), actions, self._address_of), *remarks]
+        parts = [head(headline_of(self._sweep, self.table), actions, self._address_of), *remarks]
         if self.table is not None:
             parts += [result_figures.card(self.figures, self._choices), self._table_card()]
         return html.Div(parts, className="result")
@@ -65,7 +64,7 @@ class Screen:
         own = self._results.sweep(self._name)
         if own.points.empty:
             return set()
-        texts = text_table(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
+        texts = text_table_of(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
         keys = {key for each in texts.caveats if each.fix for key in each.fix.change}
         # Only a folded row is a lower bound, and a comparison folds all rows.
         is_below_peak = any(row.is_below_peak for row in own.table().folded)

@@ -11,9 +11,10 @@ from dash import html
 
 from dashboards.app import activity, prefix
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.sweep_pair import SweepPair
-from experiments.storage.notes import read_notes
-from experiments.text.differences import Difference, pair_text
+from experiments.analysis import SweepPair
+from experiments.storage import read_notes
+from experiments.text import pair_text
+from experiments.text.differences import Difference
 
 _DIFFERENCES_MAX = 4
 

@@ -40,7 +40,7 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.summary import findings_of
 from experiments.extras.advice.answer import Advice, stored_advice
-from experiments.text.headline import Headline
+from experiments.text import Headline
 from experiments.text.tags import Tag
 
 _RULES_COVERED_BY_ADVICE = (

@@ -21,7 +21,6 @@ import msgspec
 import pandas as pd
 from dash import html
 
-from actors.notation.formatting import MISSING_VALUE, format_value
 from dashboards.app.components import (
     error_alert,
     explained_graph,
@@ -47,21 +46,17 @@ from dashboards.figures.style.setting_labels import point_name, repeat_name
 from dashboards.figures.time_series.events import events_in_window, has_faults
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.reproduction.provenance import backends
-from experiments.analysis.variation import matching
+from experiments.analysis import matching, usage_by_run
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
-from experiments.analysis.warnings.result_checks import RULES, at_percentile, check_results
-from experiments.metrics.host_usage import usage_by_run
+from experiments.analysis.warnings.result_checks import at_percentile, check_results
+from experiments.analysis.warnings.rules import RULES
 from experiments.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
-from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, THROUGHPUT
-from experiments.schema.points import POINT
-from experiments.schema.rows import Run, as_run
-from experiments.schema.validity import is_undecided, is_valid
-from experiments.storage import store
-from experiments.storage.presentations import protocol_name
-from experiments.storage.store import ResultsError
-from experiments.suite.run_config import DECLARED, RunConfig
-from experiments.text import bottleneck_explanation
-from experiments.text.numbers import measure_with_unit
+from experiments.schema import DOWNTIME, MEASURES, POINT, THROUGHPUT, Run, as_run, is_valid
+from experiments.schema.measures import DOWNTIME_PARTS
+from experiments.schema.validity import is_undecided
+from experiments.storage import MACHINE_COLUMNS, ResultsError, protocol_name, read_runs, store
+from experiments.suite import DECLARED, RunConfig
+from experiments.text import MISSING_VALUE, bottleneck_explanation, format_value, measure_with_unit
 
 _TABLES = ("timeline", "latency", "counters", "events")
 """The tables with the measurements of a run over time. `store` has a function to read each."""
@@ -102,7 +97,7 @@ def run_link(folder: str, run_id: str) -> str:
 
 def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     path = results.path(folder)
-    runs = store.runs(path)
+    runs = read_runs(path)
     one_run = runs[runs["run_id"] == run_id]
     if one_run.empty:
         raise ResultsError(f"{folder}: no run {run_id}")
@@ -290,9 +285,7 @@ def _configuration(run: "pd.Series[Any]") -> Any:
         open_title: table(["setting", "value", "default", "description"], changed),
         "Configuration: default settings": table(["setting", "value", "description"], unchanged),
         "Verdict": _columns_table(run, [key for key in _VERDICT_COLUMNS if key in run]),
-        "Provenance": _columns_table(
-            run, [*_PROVENANCE_COLUMNS, *store.MACHINE_COLUMNS, *versions]
-        ),
+        "Provenance": _columns_table(run, [*_PROVENANCE_COLUMNS, *MACHINE_COLUMNS, *versions]),
         "Everything that was recorded": _columns_table(run, list(run.index)),
     }
     items = [

@@ -9,8 +9,8 @@ from urllib.parse import parse_qs, urlencode
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import LATENCIES
 from dashboards.figures.scatter import LATENCY, NUMBERS
-from experiments.analysis.variation import KEYS
-from experiments.schema.measures import MEASURES
+from experiments.analysis import KEYS
+from experiments.schema import MEASURES
 from experiments.suite.overrides import as_list
 
 PROTOCOL = "protocol"

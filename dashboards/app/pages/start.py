@@ -12,7 +12,6 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import Dash, Input, Output, html
 
-from actors.notation.formatting import counted_values, format_duration
 from dashboards.app import activity, following, form_links, prefix, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import copyable_command, running_notice, start_button
@@ -23,6 +22,7 @@ from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 from experiments.suite.subjects import suites_by_subject
+from experiments.text import counted_values, format_duration
 
 PATH = form_links.PATH
 

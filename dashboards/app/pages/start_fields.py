@@ -9,7 +9,6 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import html
 
-from actors.notation.formatting import format_value
 from dashboards.app.components import help_button, note
 from dashboards.app.form.explanations import Reading
 from dashboards.app.form.fields import (
@@ -26,8 +25,9 @@ from dashboards.app.form.fields import (
     is_number_field,
 )
 from dashboards.app.form.origins import Origin
-from experiments.storage.presentations import protocol_name
+from experiments.storage import protocol_name
 from experiments.suite.value_lists import TEXT_SEPARATOR
+from experiments.text import format_value
 
 FURTHER = "form-further"
 """The id of the box with the further fields."""

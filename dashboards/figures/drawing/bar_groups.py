@@ -10,15 +10,12 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import format_si
 from dashboards.figures.drawing.curves import number_duplicates
 from dashboards.figures.drawing.hover import hover_text, marker_attributes
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import Estimate
-from experiments.schema import variants
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import Point, cell, points_in
-from experiments.text.markup import figure_text, shorten_apart
+from experiments.analysis import Estimate
+from experiments.schema import THROUGHPUT, Point, cell, points_in, with_variants
+from experiments.text import figure_text, format_si, shorten_apart
 
 ROOM_FOR_LABELS = 1.15
 """The axis is this many times as high as the highest error bar."""
@@ -36,7 +33,7 @@ def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
 
 def grouped_bars(bars: pd.DataFrame, measure: str) -> Iterator[go.Bar | go.Scatter]:
     """Yield the bars of each protocol and their `bar_labels`, for a figure with `groups_layout`."""
-    for protocol, rows in variants.with_variants(bars).groupby("protocol"):
+    for protocol, rows in with_variants(bars).groupby("protocol"):
         name = theme.label(str(protocol))
         hovers = [
             hover_text(f"{name}, {cell(row, 'group').replace('<br>', ', ')}", row, measure=measure)

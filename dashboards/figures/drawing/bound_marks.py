@@ -11,7 +11,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.style import theme
-from experiments.schema.bottleneck import Bound
+from experiments.schema import Bound
 
 _PALE = 0.35
 

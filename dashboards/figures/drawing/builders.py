@@ -8,8 +8,8 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from dashboards.figures.style import theme
-from experiments.schema.measures import MEASURES, THROUGHPUT
-from experiments.text import setting_names
+from experiments.schema import MEASURES, THROUGHPUT
+from experiments.text import setting_title
 
 CAPACITY_LABEL = "computed limit"
 """The legend's name for the *capacity*: the highest throughput that the hosts' limits allow."""
@@ -39,7 +39,7 @@ class Axis:
     def of(cls, column: str, title: str = "", *, is_log: bool = False) -> Self:
         """Return the axis of a measure or a setting, by default with the title that it declares."""
         if not title:
-            title = MEASURES[column].title if column in MEASURES else setting_names.title(column)
+            title = MEASURES[column].title if column in MEASURES else setting_title(column)
         ticks = theme.SI_TICKS if column in _WITH_SI_PREFIXES else theme.PLAIN_TICKS
         return cls(column, title, ticks, is_log or column in _LOGARITHMIC)
 

@@ -10,10 +10,7 @@ import plotly.graph_objects as go
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, legend_entry
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.table import is_latency, load_of
-from experiments.analysis.estimates.cell import Cell
-from experiments.analysis.estimates.ratio import Ratio
-from experiments.metrics.measurement_window import Floats
+from experiments.analysis import Cell, Floats, Ratio, is_latency, load_of
 
 NAME = "crossover"
 

@@ -18,18 +18,30 @@ import pandas as pd
 
 from dashboards.figures.drawing.guides import halo
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.points import aggregate_repeats, medians
-from experiments.analysis.variation import SETTINGS, named_by_variants, rows_of, swept_settings
-from experiments.schema import variants
-from experiments.schema.peak_roles import as_asked, has_peaks, without_lower_loads
-from experiments.schema.points import POINT, varying
-from experiments.schema.rows import Point, points_in, records_of
-from experiments.schema.suite_order import in_order
-from experiments.suite.definition import PERCENTILES as PERCENTILES  # noqa: PLC0414 - released here.
-from experiments.text import setting_names
-from experiments.text.markup import figure_text, shorten
+from experiments.analysis import (
+    SETTINGS,
+    aggregate_repeats,
+    medians,
+    named_by_variants,
+    rows_of,
+    swept_settings,
+)
+from experiments.schema import (
+    POINT,
+    Point,
+    as_asked,
+    has_peaks,
+    in_order,
+    points_in,
+    records_of,
+    varying,
+    with_variants,
+    without_lower_loads,
+)
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import figure_text, setting_phrase, shorten, sized_item
 
-LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILES, "mean": "latency_ms_mean"})
+LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILE_COLUMNS, "mean": "latency_ms_mean"})
 """Columns of the percentiles and the mean of the latency."""
 
 
@@ -79,7 +91,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     point is a curve. A protocol with groups counts as another one
     (`experiments.schema.variants`). The settings `ignored` distinguish no curves.
     """
-    table = variants.with_variants(table)
+    table = with_variants(table)
     left_out = {along, *ignored, *named_by_variants(table)}
     keys = [key for key in ("clients", *SETTINGS) if key not in left_out]
     if along != "clients":
@@ -115,9 +127,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
 def _describe(keys: Sequence[str], values: Sequence[object], services: Iterable[str]) -> str:
     """Return settings with their values as HTML, such as "3 hosts, ordering window 10"."""
     pairs = zip(keys, values, strict=True)
-    labels = [
-        figure_text(shorten(setting_names.phrase(key, value, services))) for key, value in pairs
-    ]
+    labels = [figure_text(shorten(setting_phrase(key, value, services))) for key, value in pairs]
     return ", ".join(label for label in labels if label)
 
 
@@ -188,7 +198,7 @@ def has_few_settings(points: pd.DataFrame) -> bool:
 
 def size_name(points: pd.DataFrame) -> str:
     """Return the title of `request_bytes`: "Request size", "Record size", or one for both."""
-    items = {setting_names.sized_item([service]) for service in points["service"].unique()}
+    items = {sized_item([service]) for service in points["service"].unique()}
     alternatives = " or ".join(sorted(items, reverse=True))
     return f"{alternatives.capitalize()} size"
 

@@ -23,11 +23,9 @@ from dashboards.figures.drawing.layout import Direction, Layout, Panel
 from dashboards.figures.drawing.marker_labels import label_markers, labels_note
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.estimate import AT_LEAST, Estimate
-from experiments.analysis.variation import LOADS
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import Point, cell
-from experiments.text.markup import figure_text
+from experiments.analysis import AT_LEAST, LOADS, Estimate
+from experiments.schema import THROUGHPUT, Point, cell
+from experiments.text import figure_text
 
 Draw = Callable[[Curve, str, str], Sequence[Json]]
 """Returns the traces of a curve, given the columns of both axes. The first one has its markers."""

@@ -24,7 +24,7 @@ from dashboards.figures.drawing import baseline
 from dashboards.figures.drawing.layout import Layout
 from dashboards.figures.drawing.ranges import range_for
 from dashboards.figures.style import theme
-from experiments.text.markup import figure_text, plain_text
+from experiments.text import figure_text, plain_text
 
 NOTES = "notes"
 """The name of the annotation with the printed values."""

@@ -12,11 +12,10 @@ import plotly.graph_objects as go
 from dashboards.figures.drawing.curves import busiest
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import Layout, View, place_settings
-from experiments.analysis.variation import LOADS
+from experiments.analysis import LOADS
 from experiments.errors import InputError
-from experiments.schema.rows import Point, cell, records_of
-from experiments.text import setting_names
-from experiments.text.markup import plain_text
+from experiments.schema import Point, cell, records_of
+from experiments.text import plain_text, setting_phrase
 
 
 def has_points(points: pd.DataFrame) -> bool:
@@ -73,7 +72,7 @@ def load_notes(layout: Layout) -> Iterator[str]:
 
 def _load_phrase(run: Point) -> str:
     key = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
-    return setting_names.phrase(key, cell(run, key))
+    return setting_phrase(key, cell(run, key))
 
 
 def _present(runs: pd.DataFrame, key: str, wanted: Sequence[Any]) -> Sequence[Any]:

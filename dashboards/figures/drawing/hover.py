@@ -8,11 +8,16 @@ import pandas as pd
 
 from dashboards.figures.drawing.curves import LATENCIES, Curve
 from dashboards.figures.style import setting_labels, theme
-from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
-from experiments.schema.rows import Point, RunOrPoint
-from experiments.text.numbers import measure_text, measure_with_unit
+from experiments.schema import (
+    MEASURES,
+    MEDIAN,
+    THROUGHPUT,
+    Bottleneck,
+    Point,
+    RunOrPoint,
+    short_name,
+)
+from experiments.text import measure_text, measure_with_unit
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:

@@ -26,23 +26,34 @@ import pandas as pd
 from dashboards.figures.drawing.curves import Curve, at_lowest_load, number_duplicates
 from dashboards.figures.drawing.view import View as View  # noqa: PLC0414 # Callers need both names.
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.dimensions import (
+from experiments.analysis import (
+    LOADS,
+    PROTOCOL,
     Dimension,
+    Variation,
     find_dimensions,
+    is_quantity,
     letters,
     repeats_protocol,
+    usual_load,
 )
-from experiments.analysis.variation import LOADS, PROTOCOL, Variation, is_quantity, usual_load
 from experiments.errors import InputError
-from experiments.schema import suite_order
-from experiments.schema.peak_roles import BELOW, as_asked, has_peaks, without_lower_loads
-from experiments.schema.points import CHOSEN, FOLDER
-from experiments.schema.rows import records_of
-from experiments.schema.variants import with_variants
-from experiments.suite import AUTO
-from experiments.suite.run_config import NAMES
-from experiments.text import setting_names
-from experiments.text.markup import figure_text, shorten_apart
+from experiments.schema import (
+    BELOW,
+    CHOSEN,
+    FOLDER,
+    SortKey,
+    as_asked,
+    baseline_name,
+    has_peaks,
+    named_by_suite,
+    records_of,
+    sort_key,
+    with_variants,
+    without_lower_loads,
+)
+from experiments.suite import AUTO, NAMES
+from experiments.text import figure_text, setting_phrases, shorten_apart
 
 Direction = Literal["columns", "rows"]
 
@@ -170,7 +181,7 @@ def place_settings(
     chosen = [key for key in (view.columns, view.rows) if key]
     if "clients" in (view.x, *chosen):
         at_load = None
-    baseline = "" if FOLDER in (view.x, x, *chosen) else suite_order.baseline(points)
+    baseline = "" if FOLDER in (view.x, x, *chosen) else baseline_name(points)
     overlaid = _overlaid_settings(table) if baseline else []
     if view.x or x is None or x in chosen:
         x = view.x or _usual_x(
@@ -202,7 +213,7 @@ def place_settings(
         shown.sort(key=lambda position: x_order(sweep.column(x)[position]))
     x_labels = [sweep.labels(x)[sweep.column(x)[position]] if x else "" for position in shown]
     drawn = table.iloc[shown].assign(x_label=x_labels)
-    percentile = view.percentile or suite_order.named(points).percentile
+    percentile = view.percentile or named_by_suite(points).percentile
     return Layout(
         x=x,
         rows=rows,
@@ -223,7 +234,7 @@ def place_settings(
 def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
     """Return the values of a setting in some runs or points, as `View.where` takes them."""
     values = as_asked(with_variants(table))[key].unique().tolist()
-    return [_spelled(value) for value in sorted(values, key=suite_order.sort_key(table, key))]
+    return [_spelled(value) for value in sorted(values, key=sort_key(table, key))]
 
 
 class _Sweep:
@@ -245,8 +256,8 @@ class _Sweep:
             self._columns[key] = self._asked[key].tolist()
         return self._columns[key]
 
-    def order(self, key: str) -> suite_order.SortKey:
-        return suite_order.sort_key(self._asked, key)
+    def order(self, key: str) -> SortKey:
+        return sort_key(self._asked, key)
 
     def values(self, key: str, positions: Iterable[int]) -> list[Any]:
         """Return the distinct values of a setting in some rows, in order."""
@@ -323,7 +334,7 @@ class _Sweep:
 
     def _phrases(self, key: str) -> Mapping[Any, str]:
         if key not in self._phrases_by_key:
-            phrases = setting_names.phrases(key, set(self.column(key)), self._services, self._asked)
+            phrases = setting_phrases(key, set(self.column(key)), self._services, self._asked)
             short = shorten_apart(phrases.values(), _LABEL_LENGTH_MAX)
             self._phrases_by_key[key] = dict(zip(phrases, short, strict=True))
         return self._phrases_by_key[key]

@@ -5,13 +5,11 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from actors.notation.formatting import format_value
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.layout import Layout
 from dashboards.figures.style import theme
-from experiments.text import setting_names
-from experiments.text.markup import figure_text
+from experiments.text import figure_text, format_value, setting_noun, unit_label
 
 _CHARACTER_WIDTH, _LINE_HEIGHT = 0.016, 0.06
 """The size of a label as shares of a panel that fills the figure, if that is small."""
@@ -34,7 +32,7 @@ def labels_note(layout: Layout) -> str:
         return layout.x_labels[0]
     if not layout.is_x_numeric:
         return ""
-    name = " in ".join(filter(None, [setting_names.noun(layout.x), setting_names.unit(layout.x)]))
+    name = " in ".join(filter(None, [setting_noun(layout.x), unit_label(layout.x)]))
     swept = sorted(set(layout.points[layout.x]))
     if layout.tuning or len(swept) > 12:
         return f"Marker labels: {name}."

@@ -8,18 +8,15 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from actors.notation.formatting import round_significant
 from dashboards.figures.drawing.builders import spaced_ticks
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.table import REGION
-from experiments.analysis.variation import LOADS
-from experiments.metrics.measurement_window import Floats
-from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
-from experiments.text import setting_names
+from experiments.analysis import LOADS, REGION, Floats
+from experiments.schema import MEASURES, MEDIAN, THROUGHPUT
+from experiments.text import round_significant, setting_heading, value_texts
 
 _HEADROOM = 1.12
 _LOG_MARGIN = 0.06
@@ -48,7 +45,7 @@ class SettingAxis:
         else:
             labels = {label: label for label in layout.x_labels}
             if not layout.x:
-                labels = setting_names.value_texts(REGION, sorted(set(points[REGION])))
+                labels = value_texts(REGION, sorted(set(points[REGION])))
             length = max(8, _TICK_CHARACTERS // (layout.shape[1] * len(labels)))
             self._names = {key: wrapped(text, length) or " " for key, text in labels.items()}
             names = theme.categories(pd.Series(list(self._names.values())))
@@ -75,9 +72,9 @@ def _scale(layout: Layout) -> Json:
     usual = setting_axis(layout)
     is_log = usual.is_log and values[0] > 0 if layout.view.log_x is None else layout.view.log_x
     axis = replace(usual, is_log=is_log).fitted(values, is_setting=True)
-    title = setting_names.heading(layout.x, layout.points["service"])
+    title = setting_heading(layout.x, layout.points["service"])
     ticks = axis.get("tickvals") or spaced_ticks(values, is_log=is_log)
-    texts = list(setting_names.value_texts(layout.x, ticks, layout.points).values())
+    texts = list(value_texts(layout.x, ticks, layout.points).values())
     unit, *other_units = {text.partition(" ")[2] for text in texts}
     if unit and not other_units:
         title = f"{title} ({unit})"

@@ -17,10 +17,8 @@ from dashboards.figures.drawing.hover import curve_hovers, marker_attributes
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.drawing.measure_axes import SettingAxis, measure_axes
 from dashboards.figures.style import theme
-from experiments.analysis.comparison_table.table import BELOW_PEAK
-from experiments.analysis.estimates.cell import Cell
-from experiments.analysis.variation import PROTOCOL
-from experiments.text.numbers import OVERLOADED, cell_text
+from experiments.analysis import BELOW_PEAK, PROTOCOL, Cell
+from experiments.text import OVERLOADED, cell_text
 
 _PANEL_HEIGHTS_PIXELS = {1: 220, 2: 150}
 _LOW_PANEL_HEIGHT_PIXELS = 130

@@ -13,16 +13,10 @@ from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.layout import Layout
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.schema.bottleneck import Bottleneck, Bound
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import AT
-from experiments.schema.rows import Point, points_in
-from experiments.suite.measured_suites import LINKS, REPLICAS
+from experiments.schema import AT, THROUGHPUT, Bottleneck, Bound, Point, points_in
+from experiments.suite import SUITES_OF_PEAKS
 
 _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
-
-_SUITES_OF_PEAKS = (REPLICAS, LINKS)
-"""The measured reproduction presents these as peaks, although it uses a fixed load."""
 
 
 def throughput_lines(
@@ -39,7 +33,7 @@ def throughput_lines(
 def _bound(point: Point) -> Bound:
     """Return a marker's bound. A throughput at a load that the user chose is no lower bound."""
     bound = Bottleneck.of(point).bound
-    stands_for_peak = point["peak_role"] == AT or point["suite"] in _SUITES_OF_PEAKS
+    stands_for_peak = point["peak_role"] == AT or point["suite"] in SUITES_OF_PEAKS
     return "exact" if bound == "at least" and not stands_for_peak else bound
 
 

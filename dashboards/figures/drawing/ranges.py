@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from experiments.text.markup import plain_values
+from experiments.text import plain_values
 
 _PADDING_SHARE = 0.07
 """How far a range reaches beyond its values, as a share of their span."""

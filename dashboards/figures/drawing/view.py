@@ -8,15 +8,12 @@ from typing import Any, Self
 import numpy as np
 import pandas as pd
 
-from actors.notation.formatting import format_value
 from dashboards.figures.drawing.curves import LATENCIES
-from experiments.analysis.variation import KEYS
+from experiments.analysis import KEYS
 from experiments.errors import InputError
-from experiments.schema.peak_roles import as_asked
-from experiments.schema.points import CHOSEN
-from experiments.schema.variants import Variant, with_variants
-from experiments.suite import AUTO
-from experiments.suite.run_config import one_of
+from experiments.schema import CHOSEN, Variant, as_asked, with_variants
+from experiments.suite import AUTO, one_of
+from experiments.text import format_value
 
 PERCENTILES = tuple(sorted([*LATENCIES, "p90"]))
 """The percentiles that some figure can show."""

@@ -11,7 +11,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.guides import shaded_area
 from dashboards.figures.style import theme
-from experiments.text.places import PLACES, Position, place_name
+from experiments.text import PLACES, Position, place_name
 
 # Longitude and latitude of each corner, in degrees. A semicolon separates outlines. Simplified from
 # the map of Natural Earth, which is in the public domain.

@@ -18,11 +18,8 @@ from dashboards.figures.latency import latency_by_region, latency_by_throughput
 from dashboards.figures.selection.questions import BY_CLIENTS, of_report
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
-from experiments.analysis.comparison_table.question import Question
-from experiments.analysis.comparison_table.table import ComparisonTable, is_latency
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Sweep
-from experiments.schema.measures import DOWNTIME
+from experiments.analysis import ComparisonTable, Question, Sweep, aggregate_repeats, is_latency
+from experiments.schema import DOWNTIME
 
 CARDS = (latency_by_throughput, latency_breakdown, usage_of_hosts)
 """The figures directly below the table, in order."""

@@ -14,12 +14,11 @@ from dashboards.figures.host_load import host_usage
 from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
-from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.sweep import Sweep
+from experiments.analysis import Sweep, aggregate_repeats
 from experiments.errors import InputError
-from experiments.schema.validity import is_valid
-from experiments.storage import store
-from experiments.suite.run_config import one_of
+from experiments.schema import is_valid
+from experiments.storage import read_runs
+from experiments.suite import one_of
 
 BY_NAME_ONLY = (
     "custom",
@@ -39,7 +38,7 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     empty if no run is valid. Raises ResultsError if the runs cannot be read.
     """
     if runs is None:
-        runs = store.runs(folder)
+        runs = read_runs(folder)
     points = aggregate_repeats(runs)
     if points.empty:
         return []
@@ -70,7 +69,7 @@ def figure(
     view does not suit the runs, or ResultsError if a table cannot be read.
     """
     if runs is None:
-        runs = store.runs(folder)
+        runs = read_runs(folder)
     name = _checked_name(folder, name, runs)
     entry = CATALOGUE[name]
     if view is None:

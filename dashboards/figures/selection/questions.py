@@ -25,7 +25,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.transport_cost import transport_costs
-from experiments.schema.peak_roles import BELOW, without_lower_loads
+from experiments.schema import BELOW, without_lower_loads
 
 FigureTypes = Sequence[theme.FigureType[...]]
 

@@ -2,15 +2,10 @@
 
 from collections.abc import Mapping
 
-from actors.notation.formatting import format_value
-from experiments.schema.rows import RunOrPoint, cell
-from experiments.schema.variants import variant_of
-from experiments.storage.presentations import protocol_name
-from experiments.storage.store import CONFIGURATION_COLUMNS
-from experiments.suite.defaults import defaults
-from experiments.suite.derived import derived_defaults
-from experiments.suite.run_config import IMPLIED
-from experiments.text.setting_names import phrase
+from experiments.schema import RunOrPoint, cell, variant_of
+from experiments.storage import CONFIGURATION_COLUMNS, protocol_name
+from experiments.suite import IMPLIED, default_settings, derived_defaults
+from experiments.text import format_value, setting_phrase
 
 _SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]
 
@@ -28,13 +23,13 @@ def point_name(run: RunOrPoint) -> str:
 def hosts_and_load(run: RunOrPoint) -> tuple[str, str]:
     """Return a run's cluster size and load, such as "3 hosts" and "12 clients"."""
     load = "arrival_rate_rps" if run["arrival_rate_rps"] else "clients"
-    return phrase("replicas", run["replicas"]), phrase(load, cell(run, load))
+    return setting_phrase("replicas", run["replicas"]), setting_phrase(load, cell(run, load))
 
 
 def non_default_settings(row: RunOrPoint) -> dict[str, str]:
     """Return the settings of a point that differ from their defaults, by name."""
     preset_names = [str(cell(row, key)) for key in IMPLIED]
-    default = defaults(*preset_names)
+    default = default_settings(*preset_names)
     values: Mapping[str, object] = row
     derived = {**default, **derived_defaults(values)}
     return {

@@ -22,12 +22,14 @@ import plotly.io
 from numpy.typing import ArrayLike
 from plotly.subplots import make_subplots
 
-from experiments.schema.rows import RunOrPoint
-from experiments.schema.variants import Variant
-from experiments.storage import presentations
-from experiments.storage.presentations import protocol_name
-from experiments.text.markup import figure_text, shorten
-from experiments.text.numbers import measure_text
+from experiments.schema import RunOrPoint, Variant
+from experiments.storage import (
+    built_in_protocols,
+    find_presentation,
+    presented_protocols,
+    protocol_name,
+)
+from experiments.text import figure_text, measure_text, shorten
 
 P = ParamSpec("P")
 
@@ -124,7 +126,7 @@ PLAIN_TICKS = ",~g"
 WHOLE_TICKS = "d"
 """The tick format for small counts."""
 
-PROTOCOLS = {name: (look.label, look.colour) for name, look in presentations.built_in().items()}
+PROTOCOLS = {name: (look.label, look.colour) for name, look in built_in_protocols().items()}
 """The label and the colour of each protocol that comes with Paxoscope, by its name.
 
 The first colours are of Okabe and Ito's palette, which readers with colour vision deficiencies can
@@ -181,8 +183,8 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
     """
     text = text.replace("\N{EN DASH}", "\N{EN DASH}\N{WORD JOINER}")
     colours = {}
-    for protocol in presentations.names():
-        if display_name := presentations.find(protocol).label:
+    for protocol in presented_protocols():
+        if display_name := find_presentation(protocol).label:
             # Mixed with the colour of the text around it, it has enough contrast in both schemes.
             colours[display_name] = f"color-mix(in srgb, {colour(protocol)} 70%, currentcolor)"
     longest_first = sorted(colours, key=len, reverse=True)
@@ -195,7 +197,7 @@ def split_by_protocol(text: str) -> list[tuple[str, str]]:
 
 def colour(protocol: str) -> str:
     """Return the colour of a protocol. It is the same in every figure and every process."""
-    if chosen := presentations.find(protocol).colour:
+    if chosen := find_presentation(protocol).colour:
         return chosen
     # Otherwise a hash of the name picks a spare colour. Unlike `hash`, CRC32 is equal everywhere.
     variant = Variant.named(protocol)

@@ -11,13 +11,9 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.figures.style import theme
-from experiments.analysis.variation import SETTINGS
-from experiments.metrics.health import FAULTS
-from experiments.metrics.host_usage import has_single_leader
-from experiments.metrics.measurement_window import measured_window
-from experiments.schema.rows import Run, runs_in
-from experiments.schema.validity import is_valid
-from experiments.text.markup import figure_text
+from experiments.analysis import FAULTS, SETTINGS, has_single_leader, measured_window
+from experiments.schema import Run, is_valid, runs_in
+from experiments.text import figure_text
 
 MAX_RUNS = 12
 """With more runs than these, a figure has rows for only one setting."""

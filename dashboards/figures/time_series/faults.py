@@ -13,7 +13,6 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures.drawing.builders import Axis
-from dashboards.figures.drawing.curves import PERCENTILES
 from dashboards.figures.drawing.grid import facts_of, with_printed_values
 from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
@@ -33,13 +32,10 @@ from dashboards.figures.time_series.events import (
     worst_repeats,
 )
 from dashboards.figures.time_series.panels import HEAD_PIXELS, line_with_gaps, two_columns
-from experiments.metrics.latency_tables import over_time
-from experiments.metrics.measurement_window import measured_window
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import Run, runs_in
-from experiments.suite import AUTO
-from experiments.suite.run_config import BIN_S
-from experiments.text.markup import figure_text
+from experiments.analysis import measured_window, over_time
+from experiments.schema import THROUGHPUT, Run, runs_in
+from experiments.suite import AUTO, BIN_S, PERCENTILE_COLUMNS
+from experiments.text import figure_text
 
 FAULT_LABEL = "fault"
 
@@ -160,7 +156,7 @@ def window_bins(run: Run, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.D
 def _share_axes(figure: go.Figure, bins: pd.DataFrame) -> float:
     """Give all rows the same axes, which fit the bins of all runs. Return the top throughput."""
     top = 1.1 * max(1.0, float(bins["throughput_rps"].max()))
-    latencies = bins[[PERCENTILES[name] for name in _DASHES]]
+    latencies = bins[[PERCENTILE_COLUMNS[name] for name in _DASHES]]
     figure.update_yaxes(Axis.of(THROUGHPUT).in_two_lines.layout(bins), range=[0, top], col=1)
     figure.update_yaxes(theme.padded_log_axis("Latency (ms)", latencies, theme.PLAIN_TICKS), col=2)
     return top
@@ -187,7 +183,9 @@ def _draw_bins(
     throughput_line.update(line_shape="hvh", fill="tozeroy", fillcolor=tint)
     figure.add_traces([throughput_line, marks], rows=row, cols=1)
     for name, dash in _DASHES.items():
-        latency_line = _line(bins, run, PERCENTILES[name], {f"Latency {name}": "%{y:.3~f} ms"})
+        latency_line = _line(
+            bins, run, PERCENTILE_COLUMNS[name], {f"Latency {name}": "%{y:.3~f} ms"}
+        )
         figure.add_trace(latency_line.update(line_dash=dash), row=row, col=2)
 
 

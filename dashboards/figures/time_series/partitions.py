@@ -15,10 +15,9 @@ from dashboards.figures.drawing.curves import points_with
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import events_in_window
-from experiments.metrics.measurement_window import measured_window, replies_by_bin
-from experiments.schema.measures import DOWNTIME
-from experiments.schema.rows import Run, runs_in
-from experiments.suite.run_config import BIN_S
+from experiments.analysis import measured_window, replies_by_bin
+from experiments.schema import DOWNTIME, Run, runs_in
+from experiments.suite import BIN_S
 
 AFTER_S = 2.0
 """The last part of the measurement window, in which the throughput should have recovered."""

@@ -17,11 +17,9 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.event_marks import event_texts, phase_shapes
 from dashboards.figures.time_series.events import Event, events_in_window
 from dashboards.figures.time_series.panels import legend_above, line_over_time
-from experiments.model.capacity import batch_settings
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import as_run
-from experiments.schema.tables import EVENTS_COLUMNS
-from experiments.storage.progress_file import CurrentRun, ProgressSample
+from experiments.analysis import batch_settings
+from experiments.schema import EVENTS_COLUMNS, THROUGHPUT, as_run
+from experiments.storage import CurrentRun, ProgressSample
 
 MAX_EVENTS = 40
 """Maximum number of marked events, the latest ones. More would hide the lines."""

@@ -12,7 +12,6 @@ import pandas as pd
 import plotly.graph_objects as go
 from numpy.typing import NDArray
 
-from actors.notation.formatting import format_si
 from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.guides import guide
 from dashboards.figures.style import theme
@@ -24,14 +23,19 @@ from dashboards.figures.time_series.event_marks import (
 )
 from dashboards.figures.time_series.events import events_in_window
 from dashboards.figures.time_series.panels import legend_above, line_over_time, two_columns
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
-from experiments.metrics.group_leaders import groups_led
-from experiments.metrics.host_usage import has_single_leader, usage_by_host
-from experiments.metrics.latency_tables import percentiles_by_bin
-from experiments.metrics.measurement_window import measured_window, replies_by_bin
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.rows import as_run
-from experiments.suite.run_config import BIN_S
+from experiments.analysis import (
+    groups_led,
+    has_real_hosts,
+    has_single_leader,
+    measured_window,
+    own_capacities,
+    percentiles_by_bin,
+    replies_by_bin,
+    usage_by_host,
+)
+from experiments.schema import THROUGHPUT, as_run
+from experiments.suite import BIN_S
+from experiments.text import format_si
 
 PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 

@@ -15,11 +15,9 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import Event, events_in_window, worst_repeats
 from dashboards.figures.time_series.faults import FAULT_LABEL, window_bins
 from dashboards.figures.time_series.panels import line_with_gaps
-from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.rows import runs_in
-from experiments.suite.run_config import BIN_S
-from experiments.text.fault_names import fault_names
-from experiments.text.markup import figure_text
+from experiments.schema import MEASURES, P99, THROUGHPUT, runs_in
+from experiments.suite import BIN_S
+from experiments.text import figure_text, schedule_names
 
 _PANEL_PIXELS = 115
 
@@ -65,7 +63,7 @@ def faults_over_time(
             subplots.append(Subplot(row, column, labels, traces, x, y, "time", measure))
     drawn = {trace["name"] for each in subplots for trace in each.traces}
     legend = [legend_entry(name, line=line) for name, line in _EVENT_LINES.items() if name in drawn]
-    name, *others = fault_names(layout.points["faults"]).values()
+    name, *others = schedule_names(layout.points["faults"]).values()
     notes = [] if others else [figure_text(name)]
     title = faults_over_time.title
     return draw_grid(

@@ -14,8 +14,15 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
-_ENTRIES = ("experiments.extras.teaching.play_requests", "paxoscope.protocol")
-"""The modules that the page, and the code that a reader writes in it, import directly."""
+_ENTRIES = (
+    "experiments.extras.teaching.play_requests",
+    "paxoscope.protocol",
+    "experiments.analysis",
+)
+"""The modules that the page, and the code that a reader writes in it, import directly.
+
+Code in old links imports `experiments.analysis.exercises`, an alias that needs its parent package.
+"""
 _FOUND_BY_NAME = (
     "actors.protocols",
     "actors.services",
@@ -60,11 +67,7 @@ def needed() -> dict[str, Path]:
             paths[name] = path
             parent, _, _ = name.rpartition(".")
             to_visit += [parent, *_imports(path)]
-    # A link can hold a reader's code. In old links, that code imports
-    # `experiments.analysis.exercises`, an alias that works only if its parent package exists.
-    parent_of_alias = _path("experiments.analysis")
-    assert parent_of_alias is not None
-    return paths | {"experiments.analysis": parent_of_alias}
+    return paths
 
 
 def _path(name: str) -> Path | None:

@@ -43,7 +43,7 @@ class Question(NamedTuple):
         `subject` and `measure` replace those that the suite names, or that follow from the points.
         Raise InputError if the points cannot have them.
         """
-        named = suite_order.named(points)
+        named = suite_order.named_by_suite(points)
         load = usual_load(points)
         asked = as_asked(_without_steps_to_peaks(with_variants(points)))
         swept = swept_settings(asked)

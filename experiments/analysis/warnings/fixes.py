@@ -38,7 +38,7 @@ class Fix(NamedTuple):
     def keeping_axes(self, runs: pd.DataFrame) -> "Fix":
         """Return a fix that adds its numbers to the suite's axes, which `--set` would replace."""
         change = dict(self.change)
-        for key in change.keys() & suite_order.named(runs).axes:
+        for key in change.keys() & suite_order.named_by_suite(runs).axes:
             if not isinstance(change[key], str):
                 values = sorted({*runs[key], change[key]})
                 change[key] = f"[{', '.join(f'{value:.12g}' for value in values)}]"

@@ -17,19 +17,11 @@ from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.affected_points import PointNames
 from experiments.analysis.warnings.fixes import Fix, FixRecipe
 from experiments.analysis.warnings.rule import Rule, Severity
-from experiments.analysis.warnings.rules import MIXED_FRAMES, RULES, TOO_SHORT
+from experiments.analysis.warnings.rules import MIXED_FRAMES, RULES
 from experiments.analysis.warnings.run_facts import ROUNDING, facts_by_scope, frame_limits
-from experiments.metrics.offered_load import KEPT_UP_SHARE, NOISE_SIGMAS, sustained_load
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT
 from experiments.schema.validity import is_valid
-
-# Programs for earlier releases also import from here what other modules define.
-__all__ = [
-    "COLUMNS", "KEPT_UP_SHARE", "MIXED_FRAMES", "NOISE_SIGMAS", "PERCENTILE", "RULES", "TOO_SHORT",
-    "Rule", "RuleSummary", "Severity", "at_percentile", "check_comparable", "check_results",
-    "group_by_rule", "sustained_load",
-]  # fmt: skip
 
 COLUMNS = ("run_id", "rule", "severity", "words", "percentile")
 """The columns of a table of warnings. `percentile` is empty unless a warning is about one."""

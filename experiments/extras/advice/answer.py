@@ -25,7 +25,7 @@ from experiments.extras.advice.recommendation import missed_needs
 from experiments.extras.advice.results import with_peak_and_costs
 from experiments.extras.advice.what_if import Outcome, Quantity
 from experiments.storage.side_files import read_json
-from experiments.storage.store import ResultsError
+from experiments.storage.table_files import ResultsError
 
 ADVICE_FILE = "advice.json"
 

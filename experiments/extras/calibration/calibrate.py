@@ -73,7 +73,7 @@ def calibrate(
                 "settings, such as egress_mbit_s=1000"
             )
     results_folder = store.result_folder(results)
-    runs = store.runs(results_folder)
+    runs = store.read_runs(results_folder)
     try:
         fit = fit_runs(runs, system, like, hold_out or {})
     except ArgumentError:
@@ -185,7 +185,7 @@ def _simulate_points(
 
 def _offloading_protocols(protocol: str) -> list[str]:
     """Return the protocols that offload the leader of another one."""
-    built_in = presentations.built_in()
+    built_in = presentations.built_in_protocols()
     return [name for name, presentation in built_in.items() if presentation.baseline == protocol]
 
 

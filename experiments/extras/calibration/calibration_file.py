@@ -145,10 +145,10 @@ class Calibration(msgspec.Struct, frozen=True):
 
     def name_of(self, point: CalibratedPoint) -> str:
         """Return what a point stands for, such as the system with relays."""
-        system = presentations.find(self.system).label or self.system
+        system = presentations.find_presentation(self.system).label or self.system
         if point.protocol == self.stand_in:
             return system
-        is_variant = presentations.find(point.protocol).offloading
+        is_variant = presentations.find_presentation(point.protocol).offloading
         return f"{system} with {_offloading_name(point)}" if is_variant else _offloading_name(point)
 
     def _caveats(self) -> Iterator[str]:
@@ -200,5 +200,5 @@ class Calibration(msgspec.Struct, frozen=True):
 
 def _offloading_name(point: CalibratedPoint) -> str:
     """Return how a point's protocol offloads the leader, such as "relays", or else its name."""
-    presentation = presentations.find(point.protocol)
+    presentation = presentations.find_presentation(point.protocol)
     return presentation.offloading or presentation.label or point.protocol

@@ -36,7 +36,7 @@ from experiments.metrics.measurement_window import in_window
 from experiments.metrics.run_result import RunResult
 from experiments.runner.simulated.simulated_backend import run_parallel
 from experiments.storage.atomic_files import make_folder, replace_file
-from experiments.storage.store import arrow, encode
+from experiments.storage.table_files import arrow, encode
 from experiments.suite.run_config import RunConfig
 
 REPLICAS = (3, 5, 7, 9)

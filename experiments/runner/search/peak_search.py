@@ -27,7 +27,8 @@ from experiments.schema.rows import Run
 from experiments.schema.tables import TABLES
 from experiments.schema.validity import OK, is_valid_run
 from experiments.storage import store
-from experiments.storage.store import ResultsError, ResultsWriter
+from experiments.storage.store import ResultsWriter
+from experiments.storage.table_files import ResultsError
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
 

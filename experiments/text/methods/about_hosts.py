@@ -16,12 +16,12 @@ from actors.notation.formatting import (
     format_values,
     listed,
 )
-from experiments.analysis.regions import placement
+from experiments.analysis.regions import place_in_regions
 from experiments.metrics.bottlenecks.host_resources import are_real
 from experiments.metrics.host_usage import has_single_leader
 from experiments.schema.rows import runs_in
 from experiments.storage import presentations
-from experiments.suite.defaults import defaults
+from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import DECLARED, Trait, settings_with
 from experiments.text.fault_descriptions import describe_faults
 from experiments.text.methods.clauses import for_each, protocol_names
@@ -103,12 +103,12 @@ def _regions_clause(runs: pd.DataFrame) -> str:
     if not region_setting:
         return ""
     replicas_max = runs["replicas"].max()
-    places = placement(region_setting, replicas_max, client_actors)
+    places = place_in_regions(region_setting, replicas_max, client_actors)
     hosts = listed(map(place_name, places.hosts))
     if smaller_sizes := set(runs["replicas"]) - {replicas_max}:
         hosts += f" (smaller systems used the first {format_values(smaller_sizes)})"
     # In Paxoscope's own protocols, host 0 leads at first. In a user's protocol, another host may.
-    are_built_in_protocols = runs["protocol"].isin(presentations.built_in()).all()
+    are_built_in_protocols = runs["protocol"].isin(presentations.built_in_protocols()).all()
     if are_built_in_protocols and have_single_leader(runs).all() and replicas_max > 1:
         hosts += f", with the initial leader in {place_name(places.hosts[0])}"
     clause = f"the hosts were in {hosts}; the clients were {regions_of_clients(places)}"
@@ -256,7 +256,9 @@ def timeouts(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how failures were detected, if there were faults or the timeouts were changed."""
 
     def describe(group: pd.DataFrame) -> str:
-        default = defaults("none", "none")  # With neither a host profile nor a workload preset.
+        default = default_settings(
+            "none", "none"
+        )  # With neither a host profile nor a workload preset.
         are_defaults = all((group[key] == default[key]).all() for key in _TIMEOUTS)
         if are_defaults and not group["faults"].any():
             return ""

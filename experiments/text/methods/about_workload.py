@@ -27,7 +27,7 @@ from experiments.metrics.bottlenecks.host_resources import are_real
 from experiments.metrics.trace_mix import trace_mix
 from experiments.schema.rows import runs_in
 from experiments.storage import presentations
-from experiments.suite.defaults import defaults
+from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import config_of
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.message_sizes import SIZES
@@ -198,7 +198,7 @@ def workload_name(runs: pd.DataFrame) -> str:
         own_name, _, _settings = name.partition(":")
         return f"{own_name}, a YCSB workload"
     no_host_profile = "none"
-    preset = defaults(no_host_profile, name)
+    preset = default_settings(no_host_profile, name)
     is_changed = any((runs[key] != preset[key]).any() for key in (*_MIX, *_POPULARITY))
     title = name.upper().replace("-", " ")  # "ycsb-a" becomes "YCSB A".
     return f"a variant of {title}" if is_changed else title
@@ -261,7 +261,9 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     default, at the leader under a lease, or at any replica.
     """
     unreplicated = [
-        name for name, protocol in presentations.built_in().items() if not protocol.is_replicated
+        name
+        for name, protocol in presentations.built_in_protocols().items()
+        if not protocol.is_replicated
     ]
     runs = runs[~runs["protocol"].isin(unreplicated)]  # They have neither a log nor a leader.
     # With the read path "log", a real system such as etcd serves reads in its own way. So a

@@ -11,8 +11,8 @@ import pandas as pd
 
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.schema.rows import Run, as_run
-from experiments.storage import store
 from experiments.storage.joined_runs import measurements_of
+from experiments.storage.table_files import ResultsError
 
 SIZES = ["sent_request_bytes", "received_reply_bytes"]
 
@@ -30,7 +30,7 @@ def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
     fastest = runs.sort_values("throughput_rps").drop_duplicates(workload_settings, keep="last")
     sizes = {}
     if folder is not None:
-        with suppress(store.ResultsError):  # Drawing the figures reports unreadable tables.
+        with suppress(ResultsError):  # Drawing the figures reports unreadable tables.
             counters = measurements_of("counters", folder, fastest)
             sizes = {
                 index: _mean_sizes(as_run(run), counters)

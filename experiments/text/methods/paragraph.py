@@ -17,7 +17,7 @@ from experiments.schema.points import is_planned
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
 from experiments.storage.presentations import protocol_name
-from experiments.suite.defaults import defaults
+from experiments.suite.defaults import default_settings
 from experiments.suite.revisions import RAFT_PROTOCOLS
 from experiments.suite.run_config import WINDOWS
 from experiments.text.methods import (
@@ -49,7 +49,7 @@ _DESCRIBED = {
 }
 
 
-def methods(runs: pd.DataFrame, language: Language, folder: Path | None = None) -> str:
+def methods_paragraph(runs: pd.DataFrame, language: Language, folder: Path | None = None) -> str:
     """Return a paragraph about some runs, of which at least one is valid.
 
     If their result `folder` is given, the paragraph includes the sizes of requests and replies.
@@ -125,7 +125,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     """List the `_KEY_SETTINGS`, and every changed setting that no other subject describes."""
     runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
     # What a named profile or workload sets counts as changed, as readers cannot know its values.
-    changed = {key for key, default in defaults().items() if (runs[key] != default).any()}
+    changed = {key for key, default in default_settings().items() if (runs[key] != default).any()}
     planned = [key for key in WINDOWS if is_planned(runs, key).any()]
     key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]
     keys = [*key_settings, *sorted(changed - _DESCRIBED)]

@@ -12,8 +12,8 @@ from collections.abc import Callable, Collection
 from importlib.resources import files
 from typing import NamedTuple
 
+from actors.protocols.presentation import Paper
 from experiments.storage import presentations
-from experiments.storage.presentations import Paper
 from experiments.text.markup import latex_text, markdown_text
 
 _FILE_ENTRIES = {
@@ -63,9 +63,11 @@ def keys_of(name: str) -> tuple[str, ...]:
     if name in _FILE_ENTRIES:
         return (name,)
     # A protocol that combines other protocols cites their papers, too.
-    protocols = (name, *presentations.find(name).combines)
+    protocols = (name, *presentations.find_presentation(name).combines)
     return tuple(
-        _bibtex_key(protocol) for protocol in protocols if presentations.find(protocol).paper
+        _bibtex_key(protocol)
+        for protocol in protocols
+        if presentations.find_presentation(protocol).paper
     )
 
 
@@ -109,7 +111,10 @@ def _split_at_citations(text: str) -> list[str]:
 
 
 def _all_entries() -> dict[str, str]:
-    papers = {_bibtex_key(name): presentations.find(name).paper for name in presentations.names()}
+    papers = {
+        _bibtex_key(name): presentations.find_presentation(name).paper
+        for name in presentations.presented_protocols()
+    }
     return {
         key: _format_entry(key, paper) for key, paper in papers.items() if paper
     } | _FILE_ENTRIES

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 import pandas as pd
 
 from actors.notation.formatting import counted_values, either, format_values, listed
-from experiments.analysis.regions import Placement, placement
+from experiments.analysis.regions import Placement, place_in_regions
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.variants import Variant
@@ -28,7 +28,7 @@ def where_clients_were(points: Sequence[RunOrPoint]) -> str:
     deployments = {(point["regions"], point["client_actors"]) for point in points}
     hosts = max(point["replicas"] for point in points)
     phrases = {
-        regions_of_clients(placement(regions, hosts, client_actors)) if regions else ""
+        regions_of_clients(place_in_regions(regions, hosts, client_actors)) if regions else ""
         for regions, client_actors in deployments
     }
     if len(phrases) == 1:

@@ -2,11 +2,7 @@
 
 import pytest
 
-from actors.cluster.node_selector import (
-    NodeSelector,
-    format_selectors,
-    parse_for_hosts,
-)
+from actors.cluster.node_selector import NodeSelector, format_selectors, parse_for_hosts
 
 
 @pytest.mark.parametrize(

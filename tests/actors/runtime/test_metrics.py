@@ -10,10 +10,7 @@ from hypothesis import strategies as st
 
 from actors.protocols.messages import Propose
 from actors.protocols.spaxos.messages import BatchReplies
-from actors.runtime.metrics import (
-    ActorMetrics,
-    MetricsTable,
-)
+from actors.runtime.metrics import ActorMetrics, MetricsTable
 
 
 def fake_meter(cpu_s: Callable[[], float] = lambda: 0.0) -> ActorMetrics:

@@ -50,7 +50,7 @@ def _submit(first: Head, suite: str, out: Path) -> None:
 
 
 def _print_overhead(folder: Path) -> None:
-    runs = store.runs(folder).sort_values("started_at")
+    runs = store.read_runs(folder).sort_values("started_at")
     model_s = runs["warmup_s"] + runs["duration_s"] + runs["cooldown_s"]
     overhead_s = runs["wall_s"] - model_s * runs["dilation"]
     overhead_s = overhead_s.iloc[1:] if len(runs) > 1 else overhead_s

@@ -55,7 +55,9 @@ def main() -> None:
     if given.against:
         print(f"CPU ratio: {totals_s['this'] / totals_s['other']:.2f}")
     if given.long:
-        runs = [run for name in names for run in runs_in(store.runs(given.folder / "this" / name))]
+        runs = [
+            run for name in names for run in runs_in(store.read_runs(given.folder / "this" / name))
+        ]
         _print_errors(runs)
 
 

@@ -213,7 +213,7 @@ def wait_until_drawn(page: Page) -> None:
 def test_a_figure_keeps_its_height(site: Site, root: Path, path: str, scheme: str) -> None:
     """Also after a redraw, in another colour scheme and in a narrower window."""
     site.page.emulate_media(color_scheme=scheme)
-    run_id = store.runs(root / "before")["run_id"].iloc[0]
+    run_id = store.read_runs(root / "before")["run_id"].iloc[0]
     page = site.open(path, folder="before", run=run_id, a="before", b="after")
     expect_full_height(page)
     wait_until_drawn(page)

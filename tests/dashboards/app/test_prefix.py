@@ -95,7 +95,7 @@ def test_every_link_of_every_page_has_the_prefix(root: Path, tmp_path: Path) -> 
     shutil.copytree(root / "before", tmp_path / "before")
     write_reproduction(tmp_path)
     progress_file.write(tmp_path / "before", PROGRESS)
-    query = f"folder=before&run={store.runs(root / 'before')['run_id'][0]}"
+    query = f"folder=before&run={store.read_runs(root / 'before')['run_id'][0]}"
     for results in (ResultIndex(tmp_path), ResultIndex(tmp_path / "empty")):
         app = server.create(results, Access(prefix=PREFIX))
 

@@ -21,7 +21,7 @@ from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis.estimates.points import METRICS
 from experiments.storage import progress_file, store
 from experiments.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
-from experiments.storage.store import ResultsError
+from experiments.storage.table_files import ResultsError
 from experiments.suite.run_config import RunConfig
 from tests.support.page_content import texts
 from tests.support.progress import PROGRESS

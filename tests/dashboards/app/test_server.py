@@ -122,7 +122,7 @@ LINK = '<a href="javascript:alert(1)">link</a>'
 @pytest.fixture
 def hostile(root: Path, tmp_path: Path) -> Path:
     """Write a result folder with markup in its texts, and return its parent."""
-    runs = store.runs(root / "before")
+    runs = store.read_runs(root / "before")
     runs["suite"] = IMAGE
     runs["case"] = [f"{IMAGE} {index % 2}" for index in range(len(runs))]
     runs["faults"] = LINK

@@ -16,7 +16,7 @@ from dashboards.app.sweep_routes import PATH
 from experiments.storage import progress_file, store, trash
 from experiments.storage.journal import Journal
 from experiments.storage.notes import LENGTHS_MAX, NOTES_FILE, Notes, read_notes
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 from tests.support.page_content import graphs, texts
 from tests.support.pages.dashboard_server import PUBLIC
 
@@ -57,7 +57,7 @@ def test_a_summary_is_computed_once_and_holds_until_the_runs_change(
     restarted = server.create(ResultIndex(results.root)).server.test_client()
     row = listed(restarted)["before"]
     assert (row["varied"], row["where"], row["runs"]) == ("protocol, clients", "simulated", 4)
-    assert row["answer"] == headline(sweep, sweep.table()).answer
+    assert row["answer"] == headline_of(sweep, sweep.table()).answer
     (results.root / "before" / store.RUNS_FILE).touch()
     assert listed(restarted)["before"]["is_pending"]
 

@@ -11,7 +11,7 @@ from experiments.storage import store
 
 
 def test_percentiles_from_histograms_equal_those_that_runs_store(root: Path) -> None:
-    runs = store.runs(root / "before")
+    runs = store.read_runs(root / "before")
     latency = store.latency(root / "before", runs["run_id"])
     assert percentile_of_runs(runs, latency, 95.0) == runs["latency_ms_p95"].tolist()
 

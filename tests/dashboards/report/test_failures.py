@@ -43,7 +43,7 @@ def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None
     first = results_page.layout(results, "folder=before")
     assert list(graphs(first)) == ["latency"]
     assert f'"{headline.throughput.title}"' in texts(first)
-    one = run.layout(results, f"folder=before&run={store.runs(root / 'before')['run_id'][0]}")
+    one = run.layout(results, f"folder=before&run={store.read_runs(root / 'before')['run_id'][0]}")
     assert list(graphs(one)) == ["over-time", "breakdown", "hosts"]
     assert f'"{latency_distribution.title}"' in texts(one)
     assert REASON in texts(runs_page.layout(results, "folders=before"))

@@ -52,13 +52,13 @@ def simulated(folder: Path, axes: dict[str, list[Any]] | None = None, **base: ob
     suite = Suite(name="known", base={**settings, **times, **base}, axes=axes or {})
     with ResultsWriter(folder, suite) as results, FakeBackend(simulate) as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
-    assert {*store.runs(folder)["outcome"]} == {"ok"}
+    assert {*store.read_runs(folder)["outcome"]} == {"ok"}
     return folder
 
 
 def lines(plot: theme.FigureType[...], folder: Path) -> list[Any]:
     """Return the traces of a figure of the report that have data."""
-    figure: go.Figure = draw(plot, folder, store.runs(folder))
+    figure: go.Figure = draw(plot, folder, store.read_runs(folder))
     return [trace for trace in figure.data if trace.x is not None and trace.x[0] is not None]
 
 
@@ -101,7 +101,7 @@ def test_the_line_of_best_settings_ends_at_the_highest_throughput(closed_loop: P
 def test_the_table_compares_the_message_delays_of_protocols(tmp_path: Path) -> None:
     """S-Paxos needs six: a majority stores a batch before it is proposed."""
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
     assert [point["latency_ms_mean"] for point in found.points] == near(JPAXOS_MS, 6 * DELAY_MS)
     assert found.comparison is not None
@@ -114,9 +114,9 @@ def test_usage_follows_from_the_load_and_the_costs(tmp_path: Path) -> None:
     """Each host executes every request for 100 µs. The leader sends it to two others."""
     costs = {"cpu_us_per_executed_request": 100.0, "request_bytes": 10_000}
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, clients=5, **costs)
-    runs = store.runs(folder).set_index("protocol")
+    runs = store.read_runs(folder).set_index("protocol")
     rate = runs["throughput_rps"]["jpaxos"]
-    figure = usage_of_hosts(store.runs(folder), store.counters(folder), scale="absolute")
+    figure = usage_of_hosts(store.read_runs(folder), store.counters(folder), scale="absolute")
     used = {
         (trace.xaxis, host.removesuffix("</b>")[-10:]): value
         for trace in figure.select_traces({"type": "bar"})
@@ -136,7 +136,7 @@ def test_the_headline_shows_the_utilization_of_each_host(tmp_path: Path) -> None
     """Of its 1,000 Mbit/s, the leader of JPaxos uses two copies of each request."""
     limits = {"egress_mbit_s": 1_000.0, "request_bytes": 10_000, "clients": 5}
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, **limits)
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     found = find(runs, aggregate_repeats(runs), folder)
     assert found.comparison is not None
     load = host_load(compared_runs(runs, found.comparison), store.counters(folder))
@@ -169,7 +169,7 @@ def test_clients_far_from_the_leader_wait_for_the_round_trip(tmp_path: Path) -> 
     median, tail = lines(latency_by_region, folder)
     assert [*median.x] == ["Paris", "Tokyo"]
     assert [*median.y] == [*tail.y] == near(JPAXOS_MS, JPAXOS_MS + 220)
-    labels = draw(latency_map, folder, store.runs(folder)).layout.annotations
+    labels = draw(latency_map, folder, store.read_runs(folder)).layout.annotations
     assert {each.text.rpartition(">")[2] for each in labels} == {"7.99 ms", "227 ms"}
 
 

@@ -12,7 +12,8 @@ from dashboards.figures.open_loop import latency_at_equal_load
 from dashboards.figures.style import theme
 from dashboards.figures.transport_cost import transport_costs
 from dashboards.report import plotly_script, suite_report
-from experiments.storage.store import RUNS_FILE, ResultsError, ResultsWriter
+from experiments.storage.store import RUNS_FILE, ResultsWriter
+from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
 from tests.support.results.folders import SMALL, write_results

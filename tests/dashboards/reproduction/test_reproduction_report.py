@@ -19,7 +19,7 @@ from experiments.reproduction.groups import PAPER
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.storage.reproduction_files import Verdict, write_scores
-from experiments.storage.store import ResultsError
+from experiments.storage.table_files import ResultsError
 from experiments.suite.evaluations import FIGURES
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
 from tests.support.results.folders import write_suite

@@ -116,7 +116,7 @@ def test_overrides_and_address_reach_the_runs(bench: Bench) -> None:
 @pytest.mark.long
 def test_a_precision_may_be_written_with_its_unit(bench: Bench) -> None:
     assert bench.run("--precision", "5%").exit_code == 0
-    assert {*store.runs(bench.out)["precision"]} == {5.0}
+    assert {*store.read_runs(bench.out)["precision"]} == {5.0}
 
 
 @pytest.mark.long
@@ -125,7 +125,7 @@ def test_results_go_to_a_folder_named_after_the_suite(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     assert _invoke("run", str(bench.suite), "--no-report").exit_code == 0
-    assert len(store.runs(tmp_path / "results" / "x")) == 4
+    assert len(store.read_runs(tmp_path / "results" / "x")) == 4
 
 
 @pytest.mark.long
@@ -160,7 +160,7 @@ def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None
     result = bench.run()
     assert result.exit_code == 1
     assert result.stdout.count("no quorum") == 2 + 1, "in each line, and in the warning"
-    assert len(store.runs(bench.out)) == 4
+    assert len(store.read_runs(bench.out)) == 4
 
 
 @pytest.mark.long
@@ -181,7 +181,7 @@ def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_repeated(
     assert result.stdout.count("failed: your protocol, service or trace has changed") == 4
     assert bench.run(*options).exit_code == 0
     assert bench.run(*options, "--set", "repeats=3").exit_code == 0
-    points = aggregate_repeats(store.runs(bench.out))
+    points = aggregate_repeats(store.read_runs(bench.out))
     assert points["repeats"].tolist() == [3] * 4
 
 
@@ -360,7 +360,7 @@ def test_a_full_disk_ends_a_sweep_with_what_is_saved_and_how_to_resume(
     assert Path(table).parent.parent == bench.out
     assert Path(table).suffix == ".parquet"
     assert result.stderr.endswith("; 1 of 4 runs are saved; resume with: paxoscope run x.toml\n")
-    assert len(store.runs(bench.out)) == 1
+    assert len(store.read_runs(bench.out)) == 1
     assert bench.run().exit_code == 0
     assert len(bench.backends[-1].ran) == 3
 

@@ -53,7 +53,7 @@ class Observed:
         self.ended: Ended = command.ended()
         assert_no_stored_violation(self.folder)
         assert self.ended.code == 0, self.ended
-        self.run_id: str = store.runs(self.folder)["run_id"].item()
+        self.run_id: str = store.read_runs(self.folder)["run_id"].item()
 
     def series(self) -> Series:
         """Wait until Ray has exported all metrics of the run, and return them by name."""

@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 from experiments.analysis.sweep import Sweep
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 from tests.support.results.table_texts import printed
 from tests.support.sweeps import speedup_by_hosts, sweep_of, without_noise
 
@@ -18,7 +18,7 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
     lines = printed(runs, 120).splitlines()
     assert {"150", "0.50\N{MULTIPLICATION SIGN}"} < {*next(x for x in lines if "150" in x).split()}
     sweep = Sweep(without_noise(runs))
-    assert lines[-1] == headline(sweep, sweep.table()).answer
+    assert lines[-1] == headline_of(sweep, sweep.table()).answer
 
 
 @pytest.mark.system

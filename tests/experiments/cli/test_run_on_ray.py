@@ -78,13 +78,13 @@ def test_a_terminated_sweep_is_completed_by_the_next_run(
     assert len(ended.err.splitlines()) == 1
     assert len(family) > 3  # Ray was running.
     assert psutil.wait_procs(family, TIMEOUT_S)[1] == []
-    started = store.runs(out).set_index("run_id")["started_at"]
+    started = store.read_runs(out).set_index("run_id")["started_at"]
     assert len(started) >= 1
     resumed = run(*arguments, program=PAXOSCOPE, folder=decoys)
     assert resumed.code == 0, resumed
     _assert_no_foreign_output(resumed)
     _assert_results_are_complete(out)
-    assert store.runs(out).set_index("run_id")["started_at"][started.index].equals(started)
+    assert store.read_runs(out).set_index("run_id")["started_at"][started.index].equals(started)
 
 
 @pytest.mark.long
@@ -103,7 +103,7 @@ def test_the_actors_of_a_killed_driver_end_too(suite: Path, out: Path) -> None:
                 agent.kill()
     finally:
         command.kill()
-    assert set(store.runs(out)["outcome"]) == {"ok"}
+    assert set(store.read_runs(out)["outcome"]) == {"ok"}
 
 
 @pytest.mark.long
@@ -125,7 +125,7 @@ def test_a_local_ray_that_dies_is_restarted_and_no_run_is_lost(suite: Path, out:
         command.kill()
     assert ended.err == ""
     assert ended.code == 0
-    assert store.runs(out)["outcome"].to_list() == ["ok", "ok"]
+    assert store.read_runs(out)["outcome"].to_list() == ["ok", "ok"]
 
 
 FAULTY = """
@@ -179,7 +179,7 @@ def _wait_for_paused(command: "Command") -> list[psutil.Process]:
 
 
 def _assert_results_are_complete(out: Path) -> None:
-    runs = store.runs(out)
+    runs = store.read_runs(out)
     assert tuple(runs.columns[: len(FIRST_COLUMNS)]) == (
         *("suite", "protocol", "replicas", "clients", "repeat", "seed", "outcome", "safety"),
         *("throughput_rps", "latency_ms_mean", "latency_ms_p50", "latency_ms_p95"),
@@ -236,7 +236,7 @@ def test_a_sweep_that_was_simulated_here_can_be_continued_on_a_cluster(
     ended = run("run", str(suite), *options, *settings, program=PAXOSCOPE, folder=decoys)
     assert ended.code == 0, ended
     assert "tiny: 1 run, about" in ended.out
-    runs = store.runs(out)
+    runs = store.read_runs(out)
     assert list(runs["protocol"]) == ["jpaxos", "spaxos"]
     assert_safe(*runs["safety"])
 

@@ -89,14 +89,14 @@ def test_the_best_settings_of_each_protocol_are_found_with_few_runs(tuning: Tuni
     found = result.output.partition("Highest throughput")[2]
     assert found.count("clients = 80") == 2
     assert found.count(" window = 5") == found.count(" dissemination_window = 5") == 1
-    assert len(store.runs(tuning.out)) <= 48 < len(expand(load_suite(str(tuning.suite))))
+    assert len(store.read_runs(tuning.out)) <= 48 < len(expand(load_suite(str(tuning.suite))))
     assert (tuning.out / "report.html").is_file()
 
 
 @pytest.mark.usefixtures("no_report")
 def test_trials_are_runs_of_the_suite_and_not_repeated(tuning: Tuning) -> None:
     tuning.run("--p99-ms", "10", "--trials", "4")
-    stored = store.runs(tuning.out).set_index("protocol")["run_id"]
+    stored = store.read_runs(tuning.out).set_index("protocol")["run_id"]
     assert {*stored["jpaxos"]} < {run.run_id for run in expand(load_suite(str(tuning.suite)))}
     tuning.backends.clear()
     assert tuning.run("--p99-ms", "10", "--trials", "4").exit_code == 0
@@ -113,7 +113,7 @@ def test_points_are_repeated_until_they_are_as_exact_as_asked(
 
     monkeypatch.setattr(f"{__name__}._behave", scattered)
     tuning.run("--p99-ms", "10", "--trials", "1", "--set", "precision=5", "--set", "repeats_max=9")
-    assert 3 < store.runs(tuning.out).groupby("protocol").size().min() < 9
+    assert 3 < store.read_runs(tuning.out).groupby("protocol").size().min() < 9
 
 
 @pytest.mark.usefixtures("no_report")

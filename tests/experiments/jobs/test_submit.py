@@ -19,7 +19,8 @@ from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
 from experiments.runner.sweep import run_all
 from experiments.storage import environment, progress_file, store
-from experiments.storage.store import ResultsError, ResultsWriter
+from experiments.storage.store import ResultsWriter
+from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
@@ -137,7 +138,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
         run_all(suite, [finished, missing], backend=backend, results=results)
     copy_previous = partial(submit._copy_previous, suite, home, {missing.run_id})
     submit._build_job_package(package, copy_previous)
-    assert list(store.runs(package / "previous_results")["run_id"]) == [finished.run_id]
+    assert list(store.read_runs(package / "previous_results")["run_id"]) == [finished.run_id]
     names = {path.name for path in package.iterdir()}
     code = {"actors", "experiments", "dashboards", "paxoscope", "COMMIT"}
     assert names == {*code, "previous_results"}
@@ -240,7 +241,7 @@ def test_the_finished_runs_of_a_job_are_copied_with_their_tables(
     (client.folder / "events" / "d.parquet").unlink()
     result = invoke("fetch", JOB, "--out", str(home))
     assert "(2 runs fetched" in result.stdout, result.output
-    assert store.runs(home).set_index("run_id")["commit"].to_dict() == {
+    assert store.read_runs(home).set_index("run_id")["commit"].to_dict() == {
         "a": "here",
         "b": "there",
         "c": "there",
@@ -259,7 +260,7 @@ def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Pa
     for command in ("fetch", "attach"):
         result = invoke(command, JOB)
         assert (result.exit_code, result.stderr) == (0, ""), result.output
-        assert store.runs(Path("results/s"))["protocol"].to_list() == ["their_own"]
+        assert store.read_runs(Path("results/s"))["protocol"].to_list() == ["their_own"]
         assert Path("results/s/report.html").is_file()
 
 

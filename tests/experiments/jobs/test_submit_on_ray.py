@@ -116,7 +116,7 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     assert f"results: {lab.home} (2 runs fetched" in done.out
     assert (lab.home / "report.html").is_file()
     assert load_suite(str(lab.home / "suite.toml")) == load_suite(str(lab.suite))
-    runs = store.runs(lab.home).set_index("case")
+    runs = store.read_runs(lab.home).set_index("case")
     assert set(runs["outcome"]) == {"ok"}
     assert set(runs["commit"]) == {environment.commit()}
     assert store.timeline(lab.home).groupby("run_id")["completed"].sum().gt(0).all()
@@ -147,7 +147,7 @@ def test_a_job_searches_a_peak_and_is_not_submitted_again(lab: Lab) -> None:
     lab.suite.write_text(PEAK)
     done = lab.submit("--follow", "--parallel=1").ended()
     assert done.code == 0, done
-    runs = store.runs(lab.home).set_index("peak_role")
+    runs = store.read_runs(lab.home).set_index("peak_role")
     assert sorted(runs.index) == ["at", "below"]
     assert runs.loc["at", "limited_by"] == "uplink"
     assert runs.loc["at", "throughput_rps"] == pytest.approx(10e6 / 8 / (2 * 1008), rel=0.05)
@@ -187,7 +187,7 @@ def test_a_job_can_be_left_running_attached_to_and_stopped(lab: Lab) -> None:
     assert ended.code == 143, ended
     assert f"{job_id}: stopped, exit code 143" in ended.out
     assert _has_no_progress_file(lab)
-    assert list(store.runs(lab.home)["duration_s"]) == [0.3]
+    assert list(store.read_runs(lab.home)["duration_s"]) == [0.3]
     lab.head.wait_until_nobody_is_alive()
 
 
@@ -239,7 +239,7 @@ def test_ray_job_submit_uploads_a_checkout_without_ignored_files(lab: Lab) -> No
     listed = shown.splitlines()
     assert "experiments" in listed
     assert not {".venv", ".git", ".mypy_cache"} & {*listed}
-    assert list(store.runs(lab.home)["outcome"]) == ["ok"]
+    assert list(store.read_runs(lab.home)["outcome"]) == ["ok"]
 
 
 SCRIPT = """

@@ -71,7 +71,7 @@ def test_an_unfinished_reproduction_is_fetched_without_a_report(there: Path) -> 
     (there / "report.html").write_text("of the cluster")
     result = invoke("fetch", JOB)
     assert "(1 runs fetched" in result.stdout, result.output
-    assert set(store.runs(HERE / "s")["run_id"]) == {"a", "b"}
+    assert set(store.read_runs(HERE / "s")["run_id"]) == {"a", "b"}
     assert (HERE / "messages/counts.parquet").read_text() == "counts"
     assert not (HERE / "report.html").exists()
 
@@ -84,7 +84,7 @@ def test_quick_and_full_runs_are_not_mixed(client: FakeClient, command: tuple[st
     _store(Path("full"), "c", quick=False)
     result = invoke(*command, "--out=full")
     assert (result.exit_code, client.submitted) == (2, {})
-    assert list(store.runs("full/s")["run_id"]) == ["c"]
+    assert list(store.read_runs("full/s")["run_id"]) == ["c"]
 
 
 def test_a_job_cannot_name_files_outside_of_its_folder(

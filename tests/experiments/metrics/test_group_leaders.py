@@ -9,7 +9,7 @@ import pytest
 from dashboards.figures.time_series.run import run_over_time
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.text.methods.paragraph import methods
+from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
 from tests.properties.drawn import row
 from tests.support.facts import numbers
@@ -71,7 +71,7 @@ def test_uneven_leaders_cost_nothing_below_the_peak() -> None:
 def test_the_methods_say_whether_leaders_return() -> None:
     run = restarted(group_leaders="sticky")
     texts = [
-        methods(pd.DataFrame([run | {"group_leaders": each}]), PLAIN)
+        methods_paragraph(pd.DataFrame([run | {"group_leaders": each}]), PLAIN)
         for each in ("sticky", "balanced")
     ]
     assert ["returned" in text for text in texts] == [False, True]

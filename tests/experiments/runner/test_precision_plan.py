@@ -92,7 +92,7 @@ def sweeps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Sweeps:
 def test_a_point_runs_until_it_is_as_exact_as_asked(sweeps: Sweeps) -> None:
     ran = sweeps.run(scattered(0.03))
     assert Counter(ran) == {"jpaxos": 3, "spaxos": 5}
-    points = aggregate_repeats(store.runs(sweeps.folder))
+    points = aggregate_repeats(store.read_runs(sweeps.folder))
     for point in points.to_dict("records"):
         low, high = times_of(point, point, "throughput_rps").interval[1:]
         assert 0.9 < low <= high < 1.1
@@ -159,7 +159,7 @@ def test_a_finished_sweep_runs_nothing_and_a_stricter_one_only_what_is_missing(
     assert set(more) == {"spaxos"}
     (spaxos,) = (
         each
-        for each in aggregate_repeats(store.runs(sweeps.folder)).to_dict("records")
+        for each in aggregate_repeats(store.read_runs(sweeps.folder)).to_dict("records")
         if each["protocol"] == "spaxos"
     )
     assert spaxos["repeats"] == before["spaxos"] + more["spaxos"]

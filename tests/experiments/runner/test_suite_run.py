@@ -16,8 +16,8 @@ from experiments.runner.open_backends import OpenBackends
 from experiments.runner.progress import monitor
 from experiments.runner.suite_run import Command
 from experiments.storage import progress_file, store
+from experiments.storage.journal import Row
 from experiments.storage.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
-from experiments.storage.store import Row
 from experiments.suite import RunSpec, Suite, expand
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend
@@ -163,7 +163,7 @@ def test_all_sweeps_use_the_backend_of_the_first(tmp_path: Path, made: list[Fake
     run_all(tmp_path, FIRST, SECOND)
     assert [len(backend.ran) for backend in made] == [5, 0]
     assert not made[0].is_open
-    assert len(store.runs(tmp_path / "second")) == 3
+    assert len(store.read_runs(tmp_path / "second")) == 3
 
 
 def test_a_changed_file_of_the_user_gets_new_workers() -> None:

@@ -18,7 +18,8 @@ from experiments.runner.events import Retrying, RunEvent, Started
 from experiments.runner.sweep import pending_runs, row_of, run_all
 from experiments.schema.tables import EVENTS_COLUMNS
 from experiments.storage import environment, store
-from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter, Row
+from experiments.storage.journal import Row
+from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import NEW_SETTINGS, RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
@@ -62,13 +63,13 @@ def test_every_run_becomes_a_row(tmp_path: Path) -> None:
     backend = FakeBackend()
     _sweep(tmp_path, backend)
     assert backend.ran == [run.config for run in expand(SUITE)]
-    assert list(store.runs(tmp_path)["run_id"]) == [run.run_id for run in expand(SUITE)]
+    assert list(store.read_runs(tmp_path)["run_id"]) == [run.run_id for run in expand(SUITE)]
 
 
 @pytest.mark.long
 def test_a_row_contains_results_and_their_environment(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
-    runs = store.runs(tmp_path)
+    runs = store.read_runs(tmp_path)
     first = [*FIRST_COLUMNS, *CONFIGURATION_COLUMNS]
     assert list(runs.columns[: len(first)]) == first
     throughput = runs["clients"] * REQUESTS_PER_CLIENT_AND_BIN / 0.1
@@ -83,7 +84,7 @@ def test_a_row_contains_results_and_their_environment(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_row_contains_the_whole_configuration(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
-    rows = store.runs(tmp_path).to_dict("records")
+    rows = store.read_runs(tmp_path).to_dict("records")
     for row, run in zip(rows, expand(SUITE), strict=True):
         settings = {key: row[key] for key in RunConfig.__struct_fields__}
         assert msgspec.convert(settings, RunConfig) == run.config
@@ -134,14 +135,14 @@ def test_a_wider_sweep_runs_only_the_new_points(tmp_path: Path) -> None:
     again = FakeBackend()
     _sweep(tmp_path, again, wider)
     assert {config.clients for config in again.ran} == {100}
-    assert len(store.runs(tmp_path)) == 12
+    assert len(store.read_runs(tmp_path)) == 12
 
 
 @pytest.mark.system
 def test_a_failed_run_is_a_row_without_numbers_and_the_sweep_continues(tmp_path: Path) -> None:
     recorder = _sweep(tmp_path, FakeBackend(_fail_spaxos))
     assert len(recorder.reports) == 16
-    runs = store.runs(tmp_path).set_index("protocol")
+    runs = store.read_runs(tmp_path).set_index("protocol")
     assert set(runs.loc["spaxos", "outcome"]) == {"no quorum"}
     assert set(runs.loc["jpaxos", "outcome"]) == {"ok"}
     assert runs.loc["spaxos", "throughput_rps"].isna().all()
@@ -174,7 +175,7 @@ def test_a_run_with_invalid_tables_fails_and_the_sweep_continues(
 
     recorder = _sweep(tmp_path, FakeBackend(lacking))
     assert len(recorder.reports) == 16
-    runs = store.runs(tmp_path).set_index("protocol")
+    runs = store.read_runs(tmp_path).set_index("protocol")
     assert set(runs.loc["jpaxos", "outcome"]) == {"ok"}
     assert runs.loc["spaxos", "outcome"].str.fullmatch(f"internal error: {reason}.*").all()
     assert runs.loc["spaxos", "throughput_rps"].isna().all()
@@ -188,7 +189,7 @@ def test_failed_runs_are_repeated_by_the_next_sweep(tmp_path: Path) -> None:
     again = FakeBackend()
     _sweep(tmp_path, again)
     assert [config.protocol for config in again.ran] == ["spaxos"] * 4
-    runs = store.runs(tmp_path)
+    runs = store.read_runs(tmp_path)
     assert len(runs) == 8
     assert set(runs["outcome"]) == {"ok"}
     assert runs["throughput_rps"].notna().all()
@@ -207,7 +208,7 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     failing = {"service": "tests.support.deliberate_bugs:FAILING_SERVICE", "egress_mbit_s": 100.0}
     suite = msgspec.structs.replace(ONE_RUN, base=SUITE.base | failing)
     _sweep(tmp_path, FakeBackend(), suite)
-    row = store.runs(tmp_path).iloc[0]
+    row = store.read_runs(tmp_path).iloc[0]
     assert row["outcome"] == "ok"
     assert math.isnan(row["capacity_rps"])
     assert "cannot compute the capacity: ZeroDivisionError" in caplog.text
@@ -216,7 +217,7 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
 @pytest.mark.long
 def test_a_run_with_another_outcome_than_ok_has_no_numbers(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend(lambda config: measured(config, outcome="leader changed")))
-    row = store.runs(tmp_path).iloc[0]
+    row = store.read_runs(tmp_path).iloc[0]
     assert row["outcome"] == "leader changed"
     assert math.isnan(row["throughput_rps"])
 
@@ -230,7 +231,7 @@ def test_an_internal_error_is_a_failed_run_with_a_logged_stack_trace(
 
     with caplog.at_level(logging.ERROR):
         _sweep(tmp_path, FakeBackend(divide))
-    reasons = set(store.runs(tmp_path)["outcome"])
+    reasons = set(store.read_runs(tmp_path)["outcome"])
     assert reasons == {"internal error: ZeroDivisionError: by zero"}
     assert "Traceback" in caplog.text
 
@@ -258,7 +259,7 @@ def test_ctrl_c_while_a_result_is_saved_does_not_lose_it(
     monkeypatch.setattr(ResultsWriter, "save_run", save_interrupted)
     with pytest.raises(KeyboardInterrupt):
         _sweep(tmp_path, FakeBackend())
-    assert len(store.runs(tmp_path)) == 1
+    assert len(store.read_runs(tmp_path)) == 1
 
 
 @pytest.mark.system
@@ -274,11 +275,11 @@ def test_an_interrupted_sweep_loses_no_finished_run(tmp_path: Path) -> None:
     with pytest.raises(KeyboardInterrupt):
         _sweep(tmp_path, backend)
     assert not backend.is_open
-    assert len(store.runs(tmp_path)) == 3
+    assert len(store.read_runs(tmp_path)) == 3
     again = FakeBackend()
     _sweep(tmp_path, again)
     assert again.ran == [run.config for run in expand(SUITE)][3:]
-    assert len(store.runs(tmp_path)) == 8
+    assert len(store.read_runs(tmp_path)) == 8
 
 
 # --- The identity of a run ----------------------------------------------------------------------
@@ -314,7 +315,7 @@ def test_a_changed_service_runs_again_beside_its_earlier_results(
     assert _again(tmp_path, *settings) == 0
     (tmp_path / "own_by_test.py").write_text(SERVICE.format("other"))
     assert _again(tmp_path, *settings) == 2
-    points = aggregate_repeats(store.runs(tmp_path / "results"))
+    points = aggregate_repeats(store.read_runs(tmp_path / "results"))
     found = sorted(zip(points["service"], points["own_files"], points["repeats"], strict=True))
     assert found == [("null", "", 2), ("own_by_test", "", 2), ("own_by_test", "version 1 of 2", 2)]
 
@@ -337,10 +338,10 @@ def test_a_trace_counts_by_its_content(tmp_path: Path) -> None:
     trace.rename(moved)
     assert _again(tmp_path, "service=kv", f"kv_trace={moved}") == 0
     assert _again(tmp_path, "service=kv", f"kv_trace={moved}", "repeats=2") == 1
-    assert len(aggregate_repeats(store.runs(tmp_path / "results"))) == 1
+    assert len(aggregate_repeats(store.read_runs(tmp_path / "results"))) == 1
     moved.write_text(f"{TRACE}get,a,0\n")
     assert _again(tmp_path, "service=kv", f"kv_trace={moved}") == 1
-    assert len(aggregate_repeats(store.runs(tmp_path / "results"))) == 2
+    assert len(aggregate_repeats(store.read_runs(tmp_path / "results"))) == 2
 
 
 def test_files_that_change_during_a_run_make_it_fail(tmp_path: Path) -> None:
@@ -353,7 +354,7 @@ def test_files_that_change_during_a_run_make_it_fail(tmp_path: Path) -> None:
         return measured(config)
 
     _sweep(tmp_path / "results", FakeBackend(edit), suite)
-    (outcome,) = store.runs(tmp_path / "results")["outcome"]
+    (outcome,) = store.read_runs(tmp_path / "results")["outcome"]
     assert outcome == (
         "your protocol, service or trace has changed since the sweep began; run it again"
     )
@@ -400,6 +401,6 @@ def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_limit(tmp_path: Path) ->
         assert pending_runs(SUITE, writer) == others
         run_all(SUITE, others, backend=backend, results=writer, observers=[])
         resumed = writer.table()
-    for table in (resumed, store.runs(tmp_path)):
+    for table in (resumed, store.read_runs(tmp_path)):
         assert [*table["limited_by"]] == ["clients"] * (1 + len(others))
         assert [*table["tuned"]] == [""] * (1 + len(others))

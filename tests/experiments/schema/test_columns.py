@@ -16,7 +16,7 @@ from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
 from experiments.schema.measures import MEASURES
 from experiments.schema.tables import COUNTERS_COLUMNS, TABLES
-from experiments.storage.store import Row
+from experiments.storage.journal import Row
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from tests.support import loopback

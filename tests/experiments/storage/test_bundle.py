@@ -14,8 +14,9 @@ from experiments.cli.app import app
 from experiments.errors import InputError
 from experiments.runner import backends as backends_module
 from experiments.runner.sweep import run_all
-from experiments.storage import bundle, store
+from experiments.storage import bundle
 from experiments.storage.store import ResultsWriter
+from experiments.storage.table_files import encode
 from experiments.suite import RunSpec, Suite, expand
 from tests.support.fake_backend import FakeBackend
 
@@ -35,7 +36,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
         with ResultsWriter(made / name, suite) as results, FakeBackend() as backend:
             run_all(suite, expand(suite), backend=backend, results=results)
     (made / "messages").mkdir()
-    counts = store.encode(pa.table({"messages": [1]}))
+    counts = encode(pa.table({"messages": [1]}))
     (made / "messages" / "counts.parquet").write_bytes(counts)
     (made / "scorecard.json").write_text("[]")
     (made / "report.html").write_text("<html>")

@@ -70,7 +70,7 @@ def test_a_power_cut_leaves_a_run_with_all_its_tables_or_without_a_row(
         if not (remains / RUNS_FILE).is_file():
             return []
         store.read_measurement_files(remains)  # Raises if one is missing or incomplete.
-        return store.runs(remains)["run_id"].to_list()
+        return store.read_runs(remains)["run_id"].to_list()
 
     def synced(descriptor: int) -> None:
         fsync(descriptor)

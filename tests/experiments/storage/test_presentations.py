@@ -17,9 +17,9 @@ from dashboards.figures.style import theme
 from experiments.storage import presentations, store
 from experiments.storage.environment import ROOT
 from experiments.storage.presentations import protocol_name
-from experiments.storage.store import ResultsError
+from experiments.storage.table_files import ResultsError
 from experiments.text.methods import references
-from experiments.text.methods.paragraph import cited, methods
+from experiments.text.methods.paragraph import cited, methods_paragraph
 
 HOSTILE = r"<b>Q</b> & 5% \x}{$"
 PAPER = 'Paper("Quorums", ("Doe, Zoë",), 2030, conference="OSDI", pages="1-9")'
@@ -75,7 +75,7 @@ def test_shipped_protocols_have_labels_and_colours_of_their_own() -> None:
 
 
 def test_shipped_protocols_name_only_shipped_ones() -> None:
-    for each in presentations.built_in().values():
+    for each in presentations.built_in_protocols().values():
         named = {*each.combines, each.baseline, *(n for names in each.comparisons for n in names)}
         assert named - {""} <= PROTOCOLS.built_in().keys()
 
@@ -129,10 +129,12 @@ def test_results_present_a_users_protocol_as_text_and_without_its_file(tmp_path:
     report = (folder / "report.html").read_text()
     assert "&lt;b&gt;Q&lt;/b&gt;" in report
     assert "<b>Q</b>" not in report
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     assert "quick" not in PROTOCOLS.known()
     assert (protocol_name("quick"), theme.colour("quick")) == (HOSTILE, "#12AB34")
-    assert r"\& 5\% \textbackslash{}x\}\{\$~\cite{quick}" in methods(runs, references.LATEX)
+    assert r"\& 5\% \textbackslash{}x\}\{\$~\cite{quick}" in methods_paragraph(
+        runs, references.LATEX
+    )
     assert r"Doe, Zo{\"{e}}" in references.bibtex(cited(runs))
 
 
@@ -207,7 +209,7 @@ def test_a_damaged_file_is_refused(tmp_path: Path, content: str) -> None:
     (tmp_path / presentations.FILE).write_text(content)
     with pytest.raises(ResultsError, match=presentations.FILE):
         presentations.load(tmp_path)
-    assert presentations.find("a") == Presentation()
+    assert presentations.find_presentation("a") == Presentation()
 
 
 def test_a_folder_cannot_change_a_shipped_protocol(tmp_path: Path) -> None:

@@ -36,14 +36,14 @@ def _paxoscope(*arguments: object) -> Result:
 
 
 def test_they_give_the_figures_that_they_gave(folder: Path) -> None:
-    points = aggregate_repeats(store.runs(folder))
+    points = aggregate_repeats(store.read_runs(folder))
     throughput = points.set_index(["case", "protocol"])["throughput_rps"].round(1)
     assert throughput.to_dict() == THROUGHPUT_RPS
     assert {name: len(getattr(store, name)(folder)) for name in TABLES} == ROWS
 
 
 def test_they_have_network_costs_but_no_breakdown(folder: Path) -> None:
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     leader_bytes = runs["network_mbit_s_out_leader_host"] * 1e6 / 8 / runs["throughput_rps"]
     assert list(runs["bytes_per_request_leader_host"]) == pytest.approx(list(leader_bytes))
     assert (runs["messages_per_request"] > runs["messages_per_request_leader_host"]).all()

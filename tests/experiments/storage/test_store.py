@@ -13,8 +13,8 @@ import pytest
 
 from experiments.schema.tables import TABLES
 from experiments.storage import atomic_files, store
-from experiments.storage.store import ADDED_COLUMNS, ResultsError, ResultsWriter
-from experiments.storage.table_files import digests_of
+from experiments.storage.store import ADDED_COLUMNS, ResultsWriter
+from experiments.storage.table_files import ResultsError, arrow, digests_of, encode
 from experiments.suite import Suite, expand, load_suite
 from experiments.suite.run_config import ADDED_SETTINGS, identity
 from tests.support.fake_backend import measured
@@ -47,7 +47,7 @@ def _message(folder: Path) -> str:
 @pytest.mark.system
 def test_saved_tables_are_read_back_unchanged(tmp_path: Path) -> None:
     _record(tmp_path, "a", "b")
-    assert list(store.runs(tmp_path)["run_id"]) == ["a", "b"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a", "b"]
     for name, table in tables().items():
         read = READERS[name](tmp_path)
         for run_id in ("a", "b"):
@@ -61,13 +61,13 @@ def test_results_from_before_a_column_was_added_have_its_default(tmp_path: Path)
     row = row_of(run.run_id)
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run({k: v for k, v in row.items() if k not in ADDED_COLUMNS}, tables())
-    assert store.runs(tmp_path)["regions"].tolist() == [""]
+    assert store.read_runs(tmp_path)["regions"].tolist() == [""]
     settings = msgspec.structs.asdict(run.config)
     before = {key: value for key, value in settings.items() if key not in ADDED_SETTINGS}
     assert identity(msgspec.structs.replace(run.config, planned="")) == before
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("b", regions="aws-2020"), tables())
-    assert store.runs(tmp_path)["regions"].tolist() == ["", "aws-2020"]
+    assert store.read_runs(tmp_path)["regions"].tolist() == ["", "aws-2020"]
 
 
 def test_rows_that_an_earlier_version_has_added_have_the_default_of_later_columns(
@@ -77,7 +77,7 @@ def test_rows_that_an_earlier_version_has_added_have_the_default_of_later_column
     rows = pd.read_parquet(tmp_path / "runs.parquet")
     earlier = rows.assign(run_id="b").drop(columns=["regions", "kv_zipf_skew", "checksums"])
     pd.concat([rows, earlier]).to_parquet(tmp_path / "runs.parquet")
-    a, b = store.runs(tmp_path).to_dict("records")
+    a, b = store.read_runs(tmp_path).to_dict("records")
     assert (b["regions"], b["kv_zipf_skew"]) == (a["regions"], a["kv_zipf_skew"])
     assert b["checksums"] == ""
 
@@ -119,7 +119,7 @@ def test_a_failed_run_has_a_row_and_no_measurements(tmp_path: Path) -> None:
     _record(tmp_path, "a")
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("b", outcome="no quorum"), EMPTY_TABLES)
-    assert list(store.runs(tmp_path)["outcome"]) == ["ok", "no quorum"]
+    assert list(store.read_runs(tmp_path)["outcome"]) == ["ok", "no quorum"]
     assert set(store.timeline(tmp_path)["run_id"]) == {"a"}
 
 
@@ -127,7 +127,7 @@ def test_the_second_row_of_a_run_replaces_the_first(tmp_path: Path) -> None:
     _record(tmp_path, "a", "b")
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("a", safety="lost"), measured(CONFIG).tables)
-    assert list(store.runs(tmp_path)["safety"]) == ["lost", "ok"]
+    assert list(store.read_runs(tmp_path)["safety"]) == ["lost", "ok"]
 
 
 def test_a_run_with_a_fixed_length_replaces_a_shorter_one_for_readers(tmp_path: Path) -> None:
@@ -141,7 +141,7 @@ def test_a_run_with_a_fixed_length_replaces_a_shorter_one_for_readers(tmp_path: 
     with ResultsWriter(tmp_path, SUITE) as writer:
         for row in rows:
             writer.save_run(row, tables())
-    assert list(store.runs(tmp_path)["run_id"]) == ["other", "failed", "long"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["other", "failed", "long"]
     with ResultsWriter(tmp_path, SUITE) as writer:
         assert "short" in writer.rows()
 
@@ -165,7 +165,7 @@ def test_equal_runs_in_virtual_time_count_once(tmp_path: Path) -> None:
         for row in rows:
             writer.save_run(row, tables())
     counted = ["first", "valid", "later", "failed", "on-Ray", "on-Ray-again"]
-    assert list(store.runs(tmp_path)["run_id"]) == counted
+    assert list(store.read_runs(tmp_path)["run_id"]) == counted
     assert len(store.all_runs(tmp_path)) == len(rows)
 
 
@@ -200,7 +200,7 @@ def test_a_run_is_saved_with_all_its_tables_or_not_at_all(
         monkeypatch.undo()
         assert set(writer.rows()) == {"a"}
     assert len(renames) == moment
-    assert list(store.runs(tmp_path)["run_id"]) == ["a"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a"]
     assert all(set(read(tmp_path)["run_id"]) == {"a"} for read in READERS.values())
 
 
@@ -223,7 +223,7 @@ def test_a_lock_of_the_folder_or_of_its_journal_keeps_a_writer_away(
     assert _message(tmp_path) == f"{tmp_path}: another sweep is writing here"
     os.close(descriptor)
     _record(tmp_path, "b")
-    assert list(store.runs(tmp_path)["run_id"]) == ["a", "b"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a", "b"]
 
 
 def test_a_lock_on_a_file_that_another_writer_has_removed_does_not_count(
@@ -262,7 +262,7 @@ def test_a_folder_of_something_else_is_refused_and_left_alone(tmp_path: Path) ->
 def test_files_that_systems_add_do_not_matter(tmp_path: Path, name: str) -> None:
     (tmp_path / name).touch()
     _record(tmp_path, "a")
-    assert list(store.runs(tmp_path)["run_id"]) == ["a"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a"]
 
 
 @pytest.mark.long
@@ -270,14 +270,14 @@ def test_a_folder_may_be_named_by_text_and_by_one_of_its_files(tmp_path: Path) -
     with ResultsWriter(str(tmp_path), SUITE) as writer:
         writer.save_run(row_of("a"), tables())
     for path in (str(tmp_path), tmp_path / "runs.parquet", f"{tmp_path}/suite.toml"):
-        assert list(store.runs(path)["run_id"]) == ["a"]
+        assert list(store.read_runs(path)["run_id"]) == ["a"]
         for read in READERS.values():
             assert set(read(path)["run_id"]) == {"a"}
 
 
 def test_a_folder_without_results_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ResultsError) as refusal:
-        store.runs(tmp_path)
+        store.read_runs(tmp_path)
     assert str(refusal.value) == f"{tmp_path}: no results here (no runs.parquet)"
 
 
@@ -286,7 +286,7 @@ def test_a_file_that_is_not_a_table_is_reported_in_one_line(tmp_path: Path) -> N
     path = tmp_path / "runs.parquet"
     path.write_bytes(b"not a table")
     with pytest.raises(ResultsError) as refusal:
-        store.runs(tmp_path)
+        store.read_runs(tmp_path)
     assert str(refusal.value).startswith(f"{path}: cannot be read: ")
     assert "\n" not in str(refusal.value)
 
@@ -313,7 +313,7 @@ def test_a_table_with_other_columns_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "runs.parquet"
     pd.DataFrame({"suite": ["s"]}).to_parquet(path)
     with pytest.raises(ResultsError) as refusal:
-        store.runs(tmp_path)
+        store.read_runs(tmp_path)
     assert str(refusal.value) == f"{path}: {lacks('profile')}"
 
 
@@ -329,7 +329,7 @@ def _refusal(folder: Path, table: pd.DataFrame) -> str:
     path = folder / "runs.parquet"
     table.to_parquet(path)
     with pytest.raises(ResultsError) as refusal:
-        store.runs(folder)
+        store.read_runs(folder)
     assert _message(folder) == str(refusal.value)
     return str(refusal.value).removeprefix(f"{path}: ")
 
@@ -337,21 +337,21 @@ def _refusal(folder: Path, table: pd.DataFrame) -> str:
 @pytest.mark.parametrize("key", ["faults", "recovery_s", "commit"])
 def test_results_of_another_version_are_refused(tmp_path: Path, key: str) -> None:
     _record(tmp_path, "a")
-    table = store.runs(tmp_path).drop(columns=key)
+    table = store.read_runs(tmp_path).drop(columns=key)
     assert _refusal(tmp_path, table) == lacks(key)
 
 
 @pytest.mark.parametrize("run_id", ["../a", "", "a\0", "\N{LATIN SMALL LETTER E WITH ACUTE}"])
 def test_a_run_id_that_is_not_a_plain_name_is_refused(tmp_path: Path, run_id: str) -> None:
     _record(tmp_path, "a")
-    table = store.runs(tmp_path).assign(run_id=run_id)
+    table = store.read_runs(tmp_path).assign(run_id=run_id)
     assert _refusal(tmp_path, table) == "invalid run_id"
 
 
 def _forget_checksums(folder: Path) -> None:
     """Turn the rows into those of the release, which do not know their tables."""
-    table = store.runs(folder).drop(columns="checksums")
-    (folder / "runs.parquet").write_bytes(store.encode(store.arrow(table)))
+    table = store.read_runs(folder).drop(columns="checksums")
+    (folder / "runs.parquet").write_bytes(encode(arrow(table)))
 
 
 @pytest.mark.long
@@ -373,7 +373,7 @@ def test_a_link_that_leads_out_of_a_folder_is_not_followed(tmp_path: Path) -> No
     readers = {
         "timeline/a.parquet": store.timeline,
         "latency": store.latency,
-        "runs.parquet": store.runs,
+        "runs.parquet": store.read_runs,
     }
     for inner, read in readers.items():
         read(tmp_path / "here")
@@ -436,7 +436,7 @@ def test_a_flipped_bit_in_any_table_is_detected(
     if not knows_tables:
         _forget_checksums(tmp_path)
     path = tmp_path / ("runs.parquet" if name == "runs" else f"{name}/a.parquet")
-    read = store.runs if name == "runs" else READERS[name]
+    read = store.read_runs if name == "runs" else READERS[name]
     content, random = path.read_bytes(), Random(1)
     mark = content.index(b"paxoscope-crc32:")
     of_mark = [8 * byte + random.randrange(8) for byte in range(mark, mark + 20)]
@@ -480,11 +480,11 @@ def test_a_table_of_the_same_run_in_another_folder_is_refused(tmp_path: Path) ->
 def test_tables_are_compatible_with_other_parquet_tools(tmp_path: Path) -> None:
     """Files of earlier versions have no checksum."""
     _record(tmp_path, "a")
-    path, before = tmp_path / "runs.parquet", store.runs(tmp_path)
+    path, before = tmp_path / "runs.parquet", store.read_runs(tmp_path)
     table = pd.read_parquet(path)
     pd.testing.assert_frame_equal(table, before)
     table.to_parquet(path)
-    pd.testing.assert_frame_equal(store.runs(tmp_path), before)
+    pd.testing.assert_frame_equal(store.read_runs(tmp_path), before)
 
 
 def test_damage_to_a_file_without_a_checksum_is_reported_in_one_line(tmp_path: Path) -> None:
@@ -492,7 +492,7 @@ def test_damage_to_a_file_without_a_checksum_is_reported_in_one_line(tmp_path: P
     pd.DataFrame([row_of("a")]).to_parquet(path)
     path.write_bytes(path.read_bytes().replace(b"commit", b"commi\xff"))
     with pytest.raises(ResultsError) as refusal:
-        store.runs(tmp_path)
+        store.read_runs(tmp_path)
     assert str(refusal.value).startswith(f"{path}: cannot be read: ")
     assert "\n" not in str(refusal.value)
 
@@ -516,17 +516,17 @@ def test_a_full_disk_leaves_earlier_results_unchanged(
         assert {path: path.read_bytes() for path in tmp_path.rglob("*.parquet")} == before
         monkeypatch.undo()
         writer.save_run(row_of("a"), tables())
-    assert list(store.runs(tmp_path)["outcome"]) == ["ok"]
+    assert list(store.read_runs(tmp_path)["outcome"]) == ["ok"]
 
 
 def test_the_table_of_runs_keeps_its_column_order_and_integers(tmp_path: Path) -> None:
     """Even if a folder is written in several sessions, and later rows have more columns."""
     _record(tmp_path, "a", "b")
-    before = store.runs(tmp_path)
+    before = store.read_runs(tmp_path)
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("c") | {"later_version": "1.0"}, measured(CONFIG).tables)
         assert list(writer.rows()) == ["a", "b", "c"]
-    after = store.runs(tmp_path)
+    after = store.read_runs(tmp_path)
     assert [*after.columns] == [*before.columns[:-1], "later_version", "checksums"]
     assert (after.dtypes[before.columns] == before.dtypes).all()
     assert list(after["later_version"].notna()) == [False, False, True]
@@ -554,7 +554,7 @@ def _killed_sweep(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("_killed_sweep")
 def test_runs_of_a_killed_sweep_are_read_and_merged_by_the_next(tmp_path: Path) -> None:
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == ["a"]
-    assert list(store.runs(tmp_path)["run_id"]) == ["a", "b", "c"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a", "b", "c"]
     assert set(store.counters(tmp_path)["run_id"]) == {"a", "b", "c"}
     _kill_after(tmp_path)
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == ["a", "b", "c"]
@@ -567,9 +567,9 @@ def test_an_incomplete_row_of_a_killed_sweep_is_left_out(tmp_path: Path) -> None
     whole = path.read_bytes()
     for size in (len(whole) - 1, len(whole) // 2 + 1, len(whole) // 2):
         path.write_bytes(whole[:size])
-        assert list(store.runs(tmp_path)["run_id"]) == ["a", "b"]
+        assert list(store.read_runs(tmp_path)["run_id"]) == ["a", "b"]
     _record(tmp_path, "d")
-    assert list(store.runs(tmp_path)["run_id"]) == ["a", "b", "d"]
+    assert list(store.read_runs(tmp_path)["run_id"]) == ["a", "b", "d"]
 
 
 def test_a_journal_is_void_after_another_program_has_replaced_the_table(
@@ -583,7 +583,7 @@ def test_a_journal_is_void_after_another_program_has_replaced_the_table(
     pd.concat([table, table.assign(run_id="b", commit="other")]).to_parquet(
         tmp_path / "runs.parquet"
     )
-    assert list(store.runs(tmp_path)["commit"]) == ["x", "other"]
+    assert list(store.read_runs(tmp_path)["commit"]) == ["x", "other"]
 
 
 @pytest.mark.long
@@ -593,7 +593,7 @@ def test_a_reader_sees_every_saved_run(tmp_path: Path, monkeypatch: pytest.Monke
     with ResultsWriter(tmp_path, SUITE) as writer:
         for number, name in enumerate(names, start=1):
             writer.save_run(row_of(name), EMPTY_TABLES)
-            assert list(store.runs(tmp_path)["run_id"]) == names[:number]
+            assert list(store.read_runs(tmp_path)["run_id"]) == names[:number]
             assert list(writer.rows()) == names[:number]
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == names
 
@@ -619,4 +619,4 @@ def test_the_cost_of_a_run_does_not_grow_with_the_sweep(
         for number in range(1, 1001):
             writer.copy_run(row_of(f"run-{number}"), files)
             assert rows_written <= 9 * number
-    assert len(store.runs(tmp_path)) == 1000
+    assert len(store.read_runs(tmp_path)) == 1000

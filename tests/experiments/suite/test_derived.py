@@ -24,7 +24,7 @@ def run(folder: Path, **settings):
     file = folder / "a.toml"
     file.write_text(Suite(name="a", base=SHORT | {"network_delay_ms": 1}).to_toml())
     paxoscope.run(file, out=folder / "out", **settings)
-    return store.runs(folder / "out")
+    return store.read_runs(folder / "out")
 
 
 @pytest.mark.parametrize("disk", [{"disk": "ssd"}, {"disk_sync_ms": 1}, {"disk_mb_s": 10}])

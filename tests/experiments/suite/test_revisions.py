@@ -55,7 +55,7 @@ def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) ->
     path = tmp_path / store.RUNS_FILE
     pd.read_parquet(path).drop(columns="group_leaders").assign(revision=1).to_parquet(path)
 
-    runs = store.runs(tmp_path).sort_values(["groups", "faults"])
+    runs = store.read_runs(tmp_path).sort_values(["groups", "faults"])
     assert [*runs["group_leaders"]] == ["balanced", "balanced", "balanced", "sticky"]
     # As release 0.2.0 has computed them.
     assert [*runs["run_id"]] == ["4288fe28e23c", "6cffdb5e0218", "0a30a3c09836", "95faa297ebe6"]

@@ -44,7 +44,7 @@ def sweep(cluster: Autoscaled, folder: Path, verb: str, *options: str) -> Iterat
 
 
 def assert_hosts_were_apart(folder: Path) -> None:
-    runs = store.runs(folder / "out")
+    runs = store.read_runs(folder / "out")
     assert_safe(*runs["safety"])
     assert runs[["outcome", "nodes", "clients_apart"]].to_numpy().tolist() == [["ok", 3, 1]] * 2
 

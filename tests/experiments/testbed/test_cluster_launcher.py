@@ -153,7 +153,7 @@ class Laptop:
         output = self.run(f"ray submit {CLUSTER_FILE} sweep.py")
         head = self.hosts.home(self.hosts.names[0])
         assert not (head / "~").exists()
-        nodes = store.runs(head / "results/sweep")["nodes"].to_list()
+        nodes = store.read_runs(head / "results/sweep")["nodes"].to_list()
         shutil.rmtree(head / "results/sweep")
         return output, nodes
 
@@ -304,7 +304,7 @@ def test_the_batch_script_runs_a_sweep_on_all_nodes_of_its_job(
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert _announced_addresses(done.stderr) == [*map(hosts.address, hosts.names)]
-    assert store.runs(home / "results/sweep")["nodes"].to_list() == [3]
+    assert store.read_runs(home / "results/sweep")["nodes"].to_list() == [3]
     assert "SLURM" not in done.stderr
     assert "Failed to start" not in done.stderr
     assert hosts.packets_to_outside() == 0

@@ -53,7 +53,7 @@ def test_etcd_passes_under_cuts_unless_its_reads_are_serializable(
         ended = command.ended()
     finally:
         command.kill()
-    runs = store.runs(out).set_index("case")
+    runs = store.read_runs(out).set_index("case")
     passed, caught = runs.loc["linearizable"], runs.loc["stale"]
     assert_safe(passed["safety"])
     assert passed["outcome"] == "ok"

@@ -74,11 +74,11 @@ def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim
     _measure_on_one_core(tmp_path)
     measurement = summarise(tmp_path)
     for name in NAMES:
-        runs = store.runs(tmp_path / name)
+        runs = store.read_runs(tmp_path / name)
         assert set(runs["host_cores"] < 1) == {name in suites.WITH_QUOTA}
         assert set(runs["link_mbit_s"] > 0) == {name in suites.WITH_SLOW_LINKS}
     assert ratios_by_hosts(measurement.points, REPLICAS)[3].value > 1.5
-    peaks = store.runs(tmp_path / REPLICAS)
+    peaks = store.read_runs(tmp_path / REPLICAS)
     assert set(peaks.groupby("started_at")["protocol"].nunique()) == {2}, "they are duets"
     scores = read_scores(tmp_path)
     assert len(scores) == len(of_real_hosts.CLAIMS)
@@ -103,7 +103,7 @@ def test_a_job_measures_the_nodes_of_its_cluster_as_they_are(bed: Testbed, tmp_p
     hardware = summarise(tmp_path).hardware
     assert (hardware.setup, hardware.hosts_max) == (Setup.CLUSTER, 3)
     assert (hardware.host_cores, hardware.link_mbit_s) == (0.3, 8)
-    assert set(store.runs(tmp_path / LINKS)["nodes"]) == {3}
+    assert set(store.read_runs(tmp_path / LINKS)["nodes"]) == {3}
     verdicts = {row["id"]: row["verdict"] for row in read_scores(tmp_path)}
     assert verdicts == {"real-leader-network": "reproduced", "real-latency": "not testable"}
     assert "0.3 cores" in (tmp_path / "report.html").read_text()

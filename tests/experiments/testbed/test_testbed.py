@@ -76,7 +76,7 @@ class Sweep:
         """Wait for the end of the sweep; return its runs in their order, by protocol."""
         ended = self.ended = self.command.ended()
         assert "Traceback" not in ended.out + ended.err, ended.err
-        return store.runs(self.out).set_index("protocol")
+        return store.read_runs(self.out).set_index("protocol")
 
 
 @contextmanager
@@ -246,7 +246,7 @@ def test_a_job_runs_on_several_hosts_and_its_results_are_fetched(
     finally:
         command.kill()
     assert ended.code == 0, ended
-    (outcome,) = store.runs(home)["outcome"]
+    (outcome,) = store.read_runs(home)["outcome"]
     assert outcome == "ok"
 
 

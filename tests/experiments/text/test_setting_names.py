@@ -8,7 +8,7 @@ import pytest
 from experiments.analysis.variation import KEYS, SETTINGS
 from experiments.suite import built_in_suites, load_suite
 from experiments.text import setting_names
-from experiments.text.fault_names import fault_names
+from experiments.text.fault_names import schedule_names
 from tests.properties.drawn import FAULTS
 
 
@@ -30,12 +30,12 @@ def test_a_value_is_exact_and_has_its_unit(key: str, value: Any, text: str) -> N
 
 
 def test_no_heading_is_the_name_of_a_setting() -> None:
-    assert [key for key in SETTINGS if "_" in setting_names.heading(key)] == []
+    assert [key for key in SETTINGS if "_" in setting_names.setting_heading(key)] == []
 
 
 def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
-    assert "record" in setting_names.phrase("request_bytes", 100, ["kv"])
-    assert "request" in setting_names.phrase("request_bytes", 100, ["kv", "null"])
+    assert "record" in setting_names.setting_phrase("request_bytes", 100, ["kv"])
+    assert "request" in setting_names.setting_phrase("request_bytes", 100, ["kv", "null"])
 
 
 @pytest.mark.system
@@ -43,9 +43,9 @@ def test_different_schedules_have_different_names() -> None:
     built_in = {point.faults for name in built_in_suites() for point in load_suite(name).points()}
     similar = ["1 kill host 0", "1 kill host 0; +1 restart it", "1 kill host 0; +2 restart it"]
     schedules = {*built_in, *FAULTS, *similar, "no schedule at all"}
-    assert len(set(fault_names(schedules).values())) == len(schedules)
+    assert len(set(schedule_names(schedules).values())) == len(schedules)
 
 
 def test_no_two_settings_have_one_heading() -> None:
-    headings = Counter(map(setting_names.heading, KEYS))
+    headings = Counter(map(setting_names.setting_heading, KEYS))
     assert [heading for heading, count in headings.items() if count > 1] == []

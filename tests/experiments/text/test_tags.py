@@ -8,14 +8,14 @@ import pytest
 
 from experiments.analysis.sweep import Sweep
 from experiments.text import tags
-from experiments.text.headline import WORDS_MAX, count_words, headline
+from experiments.text.headline import WORDS_MAX, count_words, headline_of
 from tests.support.facts import numbers
 from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
 
 
 def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
     sweep = Sweep(without_noise(runs))
-    return [tag.text for tag in headline(sweep, sweep.table()).tags if tag.tone == tone]
+    return [tag.text for tag in headline_of(sweep, sweep.table()).tags if tag.tone == tone]
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_a_warning_is_a_tag_if_it_concerns_most_runs(warmups_s: list[float], cou
 def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
     runs = without_noise(sweep_of(speedup_by_hosts).assign(jitter_ms=0.1, network_delay_ms=5.0))
     sweep = Sweep(runs.assign(suite=" ".join(["word"] * 18)))
-    head = headline(sweep, sweep.table())
+    head = headline_of(sweep, sweep.table())
     shown = " ".join([head.title, head.answer, *(tag.text for tag in head.tags)])
     assert head.further_conditions
     assert count_words(shown) <= WORDS_MAX

@@ -9,7 +9,8 @@ import pyarrow.compute as pc
 
 from experiments.schema.tables import TABLES
 from experiments.storage.atomic_files import replace_files
-from experiments.storage.store import RUNS_FILE, ResultsWriter, arrow, encode
+from experiments.storage.store import RUNS_FILE, ResultsWriter
+from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite
 from tests.support.results.result_set import counters_of, runs_of
 

@@ -6,7 +6,8 @@ import pandas as pd
 from experiments.metrics.bottlenecks.evidence import EVIDENCE
 from experiments.schema.tables import TABLES
 from experiments.storage import store
-from experiments.storage.store import RESULTS_FORMAT, RUNS_COLUMNS, Row
+from experiments.storage.journal import Row
+from experiments.storage.store import RESULTS_FORMAT, RUNS_COLUMNS
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import measured

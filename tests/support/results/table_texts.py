@@ -7,7 +7,7 @@ import pandas as pd
 from experiments.analysis.sweep import Sweep
 from experiments.cli.result_table import print_result
 from experiments.terminal import Terminal
-from experiments.text.text_table import TextTable, text_table
+from experiments.text.text_table import TextTable, text_table_of
 from tests.support.sweeps import without_noise
 
 
@@ -19,4 +19,4 @@ def printed(runs: pd.DataFrame, width: int) -> str:
 
 def texts_of(runs: pd.DataFrame, rows_max: int = 10) -> TextTable:
     sweep = Sweep(runs)
-    return text_table(sweep, sweep.table(), rows_max)
+    return text_table_of(sweep, sweep.table(), rows_max)

@@ -30,9 +30,9 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.curves import LATENCIES
 from dashboards.figures.drawing.grid import facts_of
-from experiments.storage.notes import read_notes
-from experiments.suite.run_config import DECLARED
-from experiments.text import setting_names
+from experiments.storage import read_notes
+from experiments.suite import DECLARED
+from experiments.text import setting_heading
 
 _LABELS = {
     "figure": "Figure",
@@ -118,7 +118,7 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     points, swept = swept_points(results, state.folders)
     if swept is None:
         return {key: {} for key in CHOICES}
-    settings = {key: setting_names.heading(key) for key in swept.settings}
+    settings = {key: setting_heading(key) for key in swept.settings}
     measures = {key: metric.title for key, metric in METRICS.items()}
     numbers = {key: axis.title for key, axis in SETTINGS.items() if key in (*settings, state.y)}
 
@@ -127,7 +127,7 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
         return (
             _AUTOMATIC
             | settings
-            | ({chosen: setting_names.heading(chosen)} if chosen in DECLARED else {})
+            | ({chosen: setting_heading(chosen)} if chosen in DECLARED else {})
         )
 
     return {
@@ -147,7 +147,7 @@ def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict
     """Return the `ADAPTED` properties for the figure of this name, or for none if it is ""."""
     _, swept = swept_points(results, state.folders)
     keys = [*(swept.settings if swept else ()), state.x_axis]
-    x_options = _AUTOMATIC | {key: setting_names.heading(key) for key in keys if key in DECLARED}
+    x_options = _AUTOMATIC | {key: setting_heading(key) for key in keys if key in DECLARED}
     if name == CUSTOM:
         x_options |= {key: metric.title for key, metric in METRICS.items()}
     choices = CATALOGUE[name].choices if name else ()
@@ -175,7 +175,7 @@ def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
         if len(names) > 1 and drawn in names:
             yield _select(
                 {"printed": key, "drawn": drawn},
-                f"{setting_names.heading(key)} shown",
+                f"{setting_heading(key)} shown",
                 names,
                 drawn,
             )
@@ -217,7 +217,7 @@ def _filter(results: ResultIndex, state: RunsState) -> Any:
     by_setting = {key: swept.options(key) for key in swept.settings} if swept else {}
     groups: Any = [
         {
-            "group": setting_names.heading(key),
+            "group": setting_heading(key),
             "items": [{"value": v, "label": text} for v, text in names.items()],
         }
         for key, names in by_setting.items()

@@ -25,7 +25,7 @@ from dashboards.figures.drawing.curves import varies
 from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import LATENCY, label_by_folder, short_names
 from dashboards.figures.selection.questions import QUESTIONS
-from experiments.analysis.last_suite import accepted_p99_ms
+from experiments.analysis import accepted_p99_ms
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""

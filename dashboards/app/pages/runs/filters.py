@@ -11,12 +11,10 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from experiments.analysis.variation import KEYS, swept_settings
-from experiments.schema.peak_roles import as_asked
-from experiments.schema.points import CHOSEN, varying_settings
-from experiments.schema.variants import with_variants
+from experiments.analysis import KEYS, swept_settings
+from experiments.schema import CHOSEN, as_asked, varying_settings, with_variants
 from experiments.suite import AUTO
-from experiments.text import setting_names
+from experiments.text import setting_phrase
 
 Where = dict[str, list[Any]]
 
@@ -46,7 +44,7 @@ class SweptValues:
     def options(self, key: str, among: NDArray[np.bool_] | None = None) -> dict[str, str]:
         """Return `values` in words, by their texts for the control "Filter"."""
         return {
-            filter_text(key, value): setting_names.phrase(key, value, self._services)
+            filter_text(key, value): setting_phrase(key, value, self._services)
             for value in self.values(key, among)
         }
 

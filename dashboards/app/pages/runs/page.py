@@ -18,21 +18,9 @@ from functools import partial
 from typing import Any
 
 import dash_mantine_components as dmc
-from dash import (
-    ALL,
-    ClientsideFunction,
-    Dash,
-    Input,
-    Output,
-    State,
-    ctx,
-    dcc,
-    html,
-    no_update,
-)
+from dash import ALL, ClientsideFunction, Dash, Input, Output, State, ctx, dcc, html, no_update
 from dash.exceptions import PreventUpdate
 
-from actors.notation.formatting import counted_values
 from dashboards.app import activity, following
 from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
@@ -49,7 +37,8 @@ from dashboards.app.pages.runs import controls, for_paper, selection_view, table
 from dashboards.app.pages.runs.figure_menu import Selection, figure_type_of
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from experiments.schema.validity import is_valid
+from experiments.schema import is_valid
+from experiments.text import counted_values
 
 _VIEW = {
     "shown": State("runs-shown", "data"),

@@ -16,19 +16,15 @@ from dashboards.app.pages.runs import controls, figure_menu, table
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.export.captions import with_printed_values
 from dashboards.figures.catalogue import CATALOGUE
-from dashboards.figures.drawing.curves import PERCENTILES
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
-from experiments.analysis.variation import KEYS, swept_settings
+from experiments.analysis import KEYS, swept_settings
 from experiments.analysis.warnings.result_checks import PERCENTILE
 from experiments.errors import InputError
-from experiments.schema.points import varying_settings
-from experiments.schema.rows import cell, points_in
-from experiments.schema.validity import is_valid
-from experiments.storage.store import ResultsError
-from experiments.text import tags
-from experiments.text.commands import rerun_command
-from experiments.text.setting_names import phrase
+from experiments.schema import cell, is_valid, points_in, varying_settings
+from experiments.storage import ResultsError
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import rerun_command, setting_phrase, tags
 
 _NOT_SETTINGS = ("own_files",)
 """Columns that can distinguish points, but that a command cannot set."""
@@ -129,7 +125,7 @@ def _comparison(chosen: Selection) -> Any:
     differing = varying_settings(chosen.points, table.setting_keys(all_points))
     headings = []
     for point in points:
-        labels = [phrase(key, cell(point, key)) for key in differing]
+        labels = [setting_phrase(key, cell(point, key)) for key in differing]
         headings.append(", ".join(text for text in labels if text))
     return components.table(["", *headings, "second vs. first"], table.compare(*points))
 
@@ -160,6 +156,6 @@ def _command_of_folder(chosen: Selection, name: str, out: str) -> str:
 
 def _warnings(chosen: Selection) -> pd.DataFrame:
     """Return the warnings about the selected points, for the chosen percentile."""
-    column = PERCENTILES.get(chosen.state.percentile, PERCENTILE)
+    column = PERCENTILE_COLUMNS.get(chosen.state.percentile, PERCENTILE)
     warnings = chosen.results.warnings(chosen.state.folders, column)
     return warnings[warnings["point"].isin(chosen.points.index)]

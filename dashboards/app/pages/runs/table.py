@@ -23,17 +23,26 @@ from dashboards.app.pages.runs_state import PROTOCOL, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex
-from experiments.analysis.estimates.estimate import ENDS
-from experiments.analysis.variation import KEYS, changed_between_folders, swept_settings
+from experiments.analysis import ENDS, KEYS, swept_settings
+from experiments.analysis.variation import changed_between_folders
 from experiments.metrics.health import failure_reason
-from experiments.schema.bottleneck import Bottleneck, is_unsustainable
-from experiments.schema.bottleneck_names import short_name
-from experiments.schema.measures import MEASURES, THROUGHPUT, in_tables
-from experiments.schema.rows import RunOrPoint, as_run, cell, points_in, runs_in
-from experiments.schema.validity import is_valid
-from experiments.storage.presentations import protocol_name
-from experiments.suite.definition import PERCENTILES
-from experiments.text.numbers import measure_text, relative_text
+from experiments.schema import (
+    MEASURES,
+    THROUGHPUT,
+    Bottleneck,
+    RunOrPoint,
+    as_run,
+    cell,
+    in_tables,
+    is_valid,
+    points_in,
+    runs_in,
+    short_name,
+)
+from experiments.schema.bottleneck import is_unsustainable
+from experiments.storage import protocol_name
+from experiments.suite import PERCENTILE_COLUMNS
+from experiments.text import measure_text, relative_text
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
 """The measures in a row: those that declare a heading for tables.
@@ -173,7 +182,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             },
         }
         for measure in in_tables(
-            runs, PERCENTILES[results.sweep(runs["folder"].iloc[0]).percentile]
+            runs, PERCENTILE_COLUMNS[results.sweep(runs["folder"].iloc[0]).percentile]
         )
     ]
     return [

@@ -21,7 +21,7 @@ from dashboards.app.pages.runs import controls, table
 from dashboards.app.pages.runs.figure_menu import CUSTOM
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from experiments.storage.store import RUNS_FILE
+from experiments.storage import RUNS_FILE
 
 CHOSEN_STAMPS = "runs-chosen-stamps"
 """The id of a store that changes when a chosen folder has new runs."""

@@ -13,7 +13,7 @@ from experiments.errors import RunFailed
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.storage import store
 from experiments.suite.run_config import RunConfig
-from experiments.text.methods.paragraph import methods
+from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
 from tests.support import command, tutorial_system
 from tests.support.external_systems import needs_etcd
@@ -78,7 +78,7 @@ def test_the_first_lines_say_how_long_writes_failed_and_which_was_lost(tmp_path:
     """The only primary keeps its data in memory. It has one backup, and needs a third port."""
     (tmp_path / "forgetful.toml").write_text(FORGETFUL)
     ended = command.run("run", "forgetful.toml", "--out", "out", folder=tmp_path)
-    (run,) = store.runs(tmp_path / "out").to_dict("records")
+    (run,) = store.read_runs(tmp_path / "out").to_dict("records")
     assert ended.code == 1, ended
     assert 1 <= run["write_unavailability_s"] < 2.6
     first = " ".join(ended.out.splitlines()[:2])
@@ -101,11 +101,11 @@ def test_the_tutorial_leads_to_a_report_and_leaves_nothing_behind(
         assert not [*Path(temporary).glob(f"{FOLDER_PREFIX}*")]
     assert ended.code == 0, ended
     assert (tmp_path / "out" / "report.html").is_file()
-    runs = store.runs(tmp_path / "out")
+    runs = store.read_runs(tmp_path / "out")
     (run,) = runs.to_dict("records")
     assert run["linearizability_checked"] == 1
     assert run["cpu_cores_leader_host"] > 0
     assert run["network_mbit_s_out_leader_host"] > 2 * run["network_mbit_s_out_other_hosts"] > 0
-    paragraph = methods(runs, PLAIN)
+    paragraph = methods_paragraph(runs, PLAIN)
     assert run["system_version"] in paragraph
     assert "batch_bytes_max" not in paragraph

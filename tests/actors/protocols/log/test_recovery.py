@@ -4,11 +4,7 @@ import pytest
 
 from actors.protocols.config import Config
 from actors.protocols.log.peers import Peers
-from actors.protocols.log.recovery import (
-    RECOVER,
-    IncarnationVector,
-    Recovery,
-)
+from actors.protocols.log.recovery import RECOVER, IncarnationVector, Recovery
 from actors.protocols.messages import (
     Accept,
     Alive,

@@ -9,10 +9,7 @@ from actors.protocols.log.consensus import RETRANSMIT
 from actors.protocols.log.failure_detector import HEARTBEAT, SUSPECT
 from actors.protocols.messages import Accept, Alive, Propose, Requests, Votes
 from actors.protocols.quorums import Grid
-from actors.protocols.relays.compartmentalized import (
-    CompartmentalizedReplica,
-    Decision,
-)
+from actors.protocols.relays.compartmentalized import CompartmentalizedReplica, Decision
 from actors.protocols.relays.pigpaxos import Relay, RelayedPropose
 from actors.protocols.types import NodeId, RemoteProtocolError
 from tests.actors.protocols.manual_network import CLIENT_ACTOR, Envelope, replica, replied, requests

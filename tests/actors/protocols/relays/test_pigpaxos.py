@@ -9,11 +9,7 @@ from actors.protocols.log.consensus import RETRANSMIT
 from actors.protocols.log.retransmission import BACKOFF_MAX
 from actors.protocols.messages import Accept, Alive, AppendEntries, Message, Propose, Votes
 from actors.protocols.node import Send, Store
-from actors.protocols.relays.pigpaxos import (
-    COLLECT,
-    Relay,
-    RelayedPropose,
-)
+from actors.protocols.relays.pigpaxos import COLLECT, Relay, RelayedPropose
 from actors.protocols.types import NodeId, RemoteProtocolError
 from actors.simulation.network import Network
 from actors.simulation.system import System

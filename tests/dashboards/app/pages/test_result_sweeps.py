@@ -22,7 +22,7 @@ from experiments.cli import compare
 from experiments.storage import store, trash
 from experiments.storage.notes import update_notes
 from experiments.suite import Suite
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 from tests.dashboards.app.browsing import open_site
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
@@ -66,7 +66,7 @@ def test_a_parent_without_matching_points_is_not_preselected(index: ResultIndex)
 
 
 def test_a_later_sweep_with_a_deleted_parents_name_is_not_the_baseline(index: ResultIndex) -> None:
-    runs = store.runs(index.root / "old")
+    runs = store.read_runs(index.root / "old")
     parent = trash.delete(index.root, "old")
     write_results(index.root / "old", runs.assign(started_at="2099-01-01T00:00:00+00:00"))
     assert index.pair("new", "old").is_comparable
@@ -120,7 +120,7 @@ def test_compare_agrees_with_the_page_about_a_reused_folder(
 ) -> None:
     write_sweep(index.root / "reused", 1.0, 4.0)
     sweep = index.sweep("reused", "old")
-    answer = headline(sweep, sweep.table()).answer
+    answer = headline_of(sweep, sweep.table()).answer
     assert "0.25" in answer
     assert compare.run(index.root / "old", index.root / "reused", 5) == 1
     printed = " ".join(capsys.readouterr().out.split())

@@ -27,7 +27,7 @@ def page_of(folder: Path, runs: pd.DataFrame, row: int = 0, **tables: pd.DataFra
 
 
 def some_run(folder: Path, protocol: str = "jpaxos", clients: int = 100) -> str:
-    runs = store.runs(folder)
+    runs = store.read_runs(folder)
     chosen = (runs["protocol"] == protocol) & (runs["clients"] == clients)
     return str(runs.loc[chosen, "run_id"].iloc[0])
 

@@ -89,7 +89,7 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     assert content.startswith(b"%PDF")
     left, _, right, _ = map(float, re.findall(rb"/MediaBox \[([^]]*)", content)[0].split())
     assert right - left == pytest.approx(images.COLUMN_CM / 2.54 * 72, abs=1)
-    runs = store.runs(tmp_path / "thesis")
+    runs = store.read_runs(tmp_path / "thesis")
     assert set(runs["run_id"]) == {run.run_id for run in expand(suite)}, "the download ran"
     assert set(runs["outcome"]) == {"ok"}
     assert (set(runs["warmup_s"]), set(runs["cooldown_s"])) == ({0.1}, {0})
@@ -122,7 +122,7 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         wait_until(lambda: started.is_stopped_by_user)
         sweep.resume()
         expect(page.get_by_role("button", name="Resume")).to_be_enabled()
-        before = store.runs(tmp_path / SUITE).set_index("run_id")["started_at"]
+        before = store.read_runs(tmp_path / SUITE).set_index("run_id")["started_at"]
         assert 0 < len(before) < count
         expect(page.locator(TRACES).first).to_be_attached()
 
@@ -134,7 +134,7 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         wait_until(lambda: site.results.background.running is None)
         expect(bar).to_be_hidden()
         expect(page.locator(".preliminary")).to_have_count(0)
-    after = store.runs(tmp_path / SUITE).set_index("run_id")["started_at"]
+    after = store.read_runs(tmp_path / SUITE).set_index("run_id")["started_at"]
     assert len(after) == count
     assert [path.name for path in tmp_path.rglob(".*")] == [SUMMARY_FILE], "no marker is left"
     assert after[before.index].equals(before), "no finished run was repeated"

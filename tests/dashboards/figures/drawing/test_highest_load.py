@@ -12,7 +12,7 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import View
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.time_series.faults import runs_with_faults
-from experiments.text.setting_names import phrase
+from experiments.text.setting_names import setting_phrase
 from tests.support.results.result_set import counters_of, results_with_faults, with_data
 
 AXES = {"request_bytes": (100, 400), "window": (13, 17), "clients": (24, 130)}
@@ -61,7 +61,7 @@ def test_each_line_and_bar_can_be_traced_to_its_settings(
         for trace in marks:
             text = text_around(figure, trace.xaxis)
             for key, values in AXES.items():
-                named = {value for value in values if phrase(key, value, ["null"]) in text}
+                named = {value for value in values if setting_phrase(key, value, ["null"]) in text}
                 assert named == set(runs.loc[list(trace.customdata), key]), (key, text)
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from experiments.analysis.comparison_table.answer import Cost, Enough, Form, Lead, Speedup, answer
 from experiments.analysis.sweep import Sweep
-from experiments.text.headline import headline
+from experiments.text.headline import headline_of
 from tests.support.facts import facts
 from tests.support.sweeps import (
     below_peak,
@@ -175,7 +175,7 @@ def test_an_unsustainable_protocol_does_not_hide_the_cost_for_another() -> None:
         throughput_rps=[100.0, 50.0, 300.0, 280.0], limited_by=[*["CPU"] * 3, "lagging follower"]
     )
     sweep = Sweep(without_noise(runs))
-    assert facts(headline(sweep, sweep.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
+    assert facts(headline_of(sweep, sweep.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
 
 
 def test_a_point_without_a_reply_has_no_ratio_and_no_answer() -> None:

@@ -50,7 +50,7 @@ def test_a_suite_asks_about_its_first_axis_unless_it_names_another(
 ) -> None:
     axes: dict[str, Any] = {key: [3, 5] for key in order}
     write_results(tmp_path, sweep_of(**axes), Suite(name="synthetic", axes=axes, **named))
-    question = Sweep(store.runs(tmp_path)).table().question
+    question = Sweep(store.read_runs(tmp_path)).table().question
     assert (question.subject, question.measure) == expected
 
 

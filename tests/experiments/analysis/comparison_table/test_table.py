@@ -42,7 +42,7 @@ def test_protocols_and_cases_have_the_order_of_their_suite(tmp_path: Path) -> No
     cases: dict[str, Any] = {"memory": {}, "ssd": {}, "cloud": {}}
     suite = Suite(name="synthetic", cases=cases, axes={"protocol": ["spaxos", "jpaxos"]})
     write_results(tmp_path, sweep_of(speedup_by_hosts, case=sorted(cases)), suite)
-    table = table_of(store.runs(tmp_path))
+    table = table_of(store.read_runs(tmp_path))
     assert list(table["case"][::2]) == list(cases)
     assert list(table["vs_protocol"][:2]) == [NAN, 0.5]
 

@@ -11,14 +11,14 @@ from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.result_checks import (
     COLUMNS,
     PERCENTILE,
-    RULES,
     at_percentile,
     check_comparable,
     check_results,
     group_by_rule,
-    sustained_load,
 )
+from experiments.analysis.warnings.rules import RULES
 from experiments.metrics.bottlenecks.detection import limited_by
+from experiments.metrics.offered_load import sustained_load
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import row_of
 from experiments.storage import environment

@@ -15,7 +15,7 @@ from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.schema.rows import points_in, runs_in
-from experiments.text.text_table import text_table
+from experiments.text.text_table import text_table_of
 from tests.support.results.diagnosed import with_detected_bottlenecks
 from tests.support.sweeps import study_of, sweep_of
 
@@ -103,7 +103,7 @@ def test_the_answer_line_quotes_only_sustainable_throughput(sweep: Sweep) -> Non
 
 
 def test_the_table_marks_upper_bounds_and_offers_to_wait(sweep: Sweep) -> None:
-    texts = text_table(sweep, sweep.table(), 10)
+    texts = text_table_of(sweep, sweep.table(), 10)
     assert [row.bound for row in texts.rows] == ["exact", "exact", "at most", "at most"]
     remedies = {note.mark: note.fix.change for note in texts.footnotes if note.fix}
     assert remedies[AT_MOST] == {"lagging_replicas": "wait"}

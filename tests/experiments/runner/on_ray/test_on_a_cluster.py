@@ -75,6 +75,6 @@ def test_hosts_share_the_nodes_that_are_not_draining_and_only_that_is_warned_of(
     assert ended.code == 0, ended
     assert address in ended.out.splitlines()[0]
     assert ended.out.count("will talk over") == 1
-    assert store.runs(tmp_path / "results/tiny")["nodes"].to_list() == [2, 2]
+    assert store.read_runs(tmp_path / "results/tiny")["nodes"].to_list() == [2, 2]
     (warning,) = ended.err.splitlines()
     assert warning.startswith("3 hosts share 2 nodes")

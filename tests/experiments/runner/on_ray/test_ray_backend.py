@@ -33,10 +33,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import measured
-from tests.support.on_ray import (
-    TIMEOUT_S,
-    assert_nothing_is_left,
-)
+from tests.support.on_ray import TIMEOUT_S, assert_nothing_is_left
 from tests.support.recorded_sweep import Recorder
 from tests.support.safety import assert_safe
 
@@ -208,7 +205,7 @@ def test_an_exception_in_a_service_fails_its_run_but_not_the_sweep(
     suite = Suite(name="s", base=SHORT | {"replicas": 1}, axes={"service": [own, "null"]})
     with ResultsWriter(tmp_path, suite) as writer:
         run_all(suite, expand(suite), backend=live, results=writer, observers=[])
-    rows = store.runs(tmp_path).set_index("service")
+    rows = store.read_runs(tmp_path).set_index("service")
     assert rows.loc["null", "outcome"] == "ok"
     assert re.fullmatch(
         r"replica-\d stopped: ZeroDivisionError: \d / 0 .*", rows.loc[own, "outcome"]
@@ -390,7 +387,7 @@ def test_a_run_that_falls_behind_is_repeated_with_more_dilation(
     assert machine.dilations == [2, 4, 8]
     reason = "this machine was too slow; repeating it {} times slower than real time"
     assert reports == ["started", reason.format(4), "started", reason.format(8), "started", "ok"]
-    (row,) = store.runs(tmp_path).to_dict("records")
+    (row,) = store.read_runs(tmp_path).to_dict("records")
     assert (row["outcome"], row["dilation"]) == ("ok", 8)
     assert machine.sweep(tmp_path, monkeypatch).reports == []
 
@@ -401,7 +398,7 @@ def test_a_run_stays_invalid_if_more_dilation_does_not_help(
     machine = Machine(keeps_up_from=1000)
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == [2 * 2**doublings for doublings in range(DOUBLINGS_MAX + 1)]
-    assert store.runs(tmp_path)["outcome"].to_list() == ["too late"]
+    assert store.read_runs(tmp_path)["outcome"].to_list() == ["too late"]
 
 
 class BusyMachine(Machine):
@@ -443,7 +440,7 @@ def test_modelled_hosts_are_slowed_down_once_if_the_machine_keeps_them_from_thei
     machine = BusyMachine(cores, uplink=uplink)
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == dilations
-    (row,) = store.runs(tmp_path).to_dict("records")
+    (row,) = store.read_runs(tmp_path).to_dict("records")
     assert (row["outcome"], row["limited_by"]) == ("ok", limit)
 
 
@@ -453,7 +450,7 @@ def test_a_run_is_not_slowed_down_if_other_programs_saturate_the_machine(
     machine = BusyMachine(0.1, background_share=0.9)
     machine.sweep(tmp_path, monkeypatch)
     assert machine.dilations == [2]
-    assert store.runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
+    assert store.read_runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
 
 
 def test_hosts_without_limits_are_not_slowed_down(
@@ -464,7 +461,7 @@ def test_hosts_without_limits_are_not_slowed_down(
         monkeypatch.setattr(module, "available_cores", lambda: 1)
     machine.sweep(tmp_path, monkeypatch, Suite(name="s", base=SHORT))
     assert machine.dilations == [1]
-    assert store.runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
+    assert store.read_runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
 
 
 class PausedMachine(Machine):
@@ -531,7 +528,7 @@ def test_an_unsafe_run_is_never_repeated(tmp_path: Path, monkeypatch: pytest.Mon
         machine, "run", lambda config, _: measured(config, "too late", "executed twice")
     )
     machine.sweep(tmp_path, monkeypatch)
-    assert store.runs(tmp_path)["safety"].to_list() == ["executed twice"]
+    assert store.read_runs(tmp_path)["safety"].to_list() == ["executed twice"]
 
 
 def test_a_run_during_which_ray_dies_is_repeated_on_a_new_ray(

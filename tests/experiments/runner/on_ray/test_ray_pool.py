@@ -84,7 +84,7 @@ def test_a_lost_task_is_a_failed_run_and_the_sweep_continues(
 ) -> None:
     monkeypatch.setattr(simulated_backend, "_simulate", die_in_second_repeat)
     sweep(tmp_path, on_ray(address))
-    by_repeat = store.runs(tmp_path).groupby("repeat")["outcome"].unique()
+    by_repeat = store.read_runs(tmp_path).groupby("repeat")["outcome"].unique()
     assert by_repeat[0] == ["ok"]
     (reason,) = by_repeat[1]
     assert reason.startswith("its Ray task was lost: ")
@@ -151,7 +151,7 @@ def test_ctrl_c_leaves_no_processes_and_loses_no_finished_run(
     assert ended.err.startswith("paxoscope: interrupted; ")
     _, still_there = psutil.wait_procs(family, TIMEOUT_S)
     assert still_there == []
-    kept = store.runs(tmp_path / "out")
+    kept = store.read_runs(tmp_path / "out")
     assert f"{len(kept)} of 200 runs are saved; resume with: paxoscope run" in ended.err
     lines = [line for line in ended.out.splitlines() if line.startswith("[")]
     assert 3 <= len(lines) <= len(kept) <= len(lines) + 1

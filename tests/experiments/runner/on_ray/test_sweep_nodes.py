@@ -123,7 +123,7 @@ def test_hosts_that_share_nodes_or_are_modelled_continue_on_the_rest(
     lab.during_runs = [lab.lose_node]
     suite = replace(SUITE, base=SUITE.base | settings)
     assert lab.sweep(suite, new_nodes=nodes) == [nodes, nodes - 1]
-    assert set(store.runs(lab.folder)["outcome"]) == {"ok"}
+    assert set(store.read_runs(lab.folder)["outcome"]) == {"ok"}
 
 
 @pytest.mark.parametrize("precision", [0.0, 5.0])
@@ -135,8 +135,8 @@ def test_runs_on_shared_nodes_are_repeated_if_the_cluster_grows(lab: Lab, precis
 
 def test_a_stored_misplaced_run_is_not_pooled_but_repeated_and_kept(lab: Lab) -> None:
     store_runs(lab.folder, 3, 2)
-    assert aggregate_repeats(store.runs(lab.folder))["repeats"].to_list() == [1]
-    _, run_id = store.runs(lab.folder)["run_id"]
+    assert aggregate_repeats(store.read_runs(lab.folder))["repeats"].to_list() == [1]
+    _, run_id = store.read_runs(lab.folder)["run_id"]
     counters = (lab.folder / f"counters/{run_id}.parquet").read_bytes()
     assert lab.sweep(new_nodes=4) == [3, 3]
     (kept,) = (lab.folder / store.REPLACED_FOLDER).iterdir()
@@ -166,14 +166,14 @@ def test_a_download_replaces_a_misplaced_run(tmp_path: Path) -> None:
     store_runs(tmp_path / "job", 3, 3)
     store_runs(tmp_path / "home", 3, 2)
     assert download_runs(read, SUITE, tmp_path / "home").runs == 1
-    assert store.runs(tmp_path / "home")["nodes"].to_list() == [3, 3]
+    assert store.read_runs(tmp_path / "home")["nodes"].to_list() == [3, 3]
 
 
 @pytest.mark.long
 def test_a_run_beside_its_clients_is_repeated_once_they_have_a_node(lab: Lab) -> None:
     lab.during_runs = [lab.launch]
     lab.sweep(new_nodes=3)
-    assert store.runs(lab.folder)["clients_apart"].to_list() == [1, 1]
+    assert store.read_runs(lab.folder)["clients_apart"].to_list() == [1, 1]
     assert len(list((lab.folder / store.REPLACED_FOLDER).iterdir())) == 1
 
 
@@ -182,7 +182,7 @@ def test_a_peak_search_is_finished_on_the_grown_cluster(lab: Lab) -> None:
     lab.during_runs = [lab.launch]
     suite = replace(SUITE, repeats=1, peak=True, loads_below_peak=0)
     assert set(lab.sweep(suite, new_nodes=2)) == {3}
-    assert set(store.runs(lab.folder)["nodes"]) == {3}
+    assert set(store.read_runs(lab.folder)["nodes"]) == {3}
     assert missing_runs(suite, lab.folder) == []
 
 

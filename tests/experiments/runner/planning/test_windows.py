@@ -78,11 +78,11 @@ def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     axes = {"protocol": ["jpaxos", "spaxos"], "clients": [1, 16]}
     suite = parse({"name": "planned", "base": DISTANT | BRIEF, "axes": axes})
     run_suite(suite, tmp_path, Terminal())
-    runs = store.runs(tmp_path).set_index(["protocol", "clients"])
+    runs = store.read_runs(tmp_path).set_index(["protocol", "clients"])
     assert (runs["window"]["jpaxos", 1], runs["window"]["jpaxos", 16]) == (2, 16)
     assert not missing_runs(suite, tmp_path)
 
-    sweep = Sweep(store.runs(tmp_path), tmp_path)
+    sweep = Sweep(store.read_runs(tmp_path), tmp_path)
     assert sweep.table().question.subjects == ["clients"]
 
 

@@ -12,7 +12,7 @@ from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
 from experiments.schema.measures import DOWNTIMES
 from experiments.schema.validity import OK
-from experiments.storage.store import Row
+from experiments.storage.journal import Row
 from experiments.suite import Suite, describe_run, expand
 from experiments.terminal import Terminal
 from tests.support.progress_views import Broadcast, progress_of

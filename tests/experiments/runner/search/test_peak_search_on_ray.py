@@ -26,6 +26,6 @@ def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: 
         while runs := pending_runs(suite, results):
             run_all(at_peaks(suite, results), runs, backend=live, results=results)
             assert set(results.outcomes().values()) == {"ok"}
-    (peak,) = store.runs(tmp_path).to_dict("records")
+    (peak,) = store.read_runs(tmp_path).to_dict("records")
     assert (peak["peak_role"], peak["limited_by"]) == ("at", Cause.DISK)
     assert peak["throughput_rps"] == pytest.approx(0.4e6 / 1008, rel=0.1)

@@ -19,11 +19,7 @@ from experiments.storage import store
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend
-from tests.support.recorded_sweep import (
-    BASE,
-    assert_equal_results,
-    sweep,
-)
+from tests.support.recorded_sweep import BASE, assert_equal_results, sweep
 
 CONFIG = RunConfig(protocol="spaxos", **BASE)
 
@@ -172,7 +168,7 @@ def test_a_death_or_an_internal_error_of_a_process_fails_only_its_run(
 ) -> None:
     monkeypatch.setattr(simulated_backend, "_simulate", fail_in_second_repeat)
     sweep(tmp_path, SimulatedBackend(at_once=2))
-    outcomes = store.runs(tmp_path).set_index(["repeat", "protocol"])["outcome"]
+    outcomes = store.read_runs(tmp_path).set_index(["repeat", "protocol"])["outcome"]
     assert set(outcomes[0]) == {"ok"}
     assert outcomes[1, "jpaxos"] == "its process died"
     assert outcomes[1, "spaxos"] == "internal error: ZeroDivisionError: division by zero"

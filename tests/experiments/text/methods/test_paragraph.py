@@ -9,7 +9,7 @@ import pytest
 import paxoscope
 from actors.services.workloads import WORKLOADS
 from experiments.suite.run_config import RunConfig, digest_own_files
-from experiments.text.methods.paragraph import cited, methods
+from experiments.text.methods.paragraph import cited, methods_paragraph
 from experiments.text.methods.references import LATEX, MARKDOWN, PLAIN
 from tests.support.results.result_set import failed, runs_of
 
@@ -26,7 +26,7 @@ def ycsb(letter: str, **settings: object) -> pd.DataFrame:
 
 
 def text_of(*parts: pd.DataFrame) -> str:
-    return methods(pd.concat(parts, ignore_index=True), PLAIN)
+    return methods_paragraph(pd.concat(parts, ignore_index=True), PLAIN)
 
 
 def about(word: str, *parts: pd.DataFrame) -> str:
@@ -35,14 +35,14 @@ def about(word: str, *parts: pd.DataFrame) -> str:
 
 
 def test_protocols_and_paxoscope_are_cited() -> None:
-    assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods(runs(), MARKDOWN)
-    assert r"S-Raft~\cite{raft,spaxos} " in methods(runs(protocol="sraft"), LATEX)
+    assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods_paragraph(runs(), MARKDOWN)
+    assert r"S-Raft~\cite{raft,spaxos} " in methods_paragraph(runs(protocol="sraft"), LATEX)
     assert cited(ycsb("a")) == ["jpaxos", "spaxos", "paxoscope", "ycsb"]
     assert "@" not in text_of(runs()).replace("CPU @", "")
 
 
 def test_a_protocol_of_the_user_has_no_citation() -> None:
-    assert r"We measured my\_paxos with" in methods(runs(protocol="my_paxos"), LATEX)
+    assert r"We measured my\_paxos with" in methods_paragraph(runs(protocol="my_paxos"), LATEX)
 
 
 @pytest.mark.sampled(every=2)
@@ -78,7 +78,7 @@ def test_sizes_of_requests_and_replies_are_measured(tmp_path: Path) -> None:
 
 
 def test_without_counters_no_size_is_made_up(tmp_path: Path) -> None:
-    assert "averaged" not in methods(ycsb("a"), PLAIN, tmp_path)
+    assert "averaged" not in methods_paragraph(ycsb("a"), PLAIN, tmp_path)
 
 
 @pytest.mark.long
