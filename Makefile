@@ -98,7 +98,7 @@ chromium: ## For the tests in a browser: installed where it is missing and may b
 		echo "There is no chromium, and it cannot be installed here: the tests in a browser are skipped."
 
 # Debian would start etcd as a service. So the package is only unpacked, and its program goes into .venv.
-etcd: .venv/ready ## For the tests of real systems: etcd, nft to cut links, and strace to slow its disk
+etcd: .venv/ready ## For the tests of external systems: etcd, nft to cut links, and strace to slow its disk
 	@command -v etcd > /dev/null || [ -x $(BIN)/etcd ] || \
 		{ folder=$$(mktemp -d) && trap 'rm -rf "$$folder"' EXIT && { [ "$$(id -u)" != 0 ] || apt-get update -q; } && \
 		(cd "$$folder" && apt-get download -q etcd-server && dpkg-deb --extract etcd-server_*.deb .) && \

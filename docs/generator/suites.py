@@ -16,7 +16,7 @@ def page() -> Iterator[str]:
     yield "A suite is a TOML file that describes a set of runs by their [settings](settings.md)."
     yield "## Keys of a suite"
     yield table(("key", "default", "meaning"), _keys())
-    yield "## Shipped suites"
+    yield "## Built-in suites"
     yield "`paxoscope run NAME` runs one. `paxoscope list --all` says how long each takes."
     texts = {name: path.read_text(encoding="utf-8") for name, path in built_in_suites().items()}
     rows = ((f"[`{name}`](#suite-{name})", _title(text)) for name, text in texts.items())

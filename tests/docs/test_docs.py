@@ -117,11 +117,12 @@ def test_every_package_is_listed() -> None:
 
 
 @pytest.mark.system
-def test_every_name_in_the_architecture_is_in_the_code() -> None:
+@pytest.mark.parametrize("page", ["internals/architecture.md", "internals/additions.md"])
+def test_every_name_in_the_architecture_is_in_the_code(page: str) -> None:
     folders = ("actors", "experiments", "dashboards", "paxoscope", "tests", "docs/generator")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.py")]
     source = "\n".join(f"{each.relative_to(ROOT)} {each.read_text()}" for each in files)
-    prose = re.sub(r"^```.*?^```", "", read("internals/architecture.md"), flags=re.S | re.M)
+    prose = re.sub(r"^```.*?^```", "", read(page), flags=re.S | re.M)
     code = " ".join(re.findall(r"`([^`*]+)`", re.sub(r"`[^`\s]*\*[^`\s]*`", "", prose)))
     assert {*re.findall(r"\w+", code)} - {*re.findall(r"\w+", source)} == set()
 
