@@ -29,7 +29,7 @@ from experiments.terminal import Terminal, titled_table
 DASHBOARD = "http://127.0.0.1:8050/design"
 
 _HEADING_WIDTH_MAX = 11
-"""A heading wraps at so many characters, unless its cells are wider."""
+"""A heading wraps at this many characters, unless its cells are wider."""
 
 
 def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None) -> int:
@@ -107,7 +107,7 @@ def _table(advice: Advice, texts: DesignTable, width: int) -> Table:
 
 
 def _fit_headings(texts: DesignTable, width: int) -> tuple[int, list[list[str]]]:
-    """Return the gap between columns and the lines of each heading, as wide as a width allows."""
+    """Return the column gap and each heading's lines, as wide as `width` allows."""
     least_widths = [
         max(map(len, [*heading.split(), *cells]))
         for heading, *cells in zip(texts.headings, *texts.rows, strict=True)

@@ -81,7 +81,7 @@ def _prepare_to_write(file: Path) -> None:
 
 
 def _write_json(file: Path, rows: Sequence[Run]) -> None:
-    """Write rows as JSON. The numbers of numpy become plain ones, and NaN becomes null."""
+    """Write rows as JSON. NumPy numbers become plain numbers, and NaN becomes null."""
     content = msgspec.json.encode(rows, enc_hook=np.generic.item)
     file.write_bytes(msgspec.json.format(content, indent=1) + b"\n")
 

@@ -61,7 +61,7 @@ def parse_seeds(text: str) -> range:
 def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str]:
     """Yield a sentence for each way in which protocols cannot do what a scenario is meant to test.
 
-    Empty `protocols` stand for all shipped ones. Raise InputError for an unknown name.
+    Empty `protocols` means all built-in protocols. Raise InputError for an unknown name.
     """
     case_options.check_names(protocols, (), scenario)
     if scenario not in CATALOGUE:
@@ -74,7 +74,7 @@ def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str
             "Its faults are injected, but the mechanism that they target is not tested"
         )
     crash_model = declared.settings.get("crash_model")
-    if isinstance(crash_model, str):  # Of a tuple, each case draws one.
+    if isinstance(crash_model, str):  # Each case draws from a tuple.
         lacking = [name for name, each in found.items() if crash_model not in each.crash_models]
         if lacking:
             yield (

@@ -2,7 +2,7 @@
 
 A is the baseline, and B is judged against it. The output lists what differs in the setup, then
 each point with its verdict and its measures (the worst first), then warnings, and last a summary.
-The module `comparison` computes all of it.
+The module `regressions` computes all of it.
 """
 
 import math
@@ -139,7 +139,7 @@ def _measure_grid(rows: Sequence[Sequence[Text]]) -> Table:
 
 
 def _format_interval(point: _Point, measure: str) -> str:
-    """Return the 95% confidence interval of the change of a measure, or that there is none."""
+    """Return the 95% confidence interval of a measure's change, or a note that it has none."""
     low = point[f"{measure}_change_low"]
     high = point[f"{measure}_change_high"]
     if math.isnan(low):

@@ -31,7 +31,7 @@ def print_plan(
 ) -> None:
     """Print what running a suite into a folder would do, without running or writing anything.
 
-    Raise InputError if the real command would refuse the folder or a run.
+    Raise InputError if `paxoscope run` would refuse the folder or a run.
     """
     forecast = forecast_of(suite, folder)
     runs = [entry.run for entry in forecast]

@@ -1,7 +1,7 @@
 """`paxoscope exercises` and `paxoscope grade`: write exercises for students, and grade solutions.
 
-An exercise is a small protocol with gaps to fill. A *hand-in* is one file of a student. Other
-modules collect the hand-ins and judge each. This one prints the verdicts, and saves them.
+An exercise is a small protocol with gaps to fill. A *submission* is one student file. Other modules
+collect and judge the submissions. This module prints and saves the verdicts.
 """
 
 import os
@@ -98,7 +98,7 @@ def _judge_all(
     exercise: Exercise | None,
     console: Terminal,
 ) -> Mapping[SubmittedFile, Verdict]:
-    """Return the verdict on each hand-in, and show the progress."""
+    """Return the verdict on each submission, and show the progress."""
     verdicts: dict[SubmittedFile, Verdict] = {}
     runnable = []
     for submitted in submitted_files:
@@ -147,7 +147,7 @@ def _verdicts_table(verdicts: Mapping[SubmittedFile, Verdict], folder: str) -> T
 
 
 def _submission_label(submitted: SubmittedFile, folder: str, *, with_path: bool) -> str:
-    """Return the student of a hand-in, and its path if that is asked or no student is known."""
+    """Return a submission's student, and its path if requested or if no student is known."""
     student = submitted.student
     if submitted.student_id:
         student += f" ({submitted.student_id})"

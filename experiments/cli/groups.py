@@ -1,4 +1,4 @@
-"""Groups of commands for Typer, which show help, and turn errors into a line and an exit code."""
+"""Typer command groups that show help, and turn errors into one line and an exit code."""
 
 import sys
 from collections import Counter
@@ -46,7 +46,7 @@ class RootGroup(Group):
             exit_with_error(f"--{error.name} {error.value}: {error.reason}")
         except errors.InputError as error:
             exit_with_error(error)
-        except OSError as error:  # Of a file, such as one that the user has named.
+        except OSError as error:  # For example, from a file that the user named.
             where = f"{error.filename}: " if error.filename else ""
             exit_with_error(f"{where}{error.strerror or error}")
         except typer.TyperException as error:
@@ -70,7 +70,7 @@ class RootGroup(Group):
 
 
 def _repeated_options(command: Any, arguments: list[str]) -> list[str]:
-    """Return the options of which Typer will drop a value. It reports any errors later."""
+    """Return the options for which Typer will drop a value. Typer reports errors later."""
     context = typer.Context(command, resilient_parsing=True, **command.context_settings)
     _, _, parameters = command.make_parser(context).parse_args(list(arguments))
     repeated = (parameter for parameter, count in Counter(parameters).items() if count > 1)
@@ -91,7 +91,7 @@ def exit_with_error(line: object, code: int = errors.EXIT_USAGE) -> NoReturn:
 
 def _hint_about_set_option(error: typer.TyperException) -> str:
     """Return a hint if something unknown may be a setting, as in `run demo --clients 5`."""
-    command = getattr(error, "cmd", None)  # Only errors of usage know their command.
+    command = getattr(error, "cmd", None)  # Only usage errors know their command.
     has_set_option = any(option.name == "settings" for option in getattr(command, "params", ()))
     # Typer exports no types for these errors, so only its wording tells them apart.
     is_unknown = error.format_message().startswith(("No such option", "Got unexpected extra"))

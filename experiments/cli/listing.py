@@ -1,7 +1,7 @@
 """`paxoscope list`: print the suites, protocols and services, the settings, or the columns.
 
-Protocols, real systems and services are *extensions*. Each is either shipped, or defined by the
-user, for example by a file in the current folder.
+Protocols, external systems and services are *extensions*. Each is built-in or user-defined, for
+example by a file in the current folder.
 """
 
 from typing import Any
@@ -38,7 +38,7 @@ _EXTENSIONS: dict[str, Extensions[Any]] = {
 }
 
 _Tables = dict[str, dict[str, str]]
-"""By the title of a table: the description of each name."""
+"""The description of each name, by table title."""
 
 
 def show(*, everything: bool = False) -> None:
@@ -122,13 +122,13 @@ def _print_definition(console: Terminal, term: str, meaning: str) -> None:
 def _size(name: str) -> str:
     suite = load_suite(name)
     runs = expand(suite)
-    if suite.peak:  # To estimate the time of its searches for peak throughputs would take too long.
+    if suite.peak:  # Estimating the time of its peak searches would take too long.
         return f"{len(runs) // suite.runs_per_point} peaks"
     return f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
 
 
 def _describe_users_extensions(extensions: Extensions[Any]) -> dict[str, str]:
-    """Return the descriptions of the files in the current folder, also of invalid ones."""
+    """Return the descriptions of the files in the current folder, including invalid ones."""
     descriptions = {}
     for name in extensions.in_current_folder():
         try:

@@ -1,4 +1,4 @@
-"""`paxoscope reproduce measured`: prints the plan, has it carried out, and prints the results."""
+"""`paxoscope reproduce measured`: print the plan, execute it, and print the results."""
 
 from collections.abc import Sequence
 from pathlib import Path

@@ -69,7 +69,7 @@ def _load_table(costs: pd.DataFrame) -> Table:
     busiest_host_columns = numbers("busiest\nhost:\nmessages", "busiest\nhost:\nbytes")
     table = _narrow_table(title, "protocol", *all_hosts_columns, *busiest_host_columns)
     per_request_columns = costs.columns[3:]  # Those after protocol, clients and throughput.
-    # Each number of clients has a section of the table, with one row for each protocol.
+    # Each client count has a table section, with one row per protocol.
     protocol_count = costs["protocol"].nunique()
     for number, row in enumerate(costs.to_dict("records"), start=1):
         table.add_row(

@@ -2,7 +2,7 @@
 
 The names at the end, such as `Out` and `Address`, are annotations for the parameters of commands.
 
-No option is ignored in silence. `refuse` ends a command that would not do what an option asks.
+No option is silently ignored. `refuse` ends a command that would not do what an option asks.
 `note` is for an option that a later one replaces, or that this input has no use for.
 """
 # ruff: noqa: PLC0415 # Slow modules are imported late, so that the help appears quickly.
@@ -107,7 +107,7 @@ def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
 
 
 def note_replaced(settings: "Overrides", **options: tuple[str, object]) -> None:
-    """Note the options that `--set` replaces. Each comes with its setting and its value or None."""
+    """Note the options that `--set` replaces. Each maps to (setting, value or None)."""
     for name, (key, value) in options.items():
         if value is not None and key in settings:
             note(f"--{name} is ignored, because --set {key} replaces it")
@@ -128,7 +128,7 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
 
 
 def refuse_settings(settings: "Overrides", keys: Collection[str], reason: str) -> None:
-    """Raise InputError if one of `keys` is overridden. It is named, followed by `reason`."""
+    """Raise InputError if one of `keys` is overridden, with that key and `reason`."""
     refuse({f"set {key}" for key in keys if key in settings}, reason)
 
 
@@ -182,7 +182,7 @@ def note(sentence: str) -> None:
 
 
 def refuse(options: set[str], reason: str) -> None:
-    """Raise InputError if `options` is not empty. It names one of them, followed by `reason`."""
+    """Raise InputError if `options` is not empty, with one option's name and `reason`."""
     if options:
         raise InputError(f"--{min(options)} {reason}")
 

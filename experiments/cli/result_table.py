@@ -25,7 +25,7 @@ _BAR_CELLS = 10
 _GAP_CELLS = 2
 _NAME_CELLS_MAX = 20
 _OPTIONAL = ("load", "bar", "detail")
-"""The roles of the columns that a narrow terminal loses first, from the least important."""
+"""The roles of the columns that a narrow terminal drops, least important first."""
 
 _TONES: Mapping[Tone, str] = {
     "plain": "",
@@ -44,7 +44,7 @@ def unstated_warnings(sweep: Sweep) -> pd.DataFrame:
 
 
 def print_result(console: Terminal, sweep: Sweep) -> None:
-    """Print what the first screen of a study shows, but for its figures."""
+    """Print the first screen of a sweep, without its figures."""
     table = None if sweep.points.empty else sweep.table()
     head = headline_of(sweep, table)
     _print_head(console, head)
@@ -104,7 +104,7 @@ class _Column(NamedTuple):
 
     @property
     def width(self) -> int:
-        """The cells that it takes. Numbers are never broken, and long names are."""
+        """The width in terminal cells. Long names are wrapped, but never numbers."""
         texts = [each.plain for each in self.cells]
         of_cells = max(
             map(cell_len, " ".join(texts).split() if self.is_wrapped else texts), default=0
@@ -114,21 +114,21 @@ class _Column(NamedTuple):
 
     @property
     def unbroken_width(self) -> int:
-        """The cells that it takes if neither its heading nor a name is broken."""
+        """The width if neither the heading nor a name is wrapped."""
         return max(map(cell_len, [*self.heading.splitlines(), *map(str, self.cells)]))
 
 
 def _fitted(columns: list[_Column], width: int) -> list[_Column]:
-    """Return as many of the columns as there is room for, or else the fewest."""
+    """Return as many of the columns as fit, or else the narrowest layout."""
     choices = list(_ever_narrower(columns))
     fitting = (each for each in choices if sum(c.width + _GAP_CELLS for c in each) <= width)
     return next(fitting, choices[-1])
 
 
 def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
-    """Yield the columns, and then ever narrower ones.
+    """Yield the columns, and then successively narrower layouts.
 
-    Words are wrapped before the limits are left out, and before the further measures are.
+    Wrapping is tried before dropping the bottlenecks, and again before dropping further measures.
     """
     yield columns
     for role in _OPTIONAL:
@@ -191,8 +191,8 @@ def _columns(texts: TextTable) -> Iterator[_Column]:
     for index, column in enumerate(texts.columns):
         heading = "\n".join(filter(None, [column.heading.text, column.heading.note]))
         if column.role == "ratio":
-            heading = heading.replace(" ", "\n", 1)  # Its base stays on one line if there is room.
-        has_notes = column.role != "limit"  # Those would rarely leave room for their column.
+            heading = heading.replace(" ", "\n", 1)  # Keeps the baseline on one line if it fits.
+        has_notes = column.role != "limit"  # With notes, the bottleneck column would rarely fit.
         own = (row.cells[index] for row in texts.rows)
         cells = [_with_note(each.text, each.note if has_notes else "") for each in own]
         yield _Column(column.role, heading, cells)

@@ -31,7 +31,7 @@ from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, titled_table, visible
 
 PEAKS_MAX = 12
-"""The settings of more peaks than this are only in the report."""
+"""With more peaks than this, their settings appear only in the report."""
 
 _NOTES_WITH_MARKS = ("few-repeats", "client-bound")
 
@@ -86,7 +86,7 @@ def dry_run(
 
 
 def print_outcome(console: Terminal, finished: SuiteResults) -> Sweep:
-    """Print the warnings and the result of a suite that has stored runs; return its study."""
+    """Print the warnings and the result of a suite that has stored runs; return its sweep."""
     # The folder may also hold runs with earlier settings, which its report lists, too.
     sweep = Sweep(store.read_runs(finished.folder), finished.folder)
     _print_peaks(console, finished.suite)
@@ -104,7 +104,7 @@ def _print_peaks(console: Terminal, suite: Suite) -> None:
 
 
 def _print_shortfalls(console: Terminal, finished: SuiteResults) -> None:
-    """Print why points are less exact than the precision of their suite asks."""
+    """Print why points fall short of the suite's precision."""
     suite = finished.suite
     if not suite.precision:
         return
@@ -116,7 +116,7 @@ def _print_shortfalls(console: Terminal, finished: SuiteResults) -> None:
 
 
 def _print_warnings(console: Terminal, warnings: pd.DataFrame, runs: pd.DataFrame) -> None:
-    """Print the warnings about `runs`, but for notes that the marks of the table stand for."""
+    """Print the warnings about `runs`, except notes that the table's marks already show."""
     about_runs = warnings[warnings["run_id"].isin(runs["run_id"])]
     relevant = about_runs[~about_runs["rule"].isin(_NOTES_WITH_MARKS)]
     if len(relevant):
@@ -125,7 +125,7 @@ def _print_warnings(console: Terminal, warnings: pd.DataFrame, runs: pd.DataFram
 
 
 def conclude(console: Terminal, sentence: str, details: Sequence[str]) -> None:
-    """Print a finding, and below it those details that are not empty."""
+    """Print a finding, and below it the non-empty details."""
     console.print(Text(sentence, "bold"), soft_wrap=True)
     for detail in filter(None, details):
         console.print(Text(detail), soft_wrap=True)
@@ -144,7 +144,7 @@ def warnings_table(title: str, warnings: pd.DataFrame, runs: pd.DataFrame | None
 
 
 def _write_report(folder: Path, sweep: Sweep | None) -> None:
-    """Write the report of a sweep, from its `sweep` if that is known; print its path."""
+    """Write a folder's report, reusing `sweep` if given, and print its path."""
     # Plotly is slow to import, and not needed until here.
     from dashboards.report import suite_report  # noqa: PLC0415
 

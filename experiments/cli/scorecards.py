@@ -1,7 +1,7 @@
 """Prints the tables of `paxoscope calibrate` and `paxoscope reproduce`, and writes their reports.
 
-The tables of a calibration and of the validation list points, with their measured and their
-modelled peak. That of a reproduction has the verdict on each claim.
+Calibration and validation tables list each point's measured and modelled peak. A reproduction's
+table has the verdict on each claim.
 """
 
 from collections.abc import Sequence
@@ -94,7 +94,7 @@ def _faults_table(validation: Validation) -> Table:
 
 
 def show_reproduction(ended: Reproduction, console: Terminal) -> None:
-    """Write the report, and print the verdicts. Those of the main group of claims come last."""
+    """Write the report, and print the verdicts, with the main group of claims last."""
     groups = list(in_groups(ended.scores).items())
     for group, scores in groups[1:]:
         _print_claims(group, scores, console)

@@ -1,7 +1,7 @@
 """`paxoscope tune`: search the settings with the highest throughput under a latency limit.
 
-Each protocol and case of the suite has its own `Search`, which tries some combinations of settings
-in turn. This module prints a line for each such `Trial`, and then a table of the best.
+Each protocol and case of the suite has its own `TuningSearch`, which tries combinations of settings
+in turn. This module prints a line per `Trial`, and then a table of the best trials.
 """
 
 from collections.abc import Sequence

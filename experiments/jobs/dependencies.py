@@ -1,8 +1,8 @@
 """Chooses the Python packages that Ray installs on a cluster for a job.
 
 A small job first asks the cluster's head node for its versions. If it has the same Python as this
-machine, the job needs exactly the versions that are installed here. Those may not exist for another
-Python, so there any versions that Paxoscope supports will do.
+machine, the job needs exactly the versions installed here. These may not exist for another Python,
+in which case any versions that Paxoscope supports will do.
 """
 
 import platform

@@ -1,7 +1,7 @@
 """An HTTP client that submits, reads and stops the jobs of a Ray cluster.
 
 It talks only to Ray's dashboard on the head node, so no other port of the cluster has to be open.
-It uses Ray's own client only to submit, and turns all errors into messages of one line.
+It uses Ray's own client only to submit, and turns all errors into one-line messages.
 """
 
 import http
@@ -33,7 +33,7 @@ TIMEOUTS_S = (5.0, 20.0)
 FILE_TIMEOUT_S = 600
 
 RECONNECT_S = 60.0
-"""How long to repeat a request after the connection was lost."""
+"""How long to retry a request after the connection was lost."""
 
 
 class RayJobClient:
@@ -41,7 +41,7 @@ class RayJobClient:
 
     Every method, and the constructor, raises ConnectionFailed if the head does not respond, and
     InputError if it refuses the request, or if the address is not Ray's dashboard. If the
-    connection is lost later, methods that only read try again for `RECONNECT_S`.
+    connection is lost later, read-only methods retry for `RECONNECT_S`.
     """
 
     def __init__(self, address: str) -> None:
@@ -183,7 +183,7 @@ class RayJobClient:
 
     @property
     def _address_for_errors(self) -> str:
-        """The address, and the proxy if there is one: the answer may be that of the proxy."""
+        """The address, and the proxy if there is one: the response may come from the proxy."""
         proxy = select_proxy(self.address, self._session.proxies)
         if not proxy:
             return self.address
@@ -226,7 +226,7 @@ def _proxies_for(address: str) -> dict[str, str]:
     """Return the proxies of the environment for an address; none for this machine."""
     host = urlsplit(address).hostname or ""
     is_this_machine = host == "localhost"
-    with suppress(ValueError):  # The host is a name, and no IP address.
+    with suppress(ValueError):  # The host is a name, not an IP address.
         is_this_machine = ip_address(host).is_loopback
     return {} if is_this_machine else get_environ_proxies(address)
 

@@ -64,7 +64,7 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
         for row in runs_in(missing):
             names = digests_of(row["checksums"])
             files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
-            # The files do not match the row if the run has started again meanwhile.
+            # The files do not match the row if the run was retried meanwhile.
             has_all_files = all(files.values())
             if has_all_files and row["checksums"] in {"", store.checksums(files)}:
                 results.save_evidence(row["run_id"], _read_evidence(read, row))

@@ -85,7 +85,7 @@ def submit(
     suite = with_defaults_of_folder(suite, folder)
     with ResultsWriter(folder, suite) as results:
         missing = pending_runs(suite, results)
-        # A missing run that is stored has failed. The job repeats it, and does not get its row.
+        # A missing run that is stored has failed. The job retries it, and does not get its row.
         failed_run_ids = set(stored_ids(missing, results).values())
         all_suite_runs = expand(at_peaks(suite, results))  # With the results of any peak search.
         rows = rows_of(all_suite_runs, results).values()
@@ -182,7 +182,7 @@ def _build_job_package(package: Path, copy_previous: Callable[[Path], None]) -> 
 
 
 def _copy_previous(suite: Suite, results: Path, replaced: Collection[str], previous: Path) -> None:
-    """Copy a suite and its table of runs into the folder `previous`, without those `replaced`."""
+    """Copy a suite and its run table into the folder `previous`, without the `replaced` runs."""
     (previous / SUITE_FILE).write_text(suite.to_toml(), encoding="utf-8")
     if (results / RUNS_FILE).is_file():
         table = all_runs(results)

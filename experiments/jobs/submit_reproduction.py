@@ -1,7 +1,6 @@
 """`paxoscope submit reproduction`: run `paxoscope reproduce` as a job on a Ray cluster.
 
-A reproduction needs all its runs to judge the claims, so the job gets a copy of those in the local
-folder.
+A reproduction needs all its runs to judge the claims, so the job gets a copy of the local runs.
 """
 
 import shlex

@@ -1,7 +1,7 @@
-"""Chooses the backend on which each run takes place: the simulator, or Ray actors.
+"""Chooses the backend for each run: the simulator, or Ray actors.
 
 A run on Ray actors takes place in real time, and is called *live*. Before any run starts, this
-module also checks that the machine or the cluster can carry out the live runs.
+module also checks that the machine or the cluster can execute the live runs.
 """
 
 from collections.abc import Sequence
@@ -34,7 +34,7 @@ def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
     They use the cluster that `find_cluster(address)` returns, or else this machine. `telemetry`
     receives metrics of live runs, and `address_line` the addresses of their nodes. At most
     `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster, or
-    more CPUs than the Ray that the program is connected to has or can add with an autoscaler.
+    more CPUs than the program's own Ray connection can provide, even with autoscaling.
     Live runs are placed no worse than `floor` allows.
     """
     check_runs(runs, address)
@@ -86,7 +86,7 @@ def worker_pool(address: str | None) -> WorkerPool:
 
 
 def _check_systems(runs: Sequence[RunSpec], address: str | None) -> None:
-    """Raise InputError if a real system, such as etcd, is not installed or cannot run as asked."""
+    """Raise InputError if an external system, such as etcd, is missing or cannot run as asked."""
     system_configs = [run.config for run in runs if registry.is_system(run.config.protocol)]
     for config in system_configs:
         try:
@@ -112,7 +112,7 @@ def _check_nodes(runs: Sequence[RunSpec]) -> None:
 
 
 def _check_ports() -> None:
-    """Raise InputError if a local Ray would inherit a malformed range of ports."""
+    """Raise InputError if a local Ray would inherit a malformed port range."""
     try:
         declared_ports()
     except ValueError as error:

@@ -21,7 +21,7 @@ class Advanced(NamedTuple):
 
 
 class Retrying(NamedTuple):
-    """The attempt is discarded, and the run will start again."""
+    """The attempt is discarded, and the run will be retried."""
 
     run: RunSpec
     reason: str
@@ -41,13 +41,13 @@ class SweepObserver:
     """Receives what happens to the runs of a sweep. A subclass overrides the events it needs."""
 
     def started(self, run: RunSpec, /) -> None:
-        """Take into account that `run` has started, perhaps again."""
+        """Record that `run` has started, perhaps as a retry."""
 
     def advanced(self, run: RunSpec, simulated_s: float, /) -> None:
-        """Take into account that `run` has simulated so many seconds."""
+        """Record that `run` has reached this virtual time."""
 
     def retried(self, run: RunSpec, reason: str, /) -> None:
-        """Take into account that `run` starts again."""
+        """Record that `run` is retried."""
 
     def finished(self, run: RunSpec, row: Run, /) -> None:
-        """Take into account that `run` has ended, with this row of the results."""
+        """Record that `run` has ended with this result row."""

@@ -1,4 +1,4 @@
-"""Lets a suite keep the defaults with which an earlier release has filled its result folder."""
+"""Lets a suite keep the defaults of the earlier release that wrote its result folder."""
 
 import logging
 from contextlib import suppress

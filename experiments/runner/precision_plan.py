@@ -1,13 +1,12 @@
 """Chooses the next run of a suite that asks for a precision, until each point is exact enough.
 
-A point is *exact* when the confidence interval of each measure reaches no further from the median
-than the precision allows.
+A point is *exact* when each measure's confidence interval is within the precision of its median.
 
-An exact point still needs more runs while its comparison with another protocol is *open*: the
-intervals of both overlap, although their medians differ by more than the precision. Such points are
-*rivals*. The next run goes to the point that is expected to need the most further runs.
+An exact point still needs more runs while its comparison with another protocol is inconclusive:
+their intervals overlap, although their medians differ by more than the precision. The two points
+are *rivals*. The next run goes to the point that is expected to need the most further runs.
 
-The measures are the throughput and the 99th percentile of the latency.
+The measures are the throughput and the p99 latency.
 
 `PointPlan` keeps the runs of one point. `PrecisionPlan` hands out the runs of all points.
 """
@@ -35,7 +34,7 @@ from experiments.suite.run_config import RunConfig
 class PointPlan:
     """The runs of one point: those that have ended, and those that are expected to follow.
 
-    `rows` are the stored results by run_id. The runs whose ids are in `again` are repeated.
+    `rows` are the stored results by run_id. The runs whose ids are in `again` are executed again.
     """
 
     def __init__(
@@ -80,7 +79,7 @@ class PointPlan:
         return precision.exactness_without_chance(self._valid_rows[0], measure)
 
     def compare(self, other: "PointPlan") -> None:
-        """Make both points rivals if the comparison of their protocols is open in any measure."""
+        """Make both points rivals if their comparison is inconclusive in any measure."""
         if not (self._is_random or other._is_random):
             return  # Further repeats would change neither result.
         for measure in precision.MEASURES:
@@ -93,7 +92,7 @@ class PointPlan:
             # How wide each interval may be without overlapping the other.
             disjoint_half_widths = precision.reaches_apart(medians, half_widths, self._asked_share)
             our_share, their_share = disjoint_half_widths / medians
-            if math.inf in (our_share, their_share):  # The comparison is not open.
+            if math.inf in (our_share, their_share):  # Not yet exact, tied, or clearly apart.
                 continue
             self._add_rival(other, measure, float(our_share))
             other._add_rival(self, measure, float(their_share))
@@ -161,7 +160,7 @@ class PointPlan:
         return self._waiting.pop(0)
 
     def end(self, row: Run) -> None:
-        """Take the result of a run that was under way into account."""
+        """Record the result of a run that was under way."""
         self._under_way -= 1
         self._rows.append(row)
         self._update_exactness()
@@ -170,7 +169,7 @@ class PointPlan:
 class PrecisionPlan(Plan):
     """The runs that a suite with a precision still needs, given the `rows` of those that ended.
 
-    The runs whose ids are in `again` are repeated.
+    The runs whose ids are in `again` are executed again.
     """
 
     def __init__(self, suite: Suite, rows: Mapping[str, Run], again: Collection[str] = ()) -> None:
@@ -218,9 +217,9 @@ class PrecisionPlan(Plan):
 
 
 def _without_protocol(point: RunConfig) -> RunConfig:
-    """Return what the points of several protocols have in common if they are compared."""
+    """Return the settings that points must share for their protocols to be compared."""
     if point.peak_role == AT:
-        # A search for the peak throughput has chosen the `tuned` settings for each protocol. Reset
+        # A peak search has chosen the `tuned` settings for each protocol. Reset
         # them, so that the peaks of all protocols are compared.
         defaults = {key: getattr(RunConfig(), key) for key in point.tuned.split()}
         point = replace(point, **defaults)
@@ -228,7 +227,7 @@ def _without_protocol(point: RunConfig) -> RunConfig:
 
 
 def _update_rivals(points: Sequence[PointPlan]) -> None:
-    """Find the open comparisons between points that differ in their protocols alone."""
+    """Find the inconclusive comparisons between points that differ only in protocol."""
     for point in points:
         point.rivals = {}
     for one, other in combinations(points, 2):

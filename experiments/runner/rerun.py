@@ -1,4 +1,4 @@
-"""Tells, before a rerun starts, whether it would use other hardware than the stored runs did.
+"""Tells, before a rerun starts, whether it would use different hardware from the stored runs.
 
 A cluster's machines are unknown until Ray connects, so any two clusters count as the same.
 """
@@ -71,7 +71,7 @@ class HardwareChange(NamedTuple):
 def hardware_change(
     folder: Path, suite: Suite, address: str | None = None
 ) -> HardwareChange | None:
-    """Return how a suite's hardware would differ from that of a folder's runs, if it would."""
+    """Return how a suite's hardware would differ from a folder's stored hardware, if at all."""
     if not os.path.isfile(folder / store.RUNS_FILE):
         return None
     hosts = [point.replicas for point in suite.points() if point.backend != "simulation"]

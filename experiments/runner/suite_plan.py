@@ -55,7 +55,7 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
 
 def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     """Return the `placed_runs` at a suite's points. For a search, any point may be a trial."""
-    if max(stored.node_counts().values(), default=0) <= 1:  # Spares simulations the whole table.
+    if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
         return pd.DataFrame()
     placed = placed_runs(stored.table())
     if placed.empty or suite.peak or suite.p99_ms_max < math.inf:
@@ -117,9 +117,9 @@ def _largest_first(runs: Sequence[RunSpec]) -> list[RunSpec]:
 
 
 def _actors_needed(run: RunSpec) -> tuple[int, bool]:
-    """Return the size of a run as a sort key: its number of actors, and whether hosts have limits.
+    """Return the size of a run as a sort key: its number of actors, and whether hosts are modelled.
 
-    A run whose hosts have limits also needs an agent actor on each Ray node.
+    A run with modelled hosts also needs an agent actor on each Ray node.
     """
     config = run.config
     # Each host has a replica. Some protocols add a coordinator, which disseminates requests.

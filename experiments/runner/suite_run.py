@@ -55,7 +55,7 @@ class SuiteResults(NamedTuple):
     """The suite. If it searched for peaks, it has the settings that the searches have found."""
     folder: Path
     stored: pd.DataFrame
-    """All rows of the folder as any reader gets them, also those of other settings."""
+    """All rows of the folder as readers get them, including rows with other settings."""
     rows: Mapping[str, Run]
     """The row of each run of the suite, by the run_id that this version gives the run."""
     is_complete: bool
@@ -292,7 +292,7 @@ def simulations_at_once(parallel: int | None, address: str | None) -> int:
 
 def _lacks_runs(suite: Suite, all_runs: Sequence[RunSpec], rows: Mapping[str, Run]) -> bool:
     """Return whether a suite needs more runs than those in `rows`."""
-    if suite.precision:  # Then `all_runs` is only an upper limit.
+    if suite.precision:  # Then `all_runs` is only an upper bound.
         return bool(PrecisionPlan(suite, rows).ready())
     return len(rows) < len(all_runs)
 
@@ -314,5 +314,5 @@ def _resume_hint(
 
 
 def this_command() -> str:
-    """Return the command that is being carried out, as it is typed."""
+    """Return the current command line, as it is typed."""
     return shlex.join(["paxoscope", *sys.argv[1:]])

@@ -71,7 +71,7 @@ def execute(measure: Callable[[], RunResult]) -> RunResult:
 
 
 def execute_together(measure: Callable[[], list[RunResult]], runs: int) -> list[RunResult]:
-    """Do as `execute` does, for so many runs that `measure` carries out at once."""
+    """Like `execute`, for `runs` concurrent runs."""
     started_at = datetime.now(UTC).isoformat(timespec="seconds")
     started_s = time.monotonic()
     try:
@@ -83,10 +83,10 @@ def execute_together(measure: Callable[[], list[RunResult]], runs: int) -> list[
 
 
 class Backend(AbstractContextManager["Backend"], Protocol):
-    """Carries out runs while it is entered. Entering raises RunFailed if no run is possible."""
+    """Executes runs while it is entered. Entering raises RunFailed if no run is possible."""
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
-        """Carry out the runs in any order and yield what happens to them.
+        """Execute the runs in any order and yield their events.
 
         A run is taken from `runs` only when it can start, since a plan may choose it by earlier
         results.
@@ -132,7 +132,7 @@ def drive(
     """Run a plan to its end, and store each result.
 
     Whenever no run is active, `choose_backend` gets the runs that are ready. It returns an open
-    backend and the runs that suit it. That backend then asks the plan until it gets no further run.
+    backend and the runs for it. That backend then asks the plan until it gets no further run.
 
     Results that were stored before an exception stay. Raises OSError if a result cannot be
     written, and ConnectionFailed if the backend is lost.
@@ -256,16 +256,16 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
 
 
 def _bottleneck_columns(config: RunConfig, measured: RunResult, row: Run) -> dict[str, Any]:
-    """Return the column `limited_by`, which names what has limited the throughput of a run.
+    """Return the column `limited_by`, which names a run's bottleneck.
 
-    The result also has the evidence for that, such as the utilization of the busiest resource.
+    The result also has the evidence, such as the utilization of the busiest resource.
     `row` has all other columns.
     """
     measured_config = measured.measured_config(config)
     tables = measured.tables
     counter_evidence = evidence(measured_config, tables["counters"], row)
     evidence_columns = counter_evidence | imbalance(measured_config, tables, row)
-    # The simulator may have found the limit by experiment. Otherwise the evidence decides.
+    # The simulator may have found the bottleneck by pilots. Otherwise the evidence decides.
     cause = measured.limited_by or limited_by(as_run({**row, **evidence_columns})).value
     return evidence_columns | {"limited_by": cause}
 

@@ -1,4 +1,4 @@
-"""Finds the settings with the highest throughput under a limit on the latency, for each protocol.
+"""Finds the settings with the highest throughput under a latency limit, for each protocol.
 
 Instead of running all points of a suite, a search lets Optuna, a library for black-box
 optimization, choose some of them: the trials. Each protocol and each case of the suite has a
@@ -37,7 +37,7 @@ from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.run_config import KINDS, RunConfig, Value
 
 SEED = 1
-"""The seed of Optuna. Given the same results and size of rounds, a search repeats its choices."""
+"""The seed of Optuna. Given the same results and round size, a search repeats its choices."""
 
 ROUNDS_MIN = 10
 """The fewest rounds that a search aims at. A round is a set of trials that run in parallel."""
@@ -55,7 +55,7 @@ class Trial(NamedTuple):
     """The medians of all its measures, and the columns that show if one is only a lower bound."""
 
     def is_within(self, p99_ms: float) -> bool:
-        """Return whether the 99th percentile of the latency is known to be at most `p99_ms`."""
+        """Return whether the p99 latency is known to be at most `p99_ms`."""
         return is_at_most(self.point, _LATENCY, p99_ms)
 
 
@@ -127,7 +127,7 @@ class TuningPlan(StagedPlan):
         for index, search in enumerate(self._searches):
             suite = search.suite
             sampler = _Sampler(suite)
-            search.trials.clear()  # An earlier plan may have left misplaced ones.
+            search.trials.clear()  # An earlier plan may have left misplaced trials.
             while size := min(search.round_size, self._unchosen[index]):
                 self._unchosen[index] -= size
                 choices = [sampler.choose() for _ in range(size)]

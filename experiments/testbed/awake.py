@@ -31,7 +31,7 @@ def cores_kept_awake() -> Iterator[None]:
     """Keep the cores busy. Processes that start within the block count that time as idle."""
     root = cgroups.cgroup_root()
     assert root is not None, "a test bed with quotas has control groups"
-    # A low priority counts only within a group. That of this process would compete with the hosts.
+    # A low priority counts only within a group. This process's group would compete with hosts.
     group = root / f"paxoscope-awake-{os.getpid()}"
     with ExitStack() as undo, patch.dict(os.environ, {AWAKE_VARIABLE: "1"}):
         cgroups.create_idle_cgroup(group)

@@ -19,7 +19,7 @@ PERIOD_US = 10_000
 """The period of a quota: a host that has used it up waits for less than this."""
 
 CORES_MIN = 0.1
-"""The smallest quota. Linux accepts no less than 1 ms for each period."""
+"""The smallest quota. Linux accepts no less than 1 ms per period."""
 
 CORES_MAX = 1024
 
@@ -45,9 +45,9 @@ def cgroup_root() -> Path | None:
 
 
 def _is_busy_container_root() -> bool:
-    """Return whether the root of version 2 is that of a container, and cannot have child groups.
+    """Return whether the version 2 root belongs to a container, and cannot have child groups.
 
-    Such a root accepts `+cpu` although it has processes. But it then becomes "domain threaded", and
+    This root accepts `+cpu` although it has processes. But it then becomes "domain threaded", and
     no process can enter its children.
     """
     type_file = V2 / "cgroup.type"
@@ -58,7 +58,7 @@ def _is_busy_container_root() -> bool:
 
 
 def trees() -> list[Path]:
-    """Return the roots below which each host has a group: `cgroup_root`, and that of accounting.
+    """Return the roots below which each host has a group: `cgroup_root`, and the accounting root.
 
     Version 1 counts CPU time in the controller `cpuacct`, which may have a tree of its own.
     """

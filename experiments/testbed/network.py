@@ -5,7 +5,7 @@ own connects all hosts, so the machine's interfaces and addresses do not change.
 send through a token bucket (`tbf`). The processes of a host are in a control group. Each host has
 its own monotonic clock, except the first one by name.
 
-All names begin with that of the network, so that its remains can be found and removed.
+All names begin with the network's name, so that its remains can be found and removed.
 """
 
 import os
@@ -67,7 +67,7 @@ UNLIMITED = Limits()
 
 
 def check_prerequisites(limits: Limits = UNLIMITED) -> None:
-    """Raise InputError if this user cannot create hosts with such limits on this machine."""
+    """Raise InputError if this user cannot create hosts with these limits on this machine."""
     if not operating_system.is_linux():
         raise InputError("a test bed needs the network namespaces of Linux; use a Linux machine")
     for name, limit, least, most in (
@@ -139,7 +139,7 @@ class Network:
         return sorted(set(self._hosts_and_switch()) - {_SWITCH})
 
     def command(self, host: str, arguments: Sequence[str]) -> list[str]:
-        """Return the command that runs a command on a host."""
+        """Return the command line that runs `arguments` on a host."""
         # `ip netns exec` would hide the control groups, from which actors read their quota.
         own_mounts = ["unshare", "--mount", "--propagation=slave"]
         command = [*own_mounts, "nsenter", f"--net={_NAMESPACES / self._namespace(host)}"]
@@ -188,7 +188,7 @@ class Network:
 
     @property
     def _cgroups(self) -> list[Path]:
-        """The control groups that contain those of the hosts, one in each tree."""
+        """The parents of the hosts' control groups, one per tree."""
         return [root / self.name for root in cgroups.trees()]
 
     @property

@@ -1,4 +1,4 @@
-"""Slows single hosts of a test bed down during a run, by their real quotas and links."""
+"""Slows down individual test bed hosts during a run, by their real quotas and links."""
 
 from collections.abc import Mapping
 

@@ -39,7 +39,7 @@ JOBS_PORT = 8265
 START_TIMEOUT_S = 120.0
 """Ray starts on a host within seconds, but the machine may be busy."""
 RESTARTS = 2
-"""How often to try again. Ray gives up after 30 s, which may be too little on a busy machine."""
+"""How often to retry. Ray gives up after 30 s, which may be too little on a busy machine."""
 
 NODE_CPUS = 1024
 """Logical CPUs of each node: enough for any number of actors."""
@@ -53,7 +53,7 @@ _ENVIRONMENT = {
     "RAY_USAGE_STATS_ENABLED": "0",
     # A local Ray of this process listens on the loopback interface only. These nodes must not.
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "1",
-    # By default the workers of Ray have a low priority. Here their speed is measured.
+    # By default Ray's workers have a low priority. Here their speed is measured.
     "RAY_worker_niceness": "0",
     # Ray warns of its own future defaults, which users of this command cannot change.
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
@@ -102,7 +102,7 @@ class Testbed:
         return sorted(set(self.network.hosts()) - {HEAD}, key=_host_number)
 
     def start(self, count: int, limits: Limits) -> None:
-        """Create so many hosts and start Ray on them. If it raises RunFailed, parts may exist."""
+        """Create `count` hosts and start Ray on them. If it raises RunFailed, parts may exist."""
         self.declare_rate(0)
         self.network.add_switch()
         self.network.add_host(HEAD, f"{self.ip(HEAD)}/24", network.UNLIMITED)
@@ -143,7 +143,7 @@ class Testbed:
     def start_ray(self, hosts: Collection[str], restarts: int) -> None:
         """Start Ray on hosts where it does not run; raises RunFailed.
 
-        If it fails on a host, try again up to `restarts` times, one host after the other.
+        If it fails on a host, retry up to `restarts` times, one host after the other.
         """
         starts = {host: self._begin_start(host) for host in hosts}
         failed = [host for host, start in starts.items() if not _wait_for_start(host, start)]
@@ -162,7 +162,7 @@ class Testbed:
             shutil.rmtree(self.folder, ignore_errors=True)
 
     def command(self, arguments: Sequence[str]) -> list[str]:
-        """Return the command that runs a command on the head."""
+        """Return the command line that runs `arguments` on the head."""
         return self.network.command(HEAD, arguments)
 
     def environment(self) -> Mapping[str, str]:
@@ -251,7 +251,7 @@ def create(hosts: int, limits: Limits) -> Testbed:
 
 
 def allocate(limits: Limits = network.UNLIMITED) -> Testbed:
-    """Reserve the number of a new test bed, for hosts with such limits; raises InputError."""
+    """Reserve the number of a new test bed, for hosts with these limits; raises InputError."""
     network.check_prerequisites(limits)
     taken = {bed.number for bed in list_testbeds()}
     for number in range(1, NUMBER_MAX + 1):
@@ -318,6 +318,6 @@ def _host_number(host: str) -> int:
 
 def _environment() -> dict[str, str]:
     """Return the environment of this process, with what each process on a test bed needs."""
-    # A JVM would choose another garbage collector under a quota, so that more than its CPU changes.
+    # A JVM would pick another garbage collector under a quota, changing more than its CPU.
     java_options = f"-XX:-UseContainerSupport {os.getenv('JAVA_TOOL_OPTIONS', '')}".strip()
     return {**os.environ, **_ENVIRONMENT, "PATH": command_path(), "JAVA_TOOL_OPTIONS": java_options}

@@ -1,1 +1,1 @@
-"""Connects to Ray, and carries out runs and tasks on it."""
+"""Connects to Ray, and executes runs and tasks on it."""

@@ -1,7 +1,7 @@
-"""The line that says over which addresses the actors on a cluster will talk.
+"""Prints the addresses over which the actors on a cluster will communicate.
 
 An actor listens at the address of its Ray node. If a machine has several interfaces, Ray may have
-chosen another network than the one that the user wants to measure.
+chosen a different network from the one that the user wants to measure.
 """
 
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ class AddressLine:
         self._printed: set[str] = set()
 
     def print(self, of_hosts: Sequence[str], of_clients: Sequence[str]) -> None:
-        """Print the addresses of the nodes that may get hosts, and of those for client actors."""
+        """Print the addresses of the candidate nodes for hosts and for client actors."""
         if not of_hosts or not of_clients:  # The run fails, and says which nodes it lacks.
             return
         if of_hosts == of_clients:

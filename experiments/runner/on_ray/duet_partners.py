@@ -39,9 +39,9 @@ def _by_load(runs: list[RunSpec]) -> list[RunSpec]:
 def apart(
     placement: PlacementConfig, replicas: int, runs: int, nodes: Mapping[str, RayNode]
 ) -> list[PlacementConfig]:
-    """Return a placement for each of some runs, so that no two hosts share a node.
+    """Return a placement per run, so that no two hosts share a node.
 
-    Raise RunFailed if there are too few. Runs take their nodes from alternating ends, so that a
+    Raise RunFailed if there are too few nodes. Runs take nodes from alternating ends, so that a
     later duet with fewer hosts finds the idle actors of its protocols.
     """
     free = sorted(nodes)

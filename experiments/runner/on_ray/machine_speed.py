@@ -4,10 +4,10 @@ The code of modelled hosts runs on the real cores. If those are too slow, the ru
 machine instead of the model. That shows in three ways:
 
 - Messages and timers lag (`invalidate_if_late`).
-- A *standstill*: all actors pause at once (`has_stood_still`).
+- A *stall*: all actors pause at once (`has_stood_still`).
 - The modelled hosts stay just short of saturation, and so of their peak (`has_missed_peak`).
 
-The caller then repeats the run, usually with a higher dilation.
+The caller then retries the run, usually with a higher dilation.
 """
 
 from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
@@ -31,7 +31,7 @@ LATE_MESSAGES = 6
 """How many messages a request waits for, one after the other. Their lateness adds up."""
 
 LAG_ERROR_SHARE_MAX = 0.05
-"""If the load is the limit, a larger lag is allowed that adds this share to the median latency."""
+"""If the load is the bottleneck, a larger lag may add this share to the median latency."""
 
 QUEUED_LAG_SHARE_MAX = 0.1
 """At the peak of closed-loop clients, the lag may be this share of the median latency.
@@ -40,13 +40,13 @@ Requests queue there anyway.
 """
 
 STALL_SHARE_MAX = 0.05
-"""The share of the measurement window for which all actors may stand still."""
+"""The share of the measurement window for which all actors may stall."""
 
 STALL_S_MIN = 0.25
-"""Any busy machine may stand still for so long. That is allowed, up to half of the window."""
+"""Any busy machine may stall this long, so it is allowed, up to half of the window."""
 
 BUSY_SHARE = 0.6
-"""A modelled resource, or the real machine, counts as busy from this utilization on.
+"""A modelled resource, or the real machine, counts as busy at or above this utilization.
 
 A higher dilation can lead to the peak only if a modelled resource is busy.
 
@@ -77,7 +77,7 @@ def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
 
 
 def has_stood_still(config: RunConfig, found: RunResult) -> bool:
-    """Return whether all actors stood still for too much of the measurement window."""
+    """Return whether all actors stalled for too much of the measurement window."""
     always_allowed_s = min(STALL_S_MIN, config.duration_s / 2)
     allowed_s = max(always_allowed_s, STALL_SHARE_MAX * config.duration_s)
     return _stall_s(config, found) > allowed_s
@@ -93,7 +93,7 @@ def has_missed_peak(config: RunConfig, measured: RunResult) -> bool:
     cause = cause_of(row)
     # Busy cores delay each message, so closed-loop clients seem too few before cores saturate.
     is_delayed_by_cores = cause is Cause.CLIENTS and row["machine_share"] >= BUSY_SHARE
-    # The harness is what carries out the run, such as the machine and the actors of the clients.
+    # The harness is what executes the run, such as the machine and the client actors.
     is_limited_by_harness = is_delayed_by_cores or cause.kind is CauseKind.HARNESS
     # `busiest_share` is the utilization of the busiest modelled resource.
     return is_limited_by_harness and row["busiest_share"] >= BUSY_SHARE

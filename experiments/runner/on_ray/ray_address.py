@@ -32,7 +32,7 @@ _log = logging.getLogger(__name__)
 
 
 def find_cluster(address: str | None) -> str | None:
-    """Return the address of the cluster to use, given that of the user; None for this machine."""
+    """Return the address of the cluster to use, given the user's; None for this machine."""
     if address is not None:
         return None if address == LOCAL else address
     environment_address = _address_in_environment()

@@ -1,6 +1,6 @@
-"""The backend that carries out runs in real time, with actors on a Ray cluster.
+"""The backend that executes runs in real time, with actors on a Ray cluster.
 
-If the real machine cannot keep up with modelled hosts, the run is repeated with a higher dilation.
+If the real machine cannot keep up with modelled hosts, the run is retried with a higher dilation.
 Actors are kept from one run to the next, in a pool.
 """
 
@@ -55,16 +55,16 @@ from experiments.terminal import Terminal
 from experiments.testbed.slow_nodes import set_node_speeds
 
 DOUBLINGS_MAX = 5
-"""How often a run is repeated because of the machine's speed, usually with twice the dilation."""
+"""How often a run is retried because of the machine's speed, usually with twice the dilation."""
 
 NODE_LOSSES_MAX = 3
-"""How often a run is repeated because it lost a node. The run itself may be the cause."""
+"""How often a run is retried because it lost a node. The run itself may be the cause."""
 
 _log = logging.getLogger(__name__)
 
 
 class RayBackend:
-    """Carries out runs on the Ray cluster at `address`, or on a local Ray of its own.
+    """Executes runs on the Ray cluster at `address`, or on a local Ray of its own.
 
     `telemetry` receives live metrics of its runs. Backends that share an `address_line` print the
     addresses of a cluster only once. Backends that share a `floor` keep each other's placement.
@@ -82,7 +82,7 @@ class RayBackend:
         self._shortages: set[tuple[int, int]] = set()
         """The pairs (hosts, nodes) about which the user has been warned."""
         self._round_trips_s: dict[tuple[NodeSelector, ...], float] = {}
-        """By the selectors of hosts. Each is measured once, so that all pilots assume the same."""
+        """By host selectors. Each is measured once, so that all pilots use the same value."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
         self._nodes = SweepNodes(floor or PlacementFloor())
@@ -101,14 +101,14 @@ class RayBackend:
             self._pool.shut_down()
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
-        """Carry out runs one at a time, since each needs the machines for itself.
+        """Execute runs one at a time, since each needs the machines for itself.
 
-        Only those of a duet run together. A run or duet that loses a node is repeated once the node
-        is replaced. A single run is also repeated:
+        Only the runs of a duet run together. A run or duet that loses a node is retried once the
+        node is replaced. A single run is also retried:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
         - with twice the dilation, once, if the machine kept the hosts from their peak;
-        - with the same dilation, if the machine stood still;
+        - with the same dilation, if the machine stalled;
         - once on a new local Ray, if that died.
 
         Raises ConnectionFailed if the new Ray dies too, if a Ray dies that was not started here,
@@ -127,7 +127,7 @@ class RayBackend:
     def _run_despite_node_loss(
         self, runs: Sequence[RunSpec]
     ) -> Generator[RunEvent, None, list[Ended]]:
-        """Carry out a run or a duet, again after each lost node. If one run fails, all do."""
+        """Execute a run or a duet, retrying after each lost node. If one run fails, all do."""
         losses = 0
         while True:
             runs = self._prepare(runs)
@@ -145,7 +145,7 @@ class RayBackend:
                 yield Retrying(run, "a Ray node was lost; repeating the run")
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
-        """Carry out a run, repeat it as `run_all` describes, and yield its events."""
+        """Execute a run, retry it as `run_all` describes, and yield its events."""
         repetitions = 0
         has_ray_died = False
         has_repeated_for_peak = False
@@ -188,7 +188,7 @@ class RayBackend:
             self._restart_ray()
         with noticing_lost_head():
             if self._nodes.has_draining_node():
-                # Idle actors would keep it alive, and it counts towards `max_workers`.
+                # Idle actors would keep the node alive, and it counts towards `max_workers`.
                 self._pool.shut_down()
                 self._agents.shut_down()
             self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
@@ -203,7 +203,7 @@ class RayBackend:
             self._address_line.print(ray_nodes.ip_addresses(hosts), of_clients)
 
     def _with_final_windows(self, run: RunSpec) -> RunSpec:
-        """Return a run with windows that suit the distance between its nodes."""
+        """Return a run with windows sized for the distance between its nodes."""
         if run.has_final_windows or not run.config.planned:
             return run
         selectors = tuple(placement_of(run.config).of_hosts(run.config.replicas))
@@ -220,15 +220,15 @@ class RayBackend:
         self._connection.renew()
 
     def run(self, config: RunConfig, run_id: str = "", /) -> RunResult:
-        """Carry out one run outside a sweep; raises RunFailed. Its actors log `run_id`."""
+        """Execute one run outside a sweep; raises RunFailed. Its actors log `run_id`."""
         (result,) = self._run_together({run_id: config})
         return result
 
     def _run_together(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
-        """Carry out runs, given by their ids, whose loads begin together; raises RunFailed."""
+        """Execute runs, given by their ids, whose loads begin together; raises RunFailed."""
         for config in configs.values():
             own_files = config.own_files
-            # The digests of the user's files show the pool whether its actors have outdated code.
+            # The checksums of the user's files show the pool whether its actors have outdated code.
             with suppress(OSError):  # If a file was removed, the run itself reports that.
                 own_files = digest_own_files(config)
             self._pool.prepare(config.workload_config(), own_files)

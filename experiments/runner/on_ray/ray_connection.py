@@ -45,7 +45,7 @@ TOKEN_HINT = "set RAY_AUTH_TOKEN to what `ray get-auth-token` shows on the head"
 """What to do if a cluster denies access."""
 
 FOLDER_PREFIX = "paxoscope-ray-"
-"""The start of the name of a fallback folder, for a local Ray that cannot use its usual one."""
+"""The name prefix of a fallback folder, for a local Ray that cannot use its usual one."""
 
 _FOLDERS = operating_system.SHORT_TEMPORARY_FOLDERS
 """Where a fallback folder may be. The paths of Ray's sockets there are short enough for Linux."""
@@ -62,7 +62,7 @@ class RayConnection:
 
     Entering raises RunFailed if nothing answers, and InputError if the address is wrong or Ray
     denies access. If this process is connected already, that connection is used and left open. Then
-    `address` must be None or that of the same cluster.
+    `address` must be None or name the same cluster.
     """
 
     is_any_open = False
@@ -125,7 +125,7 @@ class RayConnection:
             self._shut_down()
 
     def _shut_down(self) -> None:
-        # A signal in the middle of it could leave processes of Ray behind for a minute.
+        # A signal during shutdown could leave Ray processes behind for a minute.
         with signals_deferred(), self._undo:
             ray.shutdown()
 
@@ -224,17 +224,17 @@ def _connect(address: str, options: dict[str, Any]) -> None:
 
 
 def _start_local_ray(options: dict[str, Any], undo: ExitStack) -> None:
-    """Start a local Ray, and try again once: on a busy machine the first start may time out.
+    """Start a local Ray, and retry once: on a busy machine the first start may time out.
 
     The second try uses a fallback folder, because the usual folder for temporary files may be full,
     not be writable, or have too long a path.
     """
-    # By default the workers of Ray have a low priority. Here their speed is measured.
+    # By default Ray's workers have a low priority. Here their speed is measured.
     os.environ.setdefault("RAY_worker_niceness", "0")
     ray_internals.lean_local_ray(undo)
     earlier_children = psutil.Process().children(recursive=True)
     for is_last_try in (False, True):
-        with signals_deferred():  # A signal could leave processes of Ray behind.
+        with signals_deferred():  # A signal could leave Ray processes behind.
             try:
                 ray.init(address="local", num_cpus=LOCAL_CPUS, include_dashboard=False, **options)
                 return
@@ -247,7 +247,7 @@ def _start_local_ray(options: dict[str, Any], undo: ExitStack) -> None:
 
 
 def _kill_children(spared: Collection[psutil.Process]) -> None:
-    """Kill all descendants of this process but the `spared` ones, and their process groups.
+    """Kill all descendants of this process except `spared`, and their process groups.
 
     If the raylet, Ray's daemon on a node, has died, its children are not our descendants. But they
     are still in its process group.

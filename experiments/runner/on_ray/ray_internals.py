@@ -62,7 +62,7 @@ def lean_local_ray(undo: ExitStack) -> None:
 
 
 def _end_with_parent(original: Callable[[], None]) -> None:
-    """Let this process of Ray end with its parent, but not by signals to the parent's group.
+    """Let this Ray process end with its parent, but not by signals to the parent's group.
 
     `timeout` and a closed terminal send such signals. This command needs Ray to clean up.
     """
@@ -88,8 +88,8 @@ def _start_reaper(
 
 def job_config(code_folder: str) -> JobConfig:
     """Return the configuration of a job whose actors and tasks import the code in a folder."""
-    # By default Ray searches the current folder first, where anything may lie. It leaves that out
-    # only for jobs of Ray clients.
+    # By default Ray searches the current folder first, which may contain anything. It skips that
+    # folder only for jobs of Ray clients.
     with suppress(*_MISSING_API_ERRORS):
         return JobConfig(_client_job=True, _py_driver_sys_path=[code_folder])
     return JobConfig()

@@ -62,14 +62,14 @@ class RayWorkerPool:
                     ray.cancel(call, force=True)
 
     def submit(self, work: Callable[[T], R], item: T) -> Any:
-        """Start `work(item)` as a task; Ray does not repeat a task that is lost."""
+        """Start `work(item)` as a task; Ray does not retry a lost task."""
         with noticing_lost_head():
             call = _as_task(work).remote(item)
         self._running.add(call)
         return call
 
     def wait(self, calls: Sequence[Any]) -> Iterator[tuple[Any, Any]]:
-        """Wait some seconds at most for a task to end; yield those that have, with their results.
+        """Wait up to a few seconds for a task to end; yield the ended tasks with their results.
 
         Raises ConnectionFailed if Ray is gone.
         """
@@ -126,5 +126,5 @@ def _count_cores() -> int:
 
 @ray.remote(num_cpus=0)
 def _cores_of_node() -> tuple[str, set[int], CpuQuota, str]:
-    """Return this node's machine id, its usable cores, its CPU quota and its code's digest."""
+    """Return this node's machine id, its usable cores, its CPU quota and its code's checksum."""
     return machine_id(), allowed_cores(), cpu_quota(), code_digest()

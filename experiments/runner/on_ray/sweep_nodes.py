@@ -90,9 +90,9 @@ class SweepNodes:
         return float(self._floor.fit_min(configs[0], demand) is Fit.ALL_APART)
 
     def should_repeat(self, configs: Sequence[RunConfig]) -> bool:
-        """Return whether failed runs lost a node by accident, and a repeat would be comparable.
+        """Return whether failed runs lost a node by accident, and a retry would be comparable.
 
-        Unmodelled hosts that shared nodes already would share even fewer in the repeat.
+        Unmodelled hosts that already shared nodes would have even fewer nodes in the retry.
         """
         demand = _demand_of(configs)
         if not demand.is_modelled and demand.fit(self._nodes) < Fit.HOSTS_APART:

@@ -1,6 +1,6 @@
 """The planner: derives the windows, batches, clients, timeouts and lengths of runs from a load.
 
-It runs nothing. The search for peaks, the advice and the estimates of time all ask it.
+It runs nothing. Peak searches, advice and time estimates all use it.
 
 - `path` says how long a request takes, from what its protocol declares.
 - `margins` is the table of all rules of thumb that the other modules add to that.

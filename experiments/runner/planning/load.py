@@ -14,7 +14,7 @@ from experiments.runner.planning.path import leader_round_trips_s, request_path,
 from experiments.suite.run_config import WINDOWS, RunConfig, settings_with
 
 _CAPACITY_SETTINGS = (*HostLimits.__struct_fields__, *settings_with(Trait.CAPACITY))
-"""The settings that change the capacity most. Runs that agree in them share its computation."""
+"""The settings that change the capacity most. Runs that agree on them share one computation."""
 
 _cached_capacity = cache(capacity)
 

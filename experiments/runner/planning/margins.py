@@ -1,7 +1,7 @@
 """The table of the planner's margins: rules of thumb, each with its reason.
 
-What a request takes is in `path`, and what hosts can serve in `results.model.capacity`. Everything
-that a plan adds to these is here. The trials of a search correct a margin that is too small.
+`path` has the time that a request takes, and `experiments.model.capacity` what hosts can serve.
+Everything that a plan adds to these is here. A search's trials correct a margin that is too small.
 """
 
 from experiments.runner.planning.path import Waits
@@ -27,7 +27,7 @@ SERVICE_TIME_FACTOR = 2
 """A request that shares no batch costs this many times as much as a request in a full batch."""
 
 MESSAGES_PER_REPLICA = 4
-"""A request that shares no batch waits for the CPU time of this many messages for each replica."""
+"""A request that shares no batch waits for the CPU time of this many messages per replica."""
 
 SPARE_SHARE_MIN = 0.25
 """At least this share of a resource counts as spare. Near the peak, fuller batches free some."""
@@ -35,10 +35,10 @@ SPARE_SHARE_MIN = 0.25
 # --- Batches and windows ---
 
 BATCH_INTERVAL_S = 0.02
-"""On slow hosts, batches are made so small that a host fills one in about this time."""
+"""On slow hosts, batches are made small enough for a host to fill one in about this time."""
 
 OPEN_BATCHES_MAX = 64
-"""On fast or distant hosts, batches are made so large that this many fill a host's window."""
+"""On fast or distant hosts, batches are made large enough that this many fill a host's window."""
 
 OPEN_BATCHES_ASSUMED = 4
 """The window wherever none is computed. It is wide enough for batches to share most messages."""
@@ -64,7 +64,7 @@ WAITING_BATCHES_PER_HOST = 2
 """At the peak, this many full batches wait for a place in the window of each host."""
 
 QUEUED_BATCHES_PER_CPU = 8
-"""If the CPU is the limit, each host that makes batches has requests for this many in its queue."""
+"""With a CPU bottleneck, each host that makes batches queues requests for this many batches."""
 
 UNORDERED_BATCHES_FACTOR = 2.5
 """With dissemination, there are clients for this multiple of the batches in and before windows.
@@ -85,7 +85,7 @@ CLIENTS_PER_ACTOR_MIN = 10
 """A client actor has this many clients even at a low rate, since requests may arrive together."""
 
 TICKS_PER_LATENCY = 200
-"""A latency has this many ticks. Requests that arrive in the same tick are sent together."""
+"""Client ticks per latency. Requests that arrive in the same tick are sent together."""
 
 # --- Timeouts and buffers ---
 
@@ -96,7 +96,7 @@ TIMEOUT_LATENCIES = {
     "suspect_timeout_ms": 4,
     "client_timeout_ms": 8,
 }
-"""The least value of each timeout, in latencies. A shorter one would take a queue for a failure."""
+"""The minimum of each timeout, in latencies. A shorter one would mistake queueing for failure."""
 
 BUFFER_FACTOR = 2
 """A buffer holds this multiple of what is in flight, so that it never limits a run."""
@@ -116,7 +116,7 @@ MEASURED_BURSTS = 50
 """Replies come in bursts of whole batches, so a measurement must contain this many bursts."""
 
 MEASURED_REQUESTS = 2000
-"""The least number of requests in a measurement: twice what its 99th percentile needs."""
+"""The minimum number of requests in a measurement: twice what its 99th percentile needs."""
 
 FIXED_RUN_LATENCIES = 6
 """A run whose length the user has fixed gets few enough clients to last this many latencies."""
@@ -146,7 +146,7 @@ SIMULATION_S_MAX = 300.0
 """No run is planned whose simulation is expected to take more CPU time than this."""
 
 UNTIL_STEADY_CPU_S_MAX = 15.0
-"""A run of no given length ends once it is expected to have taken so much CPU time."""
+"""A run without `duration_s` ends once its expected CPU time reaches this."""
 
 # --- The length of a run with open-loop clients ---
 
@@ -183,10 +183,10 @@ OPEN_LOOP_LOADING_S = 0.05
 # --- First trials without a computed capacity ---
 
 SYSTEM_CLIENTS = 32
-"""The number of clients in the first trial of a real system, such as etcd."""
+"""The number of clients in the first trial of an external system, such as etcd."""
 
 SYSTEM_RPS = 1000.0
-"""The throughput that is assumed for a real system."""
+"""The throughput that is assumed for an external system."""
 
 UNKNOWN_RPS = 100_000.0
 """The throughput that is assumed for a protocol that declares no cost."""
@@ -198,7 +198,7 @@ REAL_CLIENTS_MAX = 4000
 """The first trial on real hosts has at most this many clients."""
 
 REAL_LATENCY_S = 0.4
-"""The timeouts of the first trial on real hosts suit this latency. Most hosts are much faster."""
+"""The latency that the first trial's timeouts assume on real hosts. Most hosts are much faster."""
 
 REAL_DURATION_S = 2.0
 """The measurement of the first trial on real hosts lasts this long."""
@@ -206,7 +206,7 @@ REAL_DURATION_S = 2.0
 # --- Windows on real hosts ---
 
 REAL_ROUND_TRIP_S = 5e-5
-"""The round trip between two processes of one machine. None is shorter."""
+"""The round trip between two processes of one machine. No round trip is shorter."""
 
 REAL_WINDOW_MIN = 2
 """Real hosts and their clients have cores of their own, which two batches keep busy at once."""
@@ -216,4 +216,4 @@ REAL_CPU_COSTS = {
     "cpu_us_per_message": 25.0,
     "cpu_ns_per_byte": 1.0,
 }
-"""About what our actors spend on real cores. Only their ratios to the round trip matter."""
+"""Our actors' approximate costs on real cores. Only their ratios to the round trip matter."""

@@ -1,7 +1,7 @@
 """Plans runs whose requests arrive at a given rate, below the peak.
 
-Such a run keeps the windows and the sizes of batches that suit the peak. But under a lower load,
-every few requests would leave as a batch of their own. These use up the window early in each round
+These runs keep the windows and batch sizes planned for the peak. But under a lower load, every few
+requests would leave as a batch of their own. These batches use up the window early in each round
 trip, and the next requests wait for the rest of it. And if every host makes batches, their messages
 saturate the CPUs. A short delay prevents both.
 """
@@ -26,7 +26,7 @@ from experiments.suite.run_config import RunConfig, Value
 
 
 def pipelining(config: RunConfig, at_peak: RunConfig, rate_rps: float) -> dict[str, Value]:
-    """Return the delay of batches, and the window for ids, that suit a rate.
+    """Return the batch delay and the window for ids at a rate.
 
     `at_peak` is `config` with the window that is planned for its peak. If `rate_rps` is 0, only the
     round trips and the syncs count.
@@ -43,7 +43,7 @@ def pipelining(config: RunConfig, at_peak: RunConfig, rate_rps: float) -> dict[s
     if batching.disseminates:
         in_log = request_path(config).in_log.plus(margins.UNDER_LOAD)
         open_ms = 1e3 * in_log.seconds(round_trip_s, sync_s(config))
-        # The leader may order ids once in each millisecond. More often would waste its CPU.
+        # The leader may order ids once per millisecond. More often would waste its CPU.
         settings["window"] = min(margins.OPEN_BATCHES_MAX, config.window + int(open_ms))
     return settings
 
@@ -75,7 +75,7 @@ def _delay_for_cpu_s(config: RunConfig, rate_rps: float) -> float:
     cores_for_messages = margins.MESSAGES_SHARE * spare_share * config.modelled_cores
     if rate_rps * batch_s <= cores_for_messages:  # Even single requests are affordable.
         return 0.0
-    # Each host sends one batch for each delay.
+    # Each host sends one batch per delay.
     return batch_settings(config).hosts * batch_s / cores_for_messages
 
 
@@ -107,7 +107,7 @@ def spare_clients(rate_rps: float, latency_s: float) -> float:
 
 
 def timers(least_latency_ms: float) -> dict[str, Value]:
-    """Return the tick of the clients and the retransmission timeout that suit a latency."""
+    """Return the client tick and the retransmission timeout for a latency."""
     defaults = RunConfig()
     tick_ms = float(f"{least_latency_ms / margins.TICKS_PER_LATENCY:.1g}")
     # Between regions, an early timeout would make a leader abandon its relays.
@@ -145,7 +145,7 @@ def loading_s(config: RunConfig) -> float:
     """Return the time until the clients have loaded their store, and its queue is gone.
 
     Loading writes whole records through the log, which may cost far more than the later requests.
-    These queue up meanwhile, and only the spare capacity works them off.
+    Those requests queue up meanwhile, and only the spare capacity works them off.
     """
     if config.service != "kv":
         return 0.0

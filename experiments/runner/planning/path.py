@@ -46,12 +46,12 @@ class RequestPath(NamedTuple):
 
     @property
     def in_log(self) -> Waits:
-        """For how long an instance is open."""
+        """How long an instance is open."""
         return self.ordering.plus(self.relaying)
 
     @property
     def in_window(self) -> Waits:
-        """For how long a batch of requests occupies the window of the host that has made it."""
+        """How long a batch of requests occupies the window of the host that has made it."""
         return self.dissemination if self.dissemination.round_trips else self.in_log
 
     @property

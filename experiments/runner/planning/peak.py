@@ -4,8 +4,8 @@ This plan is the first trial of a search. It rests on the capacity of the hosts,
 law: the number of requests in flight is the throughput times their latency. The window must hold
 these requests.
 
-`first_guess` chooses the protocol's options first, then the size of batches, then the window, and
-last the number of clients. All changes go through `Sizing.change`, which leaves alone the settings
+`first_guess` chooses the protocol's options first, then the batch size, then the window, and
+last the client count. All changes go through `Sizing.change`, which leaves alone the settings
 that the user has fixed.
 
 In most protocols, only the leader makes batches. In some, several hosts do, as with dissemination.
@@ -89,7 +89,7 @@ def _choose_options(sizing: Sizing, config: RunConfig) -> RunConfig:
 
 
 def _choose_batch_size(sizing: Sizing, config: RunConfig) -> RunConfig:
-    """Keep the default size of batches, unless the hosts are too slow or too fast for it."""
+    """Keep the default batch size, unless the hosts are too slow or too fast for it."""
     if not sizing.has_batches:
         return config
     batching_hosts = sizing.batch_settings.hosts
@@ -169,7 +169,7 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
 
     if config.models_cpu and requests_per_efficient_batch >= 2:
         # The simulator moves the requests of each of the `client_groups` through the CPU's queue
-        # together, so they become one batch. Each such pool needs the clients for an efficient one.
+        # together, so they become one batch. Each pool needs enough clients for an efficient batch.
         clients = max(clients, config.client_groups * requests_per_efficient_batch)
     return rate_rps, clients
 
@@ -188,7 +188,7 @@ def _needs_batch_delay(sizing: Sizing, config: RunConfig) -> bool:
 
 
 def _efficient_batch_bytes(sizing: Sizing, config: RunConfig) -> int:
-    """Return the smallest size of batches that wastes hardly any capacity."""
+    """Return the smallest batch size that wastes hardly any capacity."""
     best_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES)
     for size in _BATCH_SIZES:
         # Assume one open batch, so that each batch bears the cost of its own acknowledgements.
@@ -227,6 +227,6 @@ def _count_busy_hosts(config: RunConfig, rate_rps: float) -> float:
 
 
 def _batch_open_s(config: RunConfig) -> float:
-    """Return for how long a batch may stay in the window at the peak."""
+    """Return how long a batch may stay in the window at the peak."""
     waits = request_path(config).in_window.plus(margins.AT_PEAK)
     return waits.seconds(longest_round_trip_s(config), saturated_sync_s(config))

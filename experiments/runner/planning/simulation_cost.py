@@ -65,11 +65,11 @@ FIXED_S = 0.05
 """CPU time to set up a run and to make its tables."""
 
 VIRTUAL_S_MAX = 1000.0
-"""The limit of a run that never converges, however cheap it is. Its tables grow with its length."""
+"""The maximum length of a run that never converges, however cheap. Its tables grow with it."""
 
 
 def run_s(config: RunConfig) -> float:
-    """Return the real time that a simulation takes or, on Ray, for which the clients run."""
+    """Return the wall time of a simulation or, on Ray, how long the clients run."""
     if config.backend != "simulation":
         return config.load_s * config.dilation
     return cpu_s(config)
@@ -83,7 +83,7 @@ def cpu_s(config: RunConfig) -> float:
 
 
 def longest_s(config: RunConfig) -> float:
-    """Return after how many virtual seconds a run ends that never becomes steady."""
+    """Return the virtual time at which a run ends if it never converges."""
     affordable_s = margins.UNTIL_STEADY_CPU_S_MAX / _cpu_s_per_virtual_s(
         config, expected_load(config)
     )
@@ -95,7 +95,7 @@ def _cpu_s_per_virtual_s(config: RunConfig, load: Load) -> float:
     return sum(count * cost_s for count, cost_s in zip(counts, CPU_S, strict=True))
 
 
-@lru_cache(maxsize=1024)  # The estimate of the progress calls this with each report of a run.
+@lru_cache(maxsize=1024)  # The progress estimate calls this on each report of a run.
 def virtual_s(config: RunConfig) -> float:
     """Return how many seconds a run simulates, until its last request is answered."""
     config = with_planned_windows(config)
@@ -157,8 +157,8 @@ def _client_frames_per_second(config: RunConfig, load: Load) -> float:
 def _frames_per_tick(config: RunConfig) -> float:
     """Return the cost of the requests that open-loop clients send together, in frames.
 
-    Each host that serves clients may get a frame. Each further one counts half, because the
-    requests of all are made in one step.
+    Each host that serves clients may get a frame. Each further frame counts half, because all
+    their requests are generated in one step.
     """
     reads_anywhere = config.reads_from == "any_replica"
     serving_hosts = config.replicas if reads_anywhere else batch_settings(config).hosts
@@ -173,7 +173,7 @@ def _batches_per_second(config: RunConfig, load: Load, frames: float) -> float:
     # The waiting requests are spread over the open batches, and those that are being filled.
     batches = min(frames, (open_batches_max + batching_hosts) / load.latency_s)
     delay_ms = getattr(config, batching.delay)
-    if delay_ms:  # Each host closes one batch for each delay, unless its batches fill sooner.
+    if delay_ms:  # Each host closes one batch per delay, unless its batches fill sooner.
         batches = min(batches, batching_hosts * 1e3 / delay_ms)
     return max(batches, load.rate_rps / requests_per_batch)
 

@@ -63,7 +63,7 @@ class Sizing:
         return changed
 
     def fit_to_load(self, config: RunConfig, rate_rps: float) -> RunConfig:
-        """Return `config` with buffers, timeouts and run times that suit about this throughput."""
+        """Return `config` with buffers, timeouts and run times for about this throughput."""
         if "duration_s" not in self.free:
             config = self._fit_clients_to_duration(config, rate_rps)
         defaults = RunConfig()
@@ -82,7 +82,7 @@ class Sizing:
         return self.change(config, {"clients": min(config.clients, clients_max)})
 
     def _timeouts_and_buffers(self, config: RunConfig, rate_rps: float) -> dict[str, float]:
-        """Return the least value of each timeout and buffer size that this load needs."""
+        """Return the minimum of each timeout and buffer size that this load needs."""
         timeouts_ms = {
             key: 1e3 * latencies * config.clients / rate_rps
             for key, latencies in margins.TIMEOUT_LATENCIES.items()
@@ -174,8 +174,8 @@ class Sizing:
     ) -> float:
         """Return the computed capacity, with the widest window; inf if it is not known.
 
-        `batch_bytes` replaces the size of batches, as far as the user allows that. `open_batches`
-        is the dissemination window.
+        `batch_bytes` replaces the batch size, as far as the user allows. `open_batches` is the
+        dissemination window.
         """
         changes = {"window": WINDOW_MAX, "dissemination_window": open_batches}
         size_key = self.batch_settings.size
@@ -216,7 +216,7 @@ def is_affordable(config: RunConfig) -> bool:
 
 
 def short_times_s(trial: RunConfig) -> tuple[float, float]:
-    """Return the least warm-up and duration with which a trial still measures its throughput."""
+    """Return the shortest warm-up and duration with which a trial still measures its throughput."""
     rate_rps = capacity(trial).throughput_rps
     latency_s = trial.clients / rate_rps
     warmup_s = margins.SHORT_WARMUP_LATENCIES * latency_s + filling_requests(trial) / rate_rps

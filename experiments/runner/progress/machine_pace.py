@@ -13,23 +13,23 @@ _PROBES = 3
 _PROBES_FOR_THE_BEST = 40
 
 REFERENCE_S = 0.018
-"""How long the probe takes on the machine for which `simulation_cost` has its costs."""
+"""How long the probe takes on the reference machine of `simulation_cost`."""
 
 
 @cache
 def slowness() -> float:
-    """Return how many times as long a tiny simulation takes here as on the reference."""
+    """Return a tiny simulation's time here, divided by its time on the reference machine."""
     return median(probe_s() for _ in range(_PROBES)) / REFERENCE_S
 
 
 @cache
 def least_slowness() -> float:
-    """Return the `slowness` of the machine at its best, whatever else it does at times."""
+    """Return the machine's best-case `slowness`, ignoring intermittent background load."""
     return min(probe_s() for _ in range(_PROBES_FOR_THE_BEST)) / REFERENCE_S
 
 
 def probe_s() -> float:
-    """Return the real time of one probe."""
+    """Return the wall time of one probe."""
     started_s = time.perf_counter()
     simulate_run(_PROBE.workload_config(), _PROBE_LOAD_S)
     return time.perf_counter() - started_s

@@ -84,7 +84,7 @@ _BOUND_COUNT = 64
 _LAST_BELOW_BOUND = np.append(np.arange(1, _BOUND_COUNT) * _BUCKETS_PER_BOUND, BUCKETS) - 1
 """For each upper bound of that histogram, the index of the last of our buckets below it."""
 BOUNDS = (*(f"{end_s:.4g}" for end_s in bucket_end_s(_LAST_BELOW_BOUND[:-1])), "+Inf")
-"""Values of `le`, in seconds: eight a decade, from 1.3 microseconds to 75 seconds."""
+"""Values of `le`, in seconds: eight per decade, from 1.3 microseconds to 75 seconds."""
 
 
 class ProgressWriter(SweepObserver):
@@ -98,7 +98,7 @@ class ProgressWriter(SweepObserver):
         self._file = progress_file.ProgressFile(folder)
         self._name = name
         self._state = state
-        self._repeat_reasons: dict[str, str] = {}  # By run_id.
+        self._retry_reasons: dict[str, str] = {}  # By run_id.
         self._last_with_lines: progress_file.CurrentRun | None = None
         self._samples: deque[progress_file.ProgressSample] = deque()
         self._latencies: Counts  # The histogram of the current run at its last sample.
@@ -124,8 +124,8 @@ class ProgressWriter(SweepObserver):
             self._latencies = np.zeros(BUCKETS, np.int64)
 
     def retried(self, run: RunSpec, reason: str) -> None:
-        """Show why `run` starts again."""
-        self._repeat_reasons[run.run_id] = reason
+        """Show why `run` is retried."""
+        self._retry_reasons[run.run_id] = reason
 
     # --- The thread -----------------------------------------------------------------------------
 
@@ -192,8 +192,8 @@ class ProgressWriter(SweepObserver):
         )
 
     def _repeat_reason(self, run: RunSpec) -> str:
-        if run.run_id in self._repeat_reasons:
-            return self._repeat_reasons[run.run_id]
+        if run.run_id in self._retry_reasons:
+            return self._retry_reasons[run.run_id]
         suite = self._state.plan.suite
         if suite.precision and run.repeat >= suite.repeats:
             return f"the point is repeated for a precision of {suite.precision:g}%"

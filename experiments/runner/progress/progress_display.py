@@ -76,7 +76,7 @@ class ProgressDisplay(SweepObserver):
         self._correct_announcement()
 
     def retried(self, run: RunSpec, reason: str) -> None:
-        """Print why `run` starts again."""
+        """Print why `run` is retried."""
         self._print(f"{describe_run(self._state.plan.suite, run)}: {reason}", "yellow")
 
     def finished(self, run: RunSpec, row: Run) -> None:
@@ -140,7 +140,7 @@ def _describe_result(row: Run) -> str:
         return failure_reason(row)
     phrases = [f"{brief(row, 'throughput_rps')} req/s", _describe_latency(row)]
     if row["faults"]:
-        phrases.append(_describe_wait(row))
+        phrases.append(_describe_downtime(row))
     if row["failed"] > 0 or row["unknown"] > 0:
         phrases.append(f"{row['failed']:,.0f} failed and {row['unknown']:,.0f} unknown operations")
     phrases.append(_describe_cpu(row))
@@ -157,8 +157,8 @@ def _describe_latency(row: Run) -> str:
     return f"p50 {brief(row, 'latency_ms_p50')} ms, p99 {brief(row, 'latency_ms_p99')} ms"
 
 
-def _describe_wait(row: Run) -> str:
-    """Return the longest time for which a client waited for a reply, in a run with faults."""
+def _describe_downtime(row: Run) -> str:
+    """Describe the downtime of a run with faults."""
     longest = f"downtime {brief(row, DOWNTIME)} s"
     if has_own_waits(row):
         reads, writes = (brief(row, measure) for measure in DOWNTIMES)

@@ -35,9 +35,7 @@ START_S = 1.5
 """Assumed time until the first simulated run begins."""
 
 SIMULATION_FACTOR = 1.5
-"""A simulation in a sweep takes so many times its own cost: cores share caches, and the experiments
-on its limit follow it.
-"""
+"""The slowdown of a simulation within a sweep: cores share caches, and bottleneck pilots follow."""
 
 
 class RunKind(NamedTuple):
@@ -58,7 +56,7 @@ class Pace:
     """The observed time of runs, as a multiple of their nominal time.
 
     Until a backend has been timed, its pace is `assumed`. Simulations and process starts are also
-    `slowness` times slower than on the reference machine.
+    `slowness` times as slow as on the reference machine.
     """
 
     def __init__(self, slowness: float = 1.0, assumed: float = 1.0) -> None:
@@ -68,14 +66,14 @@ class Pace:
         self._taken_s: defaultdict[RunKind, float] = defaultdict(float)
 
     def add(self, kind: RunKind, nominal_s: float, taken_s: float) -> None:
-        """Take into account a run, or a part of one."""
+        """Record the time of a run, or of a part of one."""
         whole_backend = RunKind(kind.is_simulated)
         for key in (kind, whole_backend):
             self._nominal_s[key] += nominal_s
             self._taken_s[key] += taken_s
 
     def factor(self, kind: RunKind) -> float:
-        """Return the factor of a kind; that of its backend if none of this kind has begun."""
+        """Return a kind's factor, or its backend's if no run of this kind has begun."""
         measured_kind = kind if self._nominal_s.get(kind) else RunKind(kind.is_simulated)
         if not self._nominal_s[measured_kind]:
             return self._assumed[kind.is_simulated]
@@ -88,7 +86,7 @@ def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
 
 
 def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> "SweepProgress":
-    """Return a progress on this machine whose clock stands still, so that all its time remains."""
+    """Return a `SweepProgress` for this machine with a frozen clock, so no time elapses."""
     at_once = at_once or available_cores()
     progress = SweepProgress(lambda: 0.0, at_once, Pace(slowness()))
     progress.expect(forecast)
@@ -108,7 +106,7 @@ class _PendingRun:
     """The share of the run that is simulated already."""
     started_at_s: float | None = None
     wasted_s: float = 0.0
-    """The time of its attempts that were repeated."""
+    """The time of its discarded attempts."""
     reported_at_s: float | None = None
 
     @classmethod
@@ -181,7 +179,7 @@ class SweepProgress(SweepObserver):
         self._update_estimate()
 
     def started(self, run: RunSpec) -> None:
-        """Take into account that `run` has started, perhaps again after a failed attempt."""
+        """Record that `run` has started, perhaps as a retry."""
         pending = self._pending[run.run_id]
         now_s = self.clock_s()
         if pending.started_at_s is None:
@@ -211,7 +209,7 @@ class SweepProgress(SweepObserver):
         self._update_estimate()
 
     def finished(self, run: RunSpec, row: Run) -> None:
-        """Take into account that `run` has ended, with this row of the results."""
+        """Record that `run` has ended with this result row."""
         del self.under_way[run.run_id]
         pending = self._pending.pop(run.run_id)
         self._change_totals(pending, -1)

@@ -1,1 +1,1 @@
-"""Searches for peaks, and for the best settings under a limit on the latency."""
+"""Searches for peaks, and for the best settings under a latency limit."""

@@ -36,13 +36,13 @@ AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
 """How many trials are expected after the first of a search."""
 
 AFTER_LATER_TRIAL = 3.0
-"""How many trials are expected after a later one. Such a search goes on until it gains nothing."""
+"""How many trials are expected after a later one. The search then continues while it improves."""
 
 
 class Search:
     """The search for the peak of one point.
 
-    `loads` are the numbers of clients that the user has asked for. They are measured after the
+    `loads` are the client counts that the user has asked for. They are measured after the
     search, with the other settings of the peak.
     """
 
@@ -57,7 +57,7 @@ class Search:
         self._plan_next_trial()
 
     def resume(self, rows: Mapping[str, Run], stored: StoredSearches) -> None:
-        """Take the stored trials into account, before any other."""
+        """Replay the stored trials, before any new trial."""
         assert self.next is not None
         self._stored = stored
         first_trial = self.next.config
@@ -77,7 +77,7 @@ class Search:
             self.add(rows[self.next.run_id])
 
     def add(self, row: Run) -> None:
-        """Take the result of the `next` trial into account."""
+        """Record the result of the `next` trial."""
         assert self.next is not None
         self.trials.append((self.next.config, row))
         self._plan_next_trial()
@@ -101,13 +101,13 @@ class Search:
         """Return the next trial, which also stands for later trials and the runs of `points`."""
         assert self.next is not None
         runs = self._suite.repeats * (1 + self._suite.loads_below_peak)
-        if self.next.config.backend != "simulation":  # A simulated trial is one of those runs.
+        if self.next.config.backend != "simulation":  # A simulated trial is also a run of `points`.
             runs += 1
         further_trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
         return Forecast(self.next, runs, further_trials, may_grow=True)
 
     def runs_after_trials(self) -> list[RunSpec]:
-        """Return the runs of `points` that no trial has carried out already."""
+        """Return the runs of `points` that no trial has already executed."""
         runs = [
             run_of(self._suite, point, repeat)
             for point in self.points()
@@ -160,7 +160,7 @@ class PeakPlan(Plan):
         return with_points(self.suite, found_points + with_faults)
 
     def ask(self, backends: Collection[str]) -> RunSpec | None:
-        """Hand out the longest waiting trial, which would leave cores idle if it started last."""
+        """Hand out the longest pending trial, which would leave cores idle if it started last."""
         waiting = {
             trial: search
             for search in self.searches

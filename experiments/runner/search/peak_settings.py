@@ -1,11 +1,11 @@
 """Chooses the settings of each trial in a search for the peak throughput, and of the peak itself.
 
-The first trial is the planner's guess. The results of a trial say what has limited it, such as
-too few clients or a full window. The next trial takes a *step* from the most promising trial so
-far: it changes the setting that should remove this limit. The search ends near the capacity, or
-when steps stop helping. Real hosts have no computed capacity, so there it ends at a saturated
-resource. Simulated hosts without limits have no peak, so there it ends when only the clients are
-the limit.
+The first trial is the planner's guess. A trial's results name its bottleneck, such as too few
+clients or a full window. The next trial takes a *step* from the most promising trial so far: it
+changes the setting that should remove this bottleneck. The search ends near the capacity, or when
+steps stop helping. Real hosts have no computed capacity, so there it ends at a saturated resource.
+Simulated hosts without limits have no peak, so there it ends when the client count is the only
+bottleneck.
 
 Later runs inherit the dilation that a run on Ray has needed. `Sizing` applies each change to the
 settings that the user has not fixed, and derives timeouts and run times from the load.
@@ -46,18 +46,18 @@ TUNED = tuple(sorted(settings_with(Trait.TUNED), key=clients_first))
 """The settings that a search may choose."""
 
 _TUNED_FOR_SYSTEMS = ("clients", *(key for key in TUNED if key not in SYSTEM_SETTINGS))
-"""The settings that a search may choose for a real system, which keeps its own configuration."""
+"""The tunable settings of an external system, which keeps its own configuration."""
 
 REACHED_SHARE = 0.95
 """Share of the computed capacity at which a search ends."""
 
 STALLS_MAX = 3
-"""After so many trials in a row without a gain, a search ends."""
+"""A search ends after this many consecutive trials without improvement."""
 
 TRIALS_MAX = 12
 
 REAL_SPEEDUP_MIN = 1.1
-"""By this factor a step must gain on real hosts, where equal trials differ by several percent."""
+"""The speedup that a step needs on real hosts, where equal trials differ by several percent."""
 
 _UTILIZATION_AIM = 1.25
 """A step aims at this utilization of the busiest resource: beyond 1, so that it saturates."""
@@ -124,7 +124,7 @@ class PeakSettings:
         return None
 
     def _is_final(self, config: RunConfig, row: Run, stalls: int) -> bool:
-        """Return whether the search ends at a trial, on which `stalls` later ones did not gain."""
+        """Return whether the search ends at a trial that `stalls` later trials did not beat."""
         cause = cause_of(row)
         if stalls >= STALLS_MAX or (cause is Cause.CLIENTS and not has_peak(config)):
             return True
@@ -157,7 +157,7 @@ class PeakSettings:
         return self._lengthen(config) if is_precise else config
 
     def lower_loads(self, peak: RunConfig, peak_rps: float, count: int) -> list[int]:
-        """Return up to `count` numbers of clients below the peak, for a latency-throughput curve.
+        """Return up to `count` client counts below the peak, for a latency-throughput curve.
 
         The lowest is one client for each host. The others grow geometrically from below the knee
         of the curve, where requests begin to queue. `peak_rps` is nan if no trial was valid.
@@ -165,7 +165,7 @@ class PeakSettings:
         if "clients" not in self._sizing.free or not count or not peak_rps > 0:
             return []
         fewest_clients = max(peak.replicas, peak.client_actors)
-        # By Little's law, so many clients would reach the peak if no request had to queue.
+        # By Little's law, this many clients would reach the peak if no request had to queue.
         knee_clients = peak_rps * self._sizing.unloaded_latency_s(peak, peak_rps)
         second_fewest = max(2 * fewest_clients, min(knee_clients / 2, peak.clients / 8))
         up_to_peak = np.geomspace(second_fewest, peak.clients, count)[:-1]  # Without the peak.
@@ -192,7 +192,7 @@ class PeakSettings:
     # --- Steps ---
 
     def _candidates_after(self, config: RunConfig, row: Run) -> Iterator[RunConfig]:
-        """Yield settings that may remove the limit of a trial, the most likely first."""
+        """Yield settings that may remove the bottleneck of a trial, the most likely first."""
         utilization = row["busiest_share"]
         headroom = _UTILIZATION_AIM / utilization if utilization > 0 else _STEP_FACTOR_IF_IDLE
         needs_large_step = self._sizing.has_real_hosts and cause_of(row) not in LINKS
@@ -207,7 +207,7 @@ class PeakSettings:
                 yield self._sizing.fit_to_load(changed, expected_rps)
 
     def _steps_for_bottleneck(self, row: Run) -> Sequence[Step]:
-        """Return the steps that may remove the limit of a run, the most likely first."""
+        """Return the steps that may remove the bottleneck of a run, the most likely first."""
         more_clients = self._more_clients
         larger_batches = self._larger_batches
         other_options = self._other_options
@@ -234,7 +234,7 @@ class PeakSettings:
             case Cause.MACHINE | Cause.CLIENT_LINK:
                 steps = (more_clients, other_options)
             case Cause.LAGGING_FOLLOWER:
-                # A protocol that is not set to wait for it has the peak of its quorum.
+                # A protocol that is not set to wait for the follower has the peak of its quorum.
                 steps = (self._fewer_clients if is_system(self._asked.protocol) else more_clients,)
             case Cause.UNKNOWN:
                 steps = (self._same_settings,)
@@ -294,23 +294,23 @@ def _trial_key(config: RunConfig) -> tuple[object, ...]:
     return tuple(getattr(config, key) for key in ("clients", *SHOWN_CHOICES))
 
 
-def _most_promising_index(trials: Sequence[Trial], gain: float) -> int:
+def _most_promising_index(trials: Sequence[Trial], speedup_min: float) -> int:
     """Return the index of the trial from which to take the next step.
 
-    That is the last one that raised the throughput, or that kept it and met a new limit.
+    That is the last one that raised the throughput, or that kept it and met a new bottleneck.
     """
     best_index = 0
     _, first_row = trials[0]
-    seen_limits = {cause_of(first_row)}
+    seen_bottlenecks = {cause_of(first_row)}
     for index, (config, row) in enumerate(trials):
         rate_rps = _sustainable_rps(config, row)
         best_rps = _sustainable_rps(*trials[best_index])
-        # Throughputs that differ by less than the factor `gain` count as equal.
-        is_faster = rate_rps >= gain * best_rps
-        is_as_fast = gain * rate_rps >= best_rps
-        if is_faster or (is_as_fast and cause_of(row) not in seen_limits):
+        # Throughputs that differ by less than the factor `speedup_min` are a tie.
+        is_faster = rate_rps >= speedup_min * best_rps
+        is_as_fast = speedup_min * rate_rps >= best_rps
+        if is_faster or (is_as_fast and cause_of(row) not in seen_bottlenecks):
             best_index = index
-            seen_limits.add(cause_of(row))
+            seen_bottlenecks.add(cause_of(row))
     return best_index
 
 
@@ -323,7 +323,7 @@ def _best_trial(trials: Sequence[Trial]) -> Trial:
 
 
 def _sustainable_rps(config: RunConfig, row: Run) -> float:
-    """Return the throughput of a trial, or 0 after a burst, or if a real system cannot keep it."""
+    """Return a trial's throughput; 0 after a burst, or if an external system cannot sustain it."""
     has_counted_a_burst = _correct_for_burst(config, row) is not None
     is_lagging = cause_of(row) is Cause.LAGGING_FOLLOWER and is_system(config.protocol)
     if has_counted_a_burst or is_lagging:
@@ -337,7 +337,7 @@ def _correct_for_burst(config: RunConfig, row: Run) -> RunConfig | None:
     Hosts may have done the work for one request of each client before the measurement begins, so it
     can count that many replies beyond the capacity. In a round, each client gets one reply, and
     often all get it at once. A measurement that lasts 4.2 rounds then counts five. With the new
-    number of clients, it lasts as many whole rounds as were begun. Return None if there is no
+    client count, it lasts as many whole rounds as were begun. Return None if there is no
     correction.
     """
     if "clients" not in config.tuned.split() or config.arrival_rate_rps:

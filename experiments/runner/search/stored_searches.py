@@ -1,4 +1,4 @@
-"""Finds the stored runs of a search, also if today's planner would choose other settings.
+"""Finds the stored runs of a search, even if today's planner would choose other settings.
 
 The id of a run covers the settings that a search has chosen. So without this, any change of the
 planner would make a finished folder search all its peaks again.
@@ -32,7 +32,7 @@ class StoredSearches:
 
     def trials(self, first_trial: RunConfig) -> Iterator[Trial]:
         """Yield the trials of the search that would begin with `first_trial`, in stored order."""
-        dilations = {first_trial.dilation}  # A trial inherits the one that an earlier has needed.
+        dilations = {first_trial.dilation}  # A trial inherits an earlier trial's dilation.
         for row in self._rows.get(_without_choices(first_trial), ()):
             chosen = {key: cell(row, key) for key in first_trial.tuned.split()}
             for dilation in sorted(dilations):
@@ -42,7 +42,7 @@ class StoredSearches:
                     yield config, row
 
     def lower_loads(self, peak: RunConfig) -> dict[int, RunConfig]:
-        """Return the lower loads that have the settings of a peak, by their number of clients."""
+        """Return the lower loads that have the settings of a peak, by client count."""
         below = replace(peak, peak_role=BELOW)
         loads = {}
         for row in self._rows.get(_without_choices(below), ()):
@@ -61,7 +61,7 @@ class StoredSearches:
 
 
 def prefer_stored(planned: Collection[int], stored: Collection[int]) -> set[int]:
-    """Return planned numbers of clients. Any other stored one replaces the nearest missing one."""
+    """Return the planned client counts. Any other stored count replaces the nearest missing one."""
     kept = {clients for clients in planned if clients in stored}
     missing = sorted({*planned} - kept)
     for clients in sorted({*stored} - kept)[: len(missing)]:

@@ -1,1 +1,1 @@
-"""Carries out runs in the simulator, on the cores of this machine."""
+"""Executes runs in the simulator, on the cores of this machine."""

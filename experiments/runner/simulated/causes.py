@@ -2,7 +2,7 @@
 
 A bottleneck is what helps when it is relaxed, and not what is busiest (Curtsinger and Berger, Coz,
 SOSP 2015). The counters name the *suspects*: settings that may be too small, such as the client
-count or the window. A pilot raises one suspect at a time, and the largest gain names the
+count or the window. A pilot raises one suspect at a time, and the largest speedup names the
 bottleneck. If no suspect helps alone, it is the saturated resource, or there is none.
 """
 
@@ -20,17 +20,17 @@ GAIN_MIN = 1.1
 """A suspect helps if it multiplies the throughput by at least this factor."""
 
 GAIN_ENOUGH = 1.7
-"""A suspect with this gain is the limit, whatever others would gain."""
+"""A suspect with this speedup is the bottleneck, whatever the others' speedups."""
 
 BURSTS = 16
 """How many bursts of replies a pilot measures.
 
-If it adds clients, their bursts may be larger. It measures at least a quarter as many of those.
+If it adds clients, bursts may be larger. It measures at least `BURSTS / 4` of the larger bursts.
 """
 
 
 def cause(config: RunConfig, run: Run) -> Cause:
-    """Return what limited a simulated run. `run` is its row, with the verdict of its counters."""
+    """Return a simulated run's bottleneck. `run` is its row, with the verdict of its counters."""
     suspects = detection.suspects(run)
     if len(suspects) < 2:
         return cause_of(run)
@@ -43,13 +43,13 @@ def cause(config: RunConfig, run: Run) -> Cause:
         pilot = run_pilot(changed, changed.clients, requests, run["throughput_rps"])
         return pilot.throughput_rps if pilot else 0.0
 
-    # A pilot has a smaller store and ends before any compaction, which must not count as a gain.
+    # A pilot has a smaller store and ends before any compaction, which must not count as a speedup.
     baseline_rps = run["throughput_rps"]
     if config.service != "null":
         baseline_rps = throughput_rps(config) or baseline_rps
 
-    def gain(*relaxed: Cause) -> float:
-        """Return the factor by which the throughput grows if all these limits are relaxed."""
+    def speedup(*relaxed: Cause) -> float:
+        """Return the speedup from relaxing all these bottlenecks."""
         changed = config
         for bottleneck in relaxed:
             changed = relax(changed, bottleneck, latency_s)
@@ -58,23 +58,23 @@ def cause(config: RunConfig, run: Run) -> Cause:
         return throughput_rps(changed) / baseline_rps
 
     *suspected_settings, busiest_resource = suspects
-    gains = {}
+    speedups = {}
     for bottleneck in _in_test_order(suspected_settings, run):
-        gains[bottleneck] = gain(bottleneck)
-        if gains[bottleneck] >= GAIN_ENOUGH:
+        speedups[bottleneck] = speedup(bottleneck)
+        if speedups[bottleneck] >= GAIN_ENOUGH:
             break
-    best_setting = max(gains, key=gains.__getitem__)
-    if gains[best_setting] >= GAIN_MIN:
+    best_setting = max(speedups, key=speedups.__getitem__)
+    if speedups[best_setting] >= GAIN_MIN:
         return best_setting
     # The next trial of a peak search raises this setting together with the clients that fill it.
-    if config.peak_role == TRIAL and gain(*suspected_settings) >= GAIN_MIN:
+    if config.peak_role == TRIAL and speedup(*suspected_settings) >= GAIN_MIN:
         return suspected_settings[-1]
     if run["busiest_share"] < SATURATED_SHARE:
         # A setting at its maximum cannot be tested, so the verdict of the counters stands.
         is_untested = relax(config, cause_of(run), latency_s) == config
         return cause_of(run) if is_untested or config.tuned else Cause.CLIENTS
     # Batches may fill only with many more clients, so these are doubled twice more.
-    if gain(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
+    if speedup(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
         return Cause.CLIENTS
     return busiest_resource
 
@@ -90,7 +90,7 @@ def _in_test_order(suspects: list[Cause], run: Run) -> list[Cause]:
 
 
 def relax(config: RunConfig, bottleneck: Cause, latency_s: float) -> RunConfig:
-    """Return the configuration with the setting behind `limit` doubled.
+    """Return the configuration with the setting behind `bottleneck` doubled.
 
     A window grows eightfold instead, because its batches shrink meanwhile. A batch delay becomes at
     least a quarter of the mean latency, for which requests wait anyway.

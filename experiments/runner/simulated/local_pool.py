@@ -28,7 +28,7 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 REPORT_INTERVAL_S = 0.5
-"""The least time between two reports of a call."""
+"""The minimum time between two reports of a call."""
 
 _send_report: ContextVar[Callable[[float], None]] = ContextVar("send_report")
 
@@ -50,7 +50,7 @@ def report(done: float) -> None:
 
 
 class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
-    """Carries out calls while it is entered; leaving it cancels those that are running.
+    """Executes calls while it is entered; leaving it cancels those that are running.
 
     Entering raises RunFailed if no call is possible.
     """
@@ -59,7 +59,7 @@ class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
     """How many calls can run at once, at least 1; known once it is entered."""
 
     def submit(self, work: Callable[[T], R], item: T) -> Any:
-        """Start `work(item)` and return its call. `work` is a function of a module."""
+        """Start `work(item)` and return its call. `work` is a module-level function."""
 
     def wait(self, calls: Sequence[Any]) -> Iterator[tuple[Any, Any]]:
         """Wait until a call has ended, or for a few seconds; yield those that have ended.
@@ -80,7 +80,7 @@ def map_unordered(
 
     The events of a call are, in this order: `Submitted`, any number of `Report`s, and what
     it returned or raised. At most `at_once` calls run at the same time. A call whose process dies
-    starts again, up to `tries` times in all.
+    is retried, up to `tries` times in all.
     """
     items = iter(items)
     running_max = min(workers.count, at_once or workers.count)
@@ -159,7 +159,7 @@ class LocalWorkerPool(WorkerPool):
         return parent_end
 
     def wait(self, calls: Sequence[Connection]) -> Iterator[tuple[Any, Any]]:
-        """Wait until a call has ended or reported; yield those that have, with what they sent."""
+        """Wait until a call ends or reports; yield each of these calls with its message."""
         for connection in wait(calls):
             assert isinstance(connection, Connection)
             try:

@@ -26,7 +26,7 @@ STEP = 4
 """The factor between neighbouring windows."""
 
 GAIN_MIN = 1.04
-"""A smaller gain may be rounding: percentiles come from buckets that are 1.8% wide."""
+"""A smaller speedup may be rounding: percentiles come from buckets that are 1.8% wide."""
 
 SEED = 1
 """The seed of all window pilots. The first arrivals of seed 0 are 14% below the offered rate."""
@@ -44,7 +44,7 @@ OPEN_LOOP_REQUESTS = 600
 """Random arrivals need more. Their rate then has a standard error of 4%."""
 
 TAIL_WEIGHT = 1 / 3
-"""The exponent of a gain in the p99, which a pilot estimates from only a few requests."""
+"""The exponent of the p99 speedup, which a pilot estimates from only a few requests."""
 
 COST_SHARE_MAX = 0.5
 """A run keeps the guess if one pilot would take more than this share of the run's time."""
@@ -89,7 +89,7 @@ def run_pilot(config: RunConfig, in_flight: float, requests: int, rate_rps: floa
 
 def is_better(new: Pilot, old: Pilot) -> bool:
     """Return whether a result gains more than it loses. Only a better mean excuses a clear loss."""
-    gain, loss = _gain(old, new), _gain(new, old)
+    gain, loss = _speedup(old, new), _speedup(new, old)
     return gain > max(GAIN_MIN, loss) and (loss < GAIN_MIN or new.mean_s < old.mean_s)
 
 
@@ -126,7 +126,7 @@ class _WindowSearch:
         """Return settings that no neighbour beats. If the guess fails, its run will report why."""
         best, result = self._guess, self._measure(self._guess)
         tried = {best}
-        while result and _gain(result, self._ideal()) >= GAIN_MIN:
+        while result and _speedup(result, self._ideal()) >= GAIN_MIN:
             untried = (each for each in self._neighbours(best, result) if each not in tried)
             if (candidate := next(untried, None)) is None:
                 break
@@ -165,10 +165,10 @@ class _WindowSearch:
                     yield replace(config, **{key: max(self._narrowest, min(window, occupied) // 2)})
 
 
-def _gain(old: Pilot, new: Pilot) -> float:
+def _speedup(old: Pilot, new: Pilot) -> float:
     """Return the largest factor by which the mean, the median or the weighted p99 improves.
 
     In a closed loop, the mean stands for the throughput, and is less sensitive to bursts.
     """
-    tail_gain = math.pow(old.p99_s / new.p99_s, TAIL_WEIGHT)
-    return max(old.mean_s / new.mean_s, old.median_s / new.median_s, tail_gain)
+    tail_speedup = math.pow(old.p99_s / new.p99_s, TAIL_WEIGHT)
+    return max(old.mean_s / new.mean_s, old.median_s / new.median_s, tail_speedup)

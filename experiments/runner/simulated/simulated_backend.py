@@ -1,6 +1,6 @@
-"""The backend that carries out runs in the simulator, in virtual time.
+"""The backend that executes runs in the simulator, in virtual time.
 
-`simulate` carries out one run in this process. `SimulatedBackend` spreads many runs over worker
+`simulate` executes one run in this process. `SimulatedBackend` spreads many runs over worker
 processes, and passes on their progress and their results.
 """
 
@@ -31,7 +31,7 @@ from experiments.suite.run_config import RunConfig
 
 
 class SimulatedBackend:
-    """Carries out up to `at_once` runs in virtual time, by default in processes of this machine."""
+    """Executes up to `at_once` runs in virtual time, by default in processes of this machine."""
 
     def __init__(self, workers: WorkerPool | None = None, at_once: int | None = None) -> None:
         self._workers = workers or LocalWorkerPool()
@@ -45,7 +45,7 @@ class SimulatedBackend:
         self._workers.__exit__(None, None, None)
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
-        """Carry out the runs and yield what happens to them."""
+        """Execute the runs and yield their events."""
         for run, event in map_unordered(self._workers, _simulate, runs, self._at_once):
             match event:
                 case Submitted():
@@ -89,8 +89,8 @@ def simulate_with_cause(
 ) -> RunResult:
     """Return the result of `simulate`, with the bottleneck of the run in `limited_by`.
 
-    Finding that may take further short simulations. It is not looked for in a run with faults, or
-    if the links, CPUs and disks of the hosts take no time.
+    Finding the bottleneck may take pilots. It is skipped in a run with faults, or if no link, CPU
+    or disk is modelled.
     """
     result = simulate(config, on_progress)
     if config.faults or not config.has_costs:
@@ -99,9 +99,9 @@ def simulate_with_cause(
 
 
 def simulate(config: RunConfig, on_progress: Callable[[float], None] | None = None) -> RunResult:
-    """Carry out a run in virtual time, in this process; raises RunFailed.
+    """Execute a run in virtual time, in this process; raises RunFailed.
 
-    `on_progress` is called again and again with the seconds that are simulated.
+    `on_progress` is called repeatedly with the virtual time in seconds.
     """
     load_s, warmup_s = config.load_s, config.warmup_s
     if config.run_length == "until_steady":
