@@ -3,7 +3,7 @@
 A result folder stores only the suite that ran last. A run belongs to that suite if each setting
 that varies in the folder has a value that the suite can produce.
 
-The planner and a search for the peak choose some settings themselves. `as_asked` replaces these by
+The planner and a peak search choose some settings themselves. `as_asked` replaces these with
 placeholders, so that they match any choice.
 """
 
@@ -39,7 +39,7 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
         suite = msgspec.convert(store.read_suite(folder), Suite)
         # `tuned` lists the settings that a search has chosen. Only whether there was one counts.
         asked = as_asked(table).assign(tuned=table["tuned"] != "")
-        if suite.peak:  # Its runs without a peak may have had no search.
+        if suite.peak:  # Runs that have no peak may have had no search.
             has_no_peak = [not has_peak(config_of(run)) for run in runs_in(table)]
             asked["tuned"] |= np.array(has_no_peak)
         varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
@@ -88,8 +88,8 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     if suite.revision >= MEASURED_SINCE:
         values |= {key: [*values[key], AUTO] for key in DERIVED}
     if suite.revision < BALANCED_SINCE:
-        values["group_leaders"].append("sticky")  # Older suites lack this setting, and ran so.
-    # A value in the suite replaces the default. A case precedes an axis, and an axis the base.
+        values["group_leaders"].append("sticky")  # Implied by older suites, which lack it.
+    # A value in the suite replaces the default. A case overrides an axis, and an axis the base.
     given = {**suite.base, "case": case, "tuned": suite.peak, **cases[case]}
     values |= {key: [value] for key, value in given.items()}
     values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
@@ -97,7 +97,7 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
         if 0 in values[delay]:  # `as_asked` takes a delay of 0 for one that a search has chosen.
             values[delay] += chosen_by_search
     # An older suite may spell its options differently from the table of runs, so accept both.
-    # Only the options of Raft have changed, so all are translated as if they were Raft's.
+    # Only Raft's options have changed, so all are translated as if they were Raft's.
     options_as_written = values.get("protocol_options", [])
     current_options = [
         options_today("raft", str(options), suite.revision) for options in options_as_written

@@ -1,4 +1,4 @@
-"""The real hardware behind runs on Ray. A suite does not record it, so a rerun can differ in it."""
+"""The real hardware behind runs on Ray. A suite does not record it, so a rerun's may differ."""
 
 import math
 from typing import Literal, NamedTuple, Self
@@ -9,7 +9,7 @@ from experiments.schema.validity import is_valid
 
 
 class RealHardware(NamedTuple):
-    """Where hosts run. A number is 0 if there is no such limit, or if it is unknown."""
+    """Where hosts run. A number is 0 if that resource is unlimited or unknown."""
 
     kind: Literal["machine", "test bed", "cluster"]
     cpu_model: str = ""

@@ -8,7 +8,7 @@ differ between A and B, since their effect is what is being compared. Some setti
 machine that differ between A and B, and `Comparison` holds both tables.
 
 The relative change of a measure is B's median divided by A's, less 1. That ratio, its interval and
-the test for a difference are those of the comparison table.
+the test for a difference match the comparison table.
 """
 
 import math
@@ -212,7 +212,7 @@ def _with_first_seed(runs: pd.DataFrame) -> pd.DataFrame:
 def _differences(
     kind: str, columns: Sequence[str], runs_a: pd.DataFrame, runs_b: pd.DataFrame
 ) -> Iterator[tuple[str, str, str, str]]:
-    """Yield a row of `changes` for each of these columns whose values differ between A and B."""
+    """Yield a `changes` row for each of these columns that differs between A and B."""
     for key in columns:
         values_a = set(runs_a[key]) if key in runs_a else set()
         values_b = set(runs_b[key]) if key in runs_b else set()
@@ -252,11 +252,11 @@ def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
 
 
 def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return runs with their settings as the user has asked for them.
+    """Return runs with their settings as the user asked for them.
 
-    A search for the peak throughput chooses settings such as the clients, and may choose others in
-    A than in B. These values become placeholders, and the runs below the peak are dropped. Runs of
-    earlier releases also get a value in the column `overloaded`.
+    A peak search chooses settings such as the clients, and may choose differently in A and B. These
+    values become placeholders, and the runs below the peak are dropped. Runs of earlier releases
+    also get a value in the column `overloaded`.
     """
     is_overloaded = ~sustained_load(runs)
     overloaded = is_overloaded.astype(float).where(runs["faults"] == "")
@@ -267,7 +267,7 @@ def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
 def _runs_of_common_points(
     runs_a: pd.DataFrame, runs_b: pd.DataFrame, keys: Sequence[str]
 ) -> tuple[pd.DataFrame, ...]:
-    """Return the runs of either side whose point the other side has, too."""
+    """Return each side's runs at the points that both sides have."""
     if not keys:
         return runs_a, runs_b
     points_a, points_b = (pd.MultiIndex.from_frame(runs[list(keys)]) for runs in (runs_a, runs_b))
@@ -293,7 +293,7 @@ def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_PointKey, l
 
 
 class _Side(NamedTuple):
-    """What A or B has of a point: its runs, those that are valid, and their medians."""
+    """One side's data for a point: its runs, its valid runs, and their medians."""
 
     runs: Sequence[Run]
     valid: Sequence[Run]
@@ -301,7 +301,7 @@ class _Side(NamedTuple):
 
 
 def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
-    """Return a `_Side` for each point, given the runs that A or B has of it."""
+    """Return a `_Side` for each point, given its runs in A or B."""
     valid_by_point = [list(filter(is_valid_run, runs)) for runs in runs_by_point]
     return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point)))
 
@@ -344,7 +344,7 @@ def _change_columns(measure: str, a: _Side, b: _Side) -> _Row:
 
 
 def _times(measure: str, a: _Side, b: _Side) -> Estimate:
-    """Return a measure of B relative to that of A. From 0, that is inf unless it has stayed 0."""
+    """Return a measure of B relative to A. From 0, the ratio is inf unless B is also 0."""
     before, after = (cell(side.point, measure) for side in (a, b))
     if before == 0:
         return Estimate(1.0 if after == 0 else after * math.inf, math.nan, math.nan)
@@ -364,7 +364,7 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
     threshold += 1e-9  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
     # If a value is only a lower bound, the true one may be higher, which may change the verdict.
-    if abs(times.value - 1) < threshold:  # A threshold is only about the medians.
+    if abs(times.value - 1) < threshold:  # The threshold applies only to the medians.
         return Verdict.INCONCLUSIVE if after.may_be_higher else Verdict.TIE
     better_side = before if is_worse else after
     gains_by_lagging = not is_worse and after.may_be_lower and not before.may_be_lower

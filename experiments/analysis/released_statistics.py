@@ -1,4 +1,4 @@
-"""Functions that only programs for earlier releases use, as `experiments.results.statistics`.
+"""Functions kept for programs that import `experiments.results.statistics` of earlier releases.
 
 `old_names.txt` maps the other names of that module.
 """
@@ -28,7 +28,7 @@ def interval(point: RunOrPoint, measure: str) -> Interval:
 
 
 def ratio(point: RunOrPoint, other: RunOrPoint, measure: str) -> Interval:
-    """Return a measure of one point divided by that of another, with its confidence interval."""
+    """Return the ratio of a measure between two points, with its confidence interval."""
     return Interval(*times_of(point, other, measure).interval)
 
 
@@ -41,6 +41,6 @@ def enough_warmup_s(run: Run, timeline: pd.DataFrame) -> float | None:
 
 
 def half_interval(point: RunOrPoint, measure: str) -> float:
-    """Return how far the interval of a measure reaches from it, or nan."""
+    """Return the half-width of a measure's interval, or nan."""
     value, low, high = interval(point, measure)
     return max(high - value, value - low) if low < high else math.nan

@@ -1,4 +1,4 @@
-"""Chooses the runs of a result folder that count, and gives their points what the table needs."""
+"""Selects the runs of a result folder that count, and prepares their points for the table."""
 
 import math
 from collections import defaultdict
@@ -36,11 +36,11 @@ from experiments.suite.definition import split_description
 
 
 class Sweep:
-    """The runs of a suite. `points` and `warnings` are theirs, if the caller has them already.
+    """The runs of a suite. Pass their `points` and `warnings` if they are already computed.
 
-    A `folder` may also hold runs of earlier versions of its suite. These do not count, unless the
-    others are a single point that was measured the same way. A single protocol is compared with
-    earlier ones that had its settings. Without a folder, all runs count.
+    A `folder` may also hold runs of earlier versions of its suite. These count only if the last
+    suite is a single point that was measured the same way, or a single protocol: it is compared
+    with earlier protocols that had its settings. Without a folder, all runs count.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class Sweep:
 
     @cached_property
     def p99_ms_max(self) -> float:
-        """The bound on the latency with which `paxoscope tune` has made the runs, or inf."""
+        """The latency bound that `paxoscope tune` used for the runs, or inf."""
         return accepted_p99_ms(self.folder)
 
     @property
@@ -67,12 +67,12 @@ class Sweep:
         return suite_order.named_by_suite(self.all_runs).percentile
 
     def shown(self, warnings: pd.DataFrame) -> pd.DataFrame:
-        """Return some warnings without those about percentiles that are not shown."""
+        """Drop the warnings about percentiles that are not shown."""
         return at_percentile(warnings, definition.PERCENTILE_COLUMNS[self.percentile])
 
     @cached_property
     def runs(self) -> pd.DataFrame:
-        """The runs that count, also those that are not valid."""
+        """The runs that count, including invalid ones."""
         runs = self.all_runs
         if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
             return runs
@@ -136,7 +136,7 @@ class Sweep:
 
     @cached_property
     def points_by_region(self) -> pd.DataFrame:
-        """The `points`, each once for every `REGION` if there are clients in several."""
+        """The `points`, split by `REGION` if there are clients in several."""
         regions = self.regions
         if regions is None or regions[REGION].nunique() < 2:
             return self.points
@@ -152,9 +152,9 @@ class Sweep:
         return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 
     def table(self, subject: str = "", measure: str = "") -> ComparisonTable:
-        """Return the comparison table. The arguments are those of `Question.of`.
+        """Return the comparison table. See `Question.of` for the arguments.
 
-        Raise InputError if they do not fit, or if there are no `points`.
+        Raise InputError if they do not apply, or if there are no `points`.
         """
         if self.points.empty:
             reason = "no run is valid"
@@ -198,7 +198,7 @@ def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
-    """Return the best point of each case and protocol, as one that a search has chosen."""
+    """Return the best point of each case and protocol, marked as chosen by a search."""
     asked = ["suite", "case", PROTOCOL]
     by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
     tuned = sorted(dict.fromkeys(key for keys in by_search for key in keys), key=clients_first)

@@ -41,7 +41,7 @@ class SweepPair:
 
     @classmethod
     def of(cls, baseline: Sweep, current: Sweep) -> Self:
-        """Pair two studies, named by the parts in which their folders' paths differ."""
+        """Pair two sweeps, named by the parts in which their folders' paths differ."""
         paths = [Path(os.path.abspath(sweep.folder or "")) for sweep in (baseline, current)]
         if paths[0] == paths[1]:
             return cls(Side("A", baseline), Side("B", current))
@@ -107,7 +107,7 @@ class SweepPair:
 
     @property
     def _has_one_bound(self) -> bool:
-        """Whether one bound of `paxoscope tune`, or none, selects the points of both sweeps."""
+        """Whether both sweeps have the same `paxoscope tune` latency bound, or none."""
         return self.baseline.sweep.p99_ms_max == self.current.sweep.p99_ms_max
 
     @cached_property

@@ -40,17 +40,17 @@ _SET_BY_PRESET = {
 }
 
 _OFF_AT_ZERO = ("arrival_rate_rps", "egress_mbit_s", "ingress_mbit_s", "disk_mb_s")
-"""Settings whose 0 is not their least amount, but turns them off."""
+"""Settings for which 0 means off, rather than the smallest amount."""
 
 
 def swept_settings(
     table: pd.DataFrame, keys: Iterable[str] = KEYS, spelled_out: Collection[str] = ()
 ) -> list[str]:
-    """Return those of the `keys` that the user has varied in some runs or points.
+    """Return the `keys` that the user has varied in some runs or points.
 
-    A setting is left out if a varied umbrella stands for it, unless that is `spelled_out`. Of the
-    settings that a search for the peak has chosen, the clients and `SHOWN_CHOICES` count. To leave
-    out these, too, pass the table `as_asked`.
+    A setting is left out if a varied umbrella stands for it, unless the umbrella is `spelled_out`.
+    Of the settings that a peak search has chosen, only the clients and `SHOWN_CHOICES` count. To
+    leave these out too, pass the table `as_asked`.
     """
     variation = Variation(table, keys)
     swept = [key for key in variation.keys if key not in spelled_out]
@@ -140,7 +140,7 @@ def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
 
 
 def usual_load(points: pd.DataFrame) -> str:
-    """Return the setting of the load that varies: the offered load, or else the clients."""
+    """Return the load setting that varies: the offered rate, or else the clients."""
     rates = points["arrival_rate_rps"]
     is_fixed_rate = rates.all() and points["clients"].nunique() == 1
     return "arrival_rate_rps" if rates[rates > 0].nunique() > 1 or is_fixed_rate else "clients"
@@ -180,7 +180,7 @@ def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
 def matching(
     table: pd.DataFrame, others: pd.DataFrame, keys: Sequence[str] = POINT
 ) -> pd.DataFrame:
-    """Return the runs or points of a table that have the settings `keys` of one of `others`."""
+    """Return the runs or points of a table that match one of `others` in the settings `keys`."""
     wanted = set(rows_of(without_plans(others), keys))
     is_wanted = np.array([values in wanted for values in rows_of(without_plans(table), keys)], bool)
     return table[is_wanted]

@@ -21,7 +21,7 @@ class Finding(NamedTuple):
     """Our result for a claim, and the verdict."""
 
     ours: str
-    """The value that we measured, in words."""
+    """Our measured value, as text."""
     verdict: Verdict
     reason: str
     """How the value was obtained, or why it differs from the claim."""
@@ -48,7 +48,7 @@ class Claim(NamedTuple):
     paper: str
     """The claimed or expected value."""
     suites: tuple[str, ...]
-    """The suites without which it cannot be judged."""
+    """The suites needed to judge it."""
     judge: Callable[[Points], Finding]
     """Judges the claim by the points of all suites. Raises NotMeasuredError if one is missing."""
     filter: Mapping[str, object] = MappingProxyType({})
@@ -90,7 +90,7 @@ def series_of(
     *,
     is_secondary: bool = False,
 ) -> Series:
-    """Return a series of a claim's figure from values by their x, a number or a name. Skip nan."""
+    """Return a series for a claim's figure from values keyed by x, a number or a name. Skip nan."""
     by_x = {x: y if isinstance(y, Estimate) else Estimate.single(y) for x, y in values.items()}
     known = {x: y for x, y in by_x.items() if math.isfinite(y.value)}
     has_intervals = any(y.low < y.high for y in known.values())
@@ -131,7 +131,7 @@ def agreed(verdicts: Iterable[Verdict]) -> Verdict:
 def grade_minimum(measured: Estimate, *, reproduced_from: float, trend_from: float) -> Verdict:
     """Return the verdict on a claim that a value is high.
 
-    A lower bound can only confirm such a claim, and an upper bound can only refute it.
+    A lower bound can only confirm the claim, and an upper bound can only refute it.
     """
     verdict = agreed(
         grade(reproduced=value >= reproduced_from, trend=value >= trend_from)
@@ -145,7 +145,7 @@ def grade_minimum(measured: Estimate, *, reproduced_from: float, trend_from: flo
 
 
 def if_exact(measured: Estimate, verdict: Verdict) -> Verdict:
-    """Return the verdict on a claim that a value is in a range. A bound leaves it undecided."""
+    """Return the verdict on a claim that a value is in a range. A bound makes it inconclusive."""
     if measured.bound == "exact":
         return verdict
     return "undecided"

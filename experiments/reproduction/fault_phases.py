@@ -1,4 +1,4 @@
-"""Reads what a fault has cost a run: the throughput before, during and after it, and the wait.
+"""Reads what a fault cost a run: the throughput before, during and after it, and the downtime.
 
 The same function reads real runs and simulated ones. For a result folder of the suite
 `real_faults`, `python -m experiments.reproduction.fault_phases FOLDER` prints these values.

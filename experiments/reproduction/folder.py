@@ -77,9 +77,9 @@ def run_and_judge(
 ) -> Reproduction:
     """Run the `wanted` suites into a folder, and judge the claims after each.
 
-    Claims also use those other `suites` that earlier commands have finished. A wanted name that is
-    not among `suites` is not run. `prepare` is called before each suite. `time_factor` is that of
-    `Command`.
+    Claims also use any other `suites` that earlier commands have finished. A wanted name that is
+    not among `suites` is not run. `prepare` is called before each suite. See `Command` for
+    `time_factor`.
     """
     by_path = {folder / suite_name: suite for suite_name, suite in suites.items()}
     to_run = {path: suite for path, suite in by_path.items() if path.name in wanted}
@@ -129,7 +129,7 @@ def _store(folder: Path, scores: list[Score]) -> list[Score]:
 
 
 def _note_command(folder: Path) -> None:
-    """Add the running command to those that have made the results of a folder."""
+    """Record the running command among the commands that produced a folder's results."""
     path = folder / files.COMMANDS
     before = path.read_text("utf-8", "replace").splitlines() if path.is_file() else []
     commands = dict.fromkeys([*before, this_command()])

@@ -1,4 +1,4 @@
-"""The groups of claims, by who makes them. Each group is counted by itself."""
+"""The groups of claims, by who makes them. Each group is counted separately."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -27,7 +27,7 @@ class Group(NamedTuple):
     """The word with which this group reports the verdict `reproduced`."""
 
     def word_for(self, verdict: Verdict) -> str:
-        """Return a verdict in the words of this group: an objection is confirmed, for example."""
+        """Return this group's name for a verdict: an objection is "confirmed", for example."""
         if verdict == "trend":
             return f"partly {self.success}"
         if verdict == "undecided":
@@ -35,9 +35,9 @@ class Group(NamedTuple):
         return verdict.replace("reproduced", self.success)
 
     def counts(self, scores: Sequence[Score]) -> dict[Verdict, str]:
-        """Return how many claims have each verdict, in words.
+        """Return how many claims have each verdict, as text.
 
-        The score comes first. It covers the testable claims, so the number of the others is next.
+        The score comes first. It covers only the testable claims, so the untestable count is next.
         """
         verdicts = Counter(score["verdict"] for score in scores if is_testable(score))
         testable = verdicts.total()
@@ -61,7 +61,7 @@ def is_testable(score: Score) -> bool:
 
 
 def remark_on(score: Score) -> str:
-    """Return what must be read with a verdict: why the claim was not tested, or its caveat."""
+    """Return the remark beside a verdict: why the claim was not tested, or its caveat."""
     if score["verdict"] in ("not measured", "not testable"):
         return score["reason"]
     return score.get("caveat", "")

@@ -1,4 +1,4 @@
-"""Plans a measurement for the hardware at hand, and carries it out.
+"""Plans a measurement for the hardware at hand, and executes it.
 
 The hosts of a test bed can be reached only from its head. So a measurement that needs a test bed
 builds it, and runs its command again there, where `OWN_TEST_BED_VARIABLE` is set.
@@ -42,7 +42,7 @@ OWN_TEST_BED_VARIABLE = "PAXOSCOPE_MEASURES_ON"
 """The number of the test bed that was built for this command."""
 
 _ACTORS_START_S = 5.0
-"""For how long a repeat of a suite waits for new actors, on hosts with a whole core."""
+"""How long each repeat of a suite waits for new actors, on hosts with a whole core."""
 
 
 class MeasurementPlan(NamedTuple):
@@ -106,7 +106,7 @@ def plan_measurement(
         raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
     hardware = earlier or hardware
     options = {"quick": quick, "evaluation": evaluations.ON_REAL_HOSTS}
-    # An earlier release has stored fewer fields.
+    # Earlier releases stored fewer fields.
     stored = known_options(folder)[HARDWARE_KEY] if earlier else msgspec.to_builtins(hardware)
     lock_options(folder, {**options, HARDWARE_KEY: stored})
     possible = suites.suites_for(hardware, quick=quick)
@@ -135,7 +135,7 @@ def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
 
 
 def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Reproduction:
-    """Carry out the missing runs of a plan that needs no further test bed, and judge the claims."""
+    """Execute the missing runs of a plan that needs no new test bed, and judge the claims."""
     all_missing = [run for runs in plan.missing.values() for run in runs]
     return run_and_judge(
         plan.name,

@@ -1,8 +1,8 @@
-"""Reads `validation.toml`, which has the measurements of real systems that test the model.
+"""Reads `validation.toml`: the measurements on real hosts that test the model.
 
-They are grouped into studies on equal hosts, a `Source` for each. A study may have peaks, latencies
-under a given load, the CPU time of a request, and the costs of faults. Those that are marked as
-`fitted` give the model its costs, and the others test it.
+They are grouped into studies on equal hosts, one `Source` each. A study may have peaks, latencies
+under a given load, CPU time per request, and fault costs. Measurements marked as `fitted` give the
+model its costs, and the others test it.
 """
 
 import tomllib
@@ -16,7 +16,7 @@ from experiments.suite.run_config import Value
 
 
 class Measurement(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The peak of a real system."""
+    """The peak of a system on real hosts."""
 
     name: str
     settings: dict[str, Value]
@@ -27,13 +27,13 @@ class Measurement(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     cause: str = ""
     """Why the model misses this peak, as far as known."""
     situation: Situation | None = None
-    """What limited the system, if that differs from the rest of its study."""
+    """The system's bottleneck, if it differs from the rest of its study."""
     suite: str = ""
-    """The shipped suite that has measured it. Then the model has its load, and no search."""
+    """The built-in suite that measured it. The model then uses its load, without a search."""
 
 
 class MeasuredLatency(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The latency of a real system under the load that its settings give."""
+    """The latency of a system on real hosts, under the load that its settings give."""
 
     name: str
     settings: dict[str, Value]
@@ -56,7 +56,7 @@ class MeasuredLatency(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class MeasuredUsage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a request cost the hosts of a real system below its peak."""
+    """What a request cost real hosts below the system's peak."""
 
     name: str
     settings: dict[str, Value]
@@ -94,19 +94,19 @@ class Source(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     cores: float = 1.0
     """The CPU quota of a host."""
     costs_of: str = ""
-    """The name of another study, whose settings and fitted costs this one takes."""
+    """The name of another study, whose settings and fitted costs this study reuses."""
     post_hoc: bool = False
     """Whether its settings, statistic or fitted points were chosen after a miss."""
     origin: Origin = Origin.EXTERNAL
     situation: Situation | None = None
-    """What limited the peaks."""
+    """The bottleneck at the peaks."""
     latencies: list[MeasuredLatency] = []
     latency_settings: dict[str, Value] = {}
-    """Further settings of all `latencies`, such as batches, which a search for a peak chooses."""
+    """Extra settings for all `latencies`, such as batching, which a peak search would choose."""
     usages: list[MeasuredUsage] = []
     faults: list[MeasuredFault] = []
     fault_suite: str = ""
-    """The shipped suite that has measured the `faults`. The model runs it with `settings`."""
+    """The built-in suite that measured the `faults`. The model runs it with `settings`."""
 
     @property
     def has_fit(self) -> bool:

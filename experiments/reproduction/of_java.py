@@ -1,4 +1,4 @@
-"""The main claims of the S-Paxos paper again, with what we measured in the authors' Java code.
+"""The main claims of the S-Paxos paper, judged by our measurements of the authors' Java code.
 
 The claims in `of_paper` rest on the profile `srds12`, whose share of execution is assumed. Here the
 peaks are simulated with the profile `java17`, which is fitted to the CPU time of the authors'
@@ -27,7 +27,7 @@ from experiments.reproduction.readings import Points
 from experiments.storage.claim_evidence import Evidence, Mark
 
 STUDY = "The authors' JPaxos and S-Paxos with Java 17"
-"""The name of the measurements of CPU time in `validation.toml`."""
+"""The name of the CPU time measurements in `validation.toml`."""
 
 _LATENCY_STUDY = "The authors' JPaxos and S-Paxos of 2012"
 
@@ -44,7 +44,7 @@ def study(name: str = STUDY) -> Source:
 
 
 def _cpu_times_us(protocol: str) -> dict[int, tuple[float, ...]]:
-    """Return the CPU time of a request at the leader and at a follower, by number of hosts."""
+    """Return the CPU time per request at the leader and at a follower, by host count."""
     return {
         int(point.settings["replicas"]): point.usage.cpu_us
         for point in study().usages
@@ -75,7 +75,7 @@ def _format_increases(increases: Mapping[int, float]) -> str:
 def _judge_ratio(points: Points) -> Finding:
     finding = judge_ratio(points, _REPLICAS)
     hosts = judged_hosts(points, _REPLICAS)
-    # If a CPU limits, the ratio of the peaks is that of the CPU times at the busiest hosts.
+    # With a CPU bottleneck, the speedup is the ratio of the CPU times at the busiest hosts.
     jpaxos_us = _cpu_times_us("jpaxos")
     spaxos_us = _cpu_times_us("spaxos")
     real_ratios = {count: max(jpaxos_us[count]) / max(spaxos_us[count]) for count in jpaxos_us}

@@ -26,7 +26,7 @@ _ON_RAY = "srds12_on_ray"
 
 
 def ratio_with_backend(points: Points, backend: str) -> Estimate:
-    """Return the ratio of the peaks in `srds12_on_ray` on one backend. Raises NotMeasuredError."""
+    """Return the speedup in `srds12_on_ray` on one backend. Raises NotMeasuredError."""
     spaxos = measured(points, _ON_RAY, "spaxos", backend=backend)
     jpaxos = measured(points, _ON_RAY, "jpaxos", backend=backend)
     return ratio_of_peaks(spaxos, jpaxos)

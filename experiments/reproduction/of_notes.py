@@ -50,7 +50,7 @@ _TAIL = "latency_ms_p99"
 
 
 def _judge_equal_latency(points: Points) -> Finding:
-    """Confirm the objection if S-Paxos gains clearly less at equal latency than at the peaks."""
+    """Confirm the objection if the speedup at equal latency is clearly below the peak speedup."""
     curves = {
         protocol: measured(points, "srds12_equal_latency", protocol).sort_values("clients")
         for protocol in COMPARED

@@ -1,8 +1,8 @@
 """The claims of the S-Paxos paper (SRDS 2012), judged by `paper_rules` on modelled hosts.
 
-Every host executes every request, so the gain of S-Paxos depends on the share of execution in the
-CPU time of a request. The profile `srds12` assumes that share, so two claims also report other
-shares. Three more are built into the profile, and are no evidence.
+Every host executes every request, so the S-Paxos speedup depends on execution's share of the CPU
+time per request. The profile `srds12` assumes that share, so two claims also report other shares.
+Three more claims are built into the profile, and are not evidence.
 """
 
 from collections.abc import Mapping
@@ -30,7 +30,7 @@ from experiments.storage.claim_evidence import Evidence
 from experiments.text.numbers import spelled_out_rate, spelled_out_times
 
 ASSUMED_SHARE = 0.1
-"""The share of execution in the CPU time of a request, as the profile `srds12` has it."""
+"""Execution's share of the CPU time per request in the profile `srds12`."""
 
 _REPLICAS = "srds12_replicas"
 _SPLIT = "srds12_split"
@@ -120,7 +120,7 @@ def _peaks_by_share(points: Points) -> ByShare:
 
 
 def _ratios_by_share(points: Points) -> ByShare:
-    """Return the ratios of the peaks with other shares, or nothing if they were not measured."""
+    """Return the speedups with other shares, or nothing if they were not measured."""
     try:
         jpaxos = _split_by_share(points, "jpaxos")
         spaxos = _split_by_share(points, "spaxos")
@@ -131,7 +131,7 @@ def _ratios_by_share(points: Points) -> ByShare:
 
 
 def _extremes(by_share: ByShare, hosts: int) -> list[tuple[float, Estimate]]:
-    """Return the largest and the smallest share, each with its result on so many hosts."""
+    """Return the largest and the smallest share, each with its result on `hosts` hosts."""
     shares = [share for share, results in by_share.items() if hosts in results]
     if len(shares) < 2:
         return []

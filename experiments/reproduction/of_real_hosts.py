@@ -25,7 +25,7 @@ from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
 from experiments.text.numbers import spelled_out
 
 PREFIX = "real-"
-"""Comes before the id that the same claim has on modelled hosts."""
+"""Prefixes the id that the same claim has on modelled hosts."""
 
 _OTHER_SYSTEM = (
     "This is Python on modern hardware, so the absolute throughput says little about the authors' "
@@ -34,7 +34,7 @@ _OTHER_SYSTEM = (
 
 
 def scorecard(hardware: Hardware, points: Points) -> list[Score]:
-    """Return a row for each claim that the points allow to judge, or the hardware cannot test."""
+    """Return a row for each claim that has its points, or that the hardware cannot test."""
     reasons = why_not_testable(hardware)
     left_out = why_left_out(hardware).keys()
     scores = []

@@ -17,11 +17,11 @@ from experiments.text.numbers import spelled_out_times
 _SUITE = "family"
 """The suite that measures the peak throughput of these protocols, by hosts and request size.
 
-`Points` holds a table of results for each suite, by the name of the suite.
+`Points` holds a table of results per suite name.
 """
 
 _TREND_RATIO_MIN = 1.1
-"""A throughput below the claimed one still counts as a trend if it is 10% above that of JPaxos."""
+"""A throughput below the claimed one still counts as a trend if it is 10% above JPaxos."""
 
 _LINEAR_GROWTH_TOLERANCE = 1.2
 """Messages count as growing linearly if they grow by at most 20% more than the hosts do."""
@@ -40,7 +40,7 @@ def _judge_compartmentalized_ratio(points: Points) -> Finding:
 
 
 def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Finding:
-    """Compare with JPaxos on the most hosts. The size of requests with the best ratio counts."""
+    """Compare with JPaxos on the most hosts, at the request size with the best ratio."""
     hosts = int(points[_SUITE]["replicas"].max())
     rows = measured(points, _SUITE, protocol, replicas=hosts)
     jpaxos = measured(points, _SUITE, "jpaxos", replicas=hosts)
@@ -64,7 +64,7 @@ def _judge_against_jpaxos(points: Points, protocol: str, claimed: float) -> Find
 
 @cache
 def _growth_of_messages(protocol: str) -> float:
-    """Return by which factor the messages per request grow from few hosts to many."""
+    """Return the factor by which messages per request grow from few hosts to many."""
     # Replicas send their votes only to the leader. Votes to all would be quadratic in any protocol.
     few = message_counts.count(protocol, accept_to="leader", replicas=_FEW_HOSTS)
     many = message_counts.count(protocol, accept_to="leader", replicas=_MANY_HOSTS)

@@ -54,7 +54,7 @@ LIGHT_LOAD_PERCENT_MAX = 25
 """A follower counts as lightly loaded up to this share of the leader's CPU time."""
 
 RESOLUTION_PERCENT = 2
-"""A search for a peak ignores smaller gains, so smaller differences between peaks prove little."""
+"""A peak search ignores smaller improvements, so smaller differences prove little."""
 
 SATURATED_SHARE = 0.95
 """A protocol counts as saturated from this share of its peak."""
@@ -62,7 +62,7 @@ SATURATED_SHARE = 0.95
 _NEVER = 100_000
 """Stands for more clients than were measured, and than any verdict allows."""
 
-# The titles of axes.
+# Axis titles.
 _HOSTS = "Hosts"
 _CLIENTS = "Clients"
 _PEAK = "Peak (requests/s)"
@@ -77,13 +77,13 @@ _NO_DECLINE = (
 
 
 def ratios_by_hosts(points: Points, suite: str) -> dict[int, Estimate]:
-    """Return the peak of S-Paxos relative to that of JPaxos, by the number of hosts."""
+    """Return the speedup of S-Paxos over JPaxos, by host count."""
     jpaxos = measured(points, suite, "jpaxos")
     return ratios_by("replicas", measured(points, suite, "spaxos"), jpaxos)
 
 
 def judged_hosts(points: Points, suite: str) -> int:
-    """Return the number of hosts by which the main claim is judged: the most that it is about.
+    """Return the host count at which the main claim is judged: the largest that it covers.
 
     It does not depend on the results. The highest of several noisy ratios would be too high.
     """
@@ -185,7 +185,7 @@ def judge_latency(points: Points, suite: str) -> Finding:
         for hosts, percent in percents.items()
     ]
     if lacking := sorted({*of_jpaxos["replicas"]} - percents.keys()):
-        verdict = agreed([verdict, "not reproduced"])  # Those hosts could only refute the claim.
+        verdict = agreed([verdict, "not reproduced"])  # The missing points could only refute it.
         by_hosts += [f"no latency with {hosts} hosts" for hosts in lacking]
     return Finding(", ".join(by_hosts), verdict, reason, latency_evidence(percents))
 
@@ -212,10 +212,10 @@ def _quickest_by_hosts(rows: pd.DataFrame) -> dict[int, Point]:
 
 
 def judge_leader_network(points: Points, suite: str) -> Finding:
-    """Judge whether S-Paxos gains where the uplink limits JPaxos.
+    """Judge whether S-Paxos is faster where the uplink is the JPaxos bottleneck.
 
-    The suite varies the size of requests or, if that is fixed, the number of hosts. The largest
-    value decides.
+    The suite varies the request size or, if that is fixed, the host count. The largest value
+    decides.
     """
     jpaxos = measured(points, suite, "jpaxos")
     spaxos = measured(points, suite, "spaxos")
@@ -252,7 +252,7 @@ def judge_leader_network(points: Points, suite: str) -> Finding:
 
 
 def judge_saturation(points: Points, suite: str, suite_of_peaks: str) -> Finding:
-    """Judge with how many clients JPaxos reaches its peak, whether or not it declines beyond."""
+    """Judge at what client count JPaxos peaks, whether or not it declines beyond."""
     rows = measured(points, suite, "jpaxos")
     at_peak = measured(points, suite_of_peaks, "jpaxos", replicas=rows["replicas"].iloc[0])
     by_clients = _fastest_by_clients(rows)
@@ -311,7 +311,7 @@ def _fastest_by_clients(rows: pd.DataFrame) -> list[Point]:
 
 
 def _clients_at_saturation(shares_of_peak: "pd.Series[float]") -> int:
-    """Return with how many clients `SATURATED_SHARE` is first reached, to two digits, or `_NEVER`.
+    """Return the client count that first reaches `SATURATED_SHARE`, to two digits, or `_NEVER`.
 
     The series is indexed by the number of clients. The result is interpolated, on a logarithmic
     scale of clients, between the first run that reaches the share and the run before it.
@@ -357,7 +357,7 @@ def judge_jpaxos_replicas(points: Points, suite: str) -> Finding:
 
 
 def judge_jpaxos_bottleneck(points: Points, suite: str) -> Finding:
-    """Judge whether the leader's CPU limits JPaxos on the fewest hosts, at whatever rate."""
+    """Judge whether JPaxos is bound by the leader's CPU on the fewest hosts, at any throughput."""
     jpaxos = measured(points, suite, "jpaxos")
     hosts = jpaxos["replicas"].min()
     rows = jpaxos[jpaxos["replicas"] == hosts]
@@ -439,7 +439,7 @@ def _follower_percent(point: Point) -> Estimate:
 
 
 def _saturated(point: Point) -> Bottleneck:
-    """Return the limit of a point or, if a follower lagged, the resource that was saturated."""
+    """Return a point's bottleneck or, if a follower lagged, the saturated resource."""
     bottleneck = Bottleneck.of(point)
     return busiest_resource(point) if bottleneck.cause is Cause.LAGGING_FOLLOWER else bottleneck
 

@@ -69,7 +69,7 @@ def peak_of(rows: pd.DataFrame) -> Estimate:
 
 
 def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Estimate:
-    """Return the highest throughput of some points divided by that of a baseline."""
+    """Return the highest throughput of some points, relative to a baseline's."""
     return speedup(fastest(rows), fastest(baseline)).times
 
 
@@ -79,7 +79,7 @@ def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Estimate]:
 
 
 def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any, Estimate]:
-    """Return the peak relative to that of a baseline, for each value of a setting.
+    """Return the speedup over a baseline, for each value of a setting.
 
     Raises NotMeasuredError unless both have the same values.
     """
@@ -91,14 +91,14 @@ def ratios_by(key: str, rows: pd.DataFrame, baseline: pd.DataFrame) -> dict[Any,
 
 
 def growth_by(key: str, rows: pd.DataFrame) -> dict[Any, Estimate]:
-    """Return the peak for each value of a setting, relative to that for its lowest value."""
+    """Return the peak for each value of a setting, relative to the peak at its lowest value."""
     (lowest, baseline), *others = rows.groupby(key)
     ratios = {value: ratio_of_peaks(part, baseline) for value, part in others}
     return {lowest: Estimate.single(1.0), **ratios}
 
 
 def cpu_times_us(point: Point) -> tuple[float, ...]:
-    """Return the CPU time of a request at the leader's host, and at each of the others."""
+    """Return the CPU time per request at the leader's host, and at each other host."""
     cores = (cell(point, f"cpu_cores_{hosts}") for hosts in ("leader_host", "other_hosts"))
     return tuple(float(1e6 * used / point["throughput_rps"]) for used in cores)
 

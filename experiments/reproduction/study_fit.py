@@ -1,4 +1,4 @@
-"""Fits the costs of the model to those measurements of a study that are marked as `fitted`."""
+"""Fits the model's costs to a study's `fitted` measurements."""
 
 from experiments.extras.calibration.fit import Observation, Usage, fit, values_of, with_cores
 from experiments.extras.calibration.prediction import config_with

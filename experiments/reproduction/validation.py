@@ -1,4 +1,4 @@
-"""Tests the model against measurements of real systems: `paxoscope reproduce validation`.
+"""Tests the model against measurements on real hosts: `paxoscope reproduce validation`.
 
 The module `measurements` has them, grouped into studies on equal hosts. If some measurements of a
 study are marked as `fitted`, the model's costs are fitted to these as `paxoscope calibrate` does,
@@ -128,12 +128,12 @@ def _role_in_fit(study: Source, *, is_fitted: bool) -> str:
 def _compare_peaks(study: Source, peaks: Mapping[str, Peak]) -> Iterator[ValidationPoint]:
     """Yield each measured peak of a study with the simulated one, from `peaks` by case."""
     for measured in study.measurements:
-        model_rps, limit = peaks[_case_name(study, measured.name)]
+        model_rps, bottleneck = peaks[_case_name(study, measured.name)]
         yield ValidationPoint(
             measured.name,
             _role_in_fit(study, is_fitted=measured.fitted),
             model_rps=round(model_rps, 1),
-            limit=limit,
+            limit=bottleneck,
             measured_rps=measured.peak_rps,
             cause=measured.cause,
             situation=measured.situation or study.situation,
@@ -166,7 +166,7 @@ def _compare_faults(study: Source, costs: Mapping[tuple[str, str], Costs]) -> It
 
 
 def _compare_cpu_times(study: Source, model: Settings) -> Iterator[CpuTime]:
-    """Yield the measured and the computed CPU time of a request, of the leader and a follower."""
+    """Yield the measured and the computed CPU time per request, at the leader and a follower."""
     for measured in study.usages:
         computed = modelled_usage(config_with({**model, **measured.settings}))
         hosts = "leader", "follower"

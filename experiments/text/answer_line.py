@@ -1,4 +1,4 @@
-"""Writes the line that answers a sweep. `comparison.answer` has decided what it says."""
+"""Writes a sweep's answer line. `comparison_table.answer` has decided what it says."""
 
 from collections.abc import Sequence
 from typing import Any, assert_never
@@ -34,7 +34,7 @@ def answer_line(table: ComparisonTable, answer: Answer) -> str:
     if table.is_folded and table.question.load not in answer.section:
         openings += writer.load(form)
     text = ", ".join([*openings, text])
-    # A user's protocol keeps its small first letter.
+    # A user's protocol keeps its lowercase first letter.
     has_opening = openings or isinstance(form, Cost)
     return f"{text[0].upper() if has_opening else text[0]}{text[1:]}."
 
@@ -116,7 +116,7 @@ class _Writer:
         return ratio_text(ratio, self._marking.in_sentence(ratio))
 
     def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
-        """Return how far a number exceeds its base. A bound on their ratio also bounds this."""
+        """Return how far a number exceeds its base. A bound on the ratio carries over."""
         sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
         number = f"{sign if has_sign else ''}{format_three_digits(abs(ratio.difference))}"
         mark = self._marking.in_sentence(ratio).replace(TIE, "")

@@ -1,8 +1,7 @@
-"""Explains in words what limited the throughput of a run.
+"""Explains the bottleneck of a run.
 
-`experiments.metrics.bottlenecks.detection` has found the limit. This module adds the
-evidence: how much of their CPU and links the hosts used or, if hosts had no limits of their own,
-how busy the machine was.
+`experiments.metrics.bottlenecks.detection` has found it. This module adds the evidence: the hosts'
+CPU and link utilization or, if they had no limits of their own, how busy the machine was.
 """
 
 import math
@@ -26,18 +25,18 @@ from experiments.schema.bottleneck_names import describe_bottleneck, describe_do
 from experiments.schema.rows import Run, is_external
 
 _NOTABLE_SHARE = 0.1
-"""A host that waited for its quota or its link for less of the time is not mentioned."""
+"""Waits for a host's quota or link are mentioned only from this share of the time."""
 
 
 class BottleneckSummary(NamedTuple):
-    """Text that explains what limited the throughput of a run."""
+    """Text that explains a run's bottleneck."""
 
     headline: str
     sentences: list[str]
 
 
 def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
-    """Explain what limited a valid run.
+    """Explain the bottleneck of a valid run.
 
     `run` is a row of the table of runs, and `counters` are the counters of that run.
     """
@@ -89,7 +88,7 @@ def _describe_real_limits(run: Run) -> Iterator[str]:
 
 
 def _compare_with_capacity(run: Run) -> str:
-    """Compare the throughput of a run with the capacity that is computed for its hosts."""
+    """Compare a run's throughput with the computed capacity of its hosts."""
     if not math.isfinite(run["capacity_rps"]):
         return "This protocol has no computed capacity."
     reached = run["throughput_rps"] / run["capacity_rps"]
@@ -106,7 +105,7 @@ def _format_share(share: float) -> str:
 
 
 def _describe_utilization(by_role: pd.DataFrame, resources: list[str]) -> Iterator[str]:
-    """Compare the utilization of the leader's host with that of the other hosts."""
+    """Compare the utilization of the leader's host and the other hosts."""
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
     shares = by_role[resources].clip(upper=1.0)
     leader = shares[by_role["leads"]]

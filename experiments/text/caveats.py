@@ -1,6 +1,6 @@
 """The caveats of a comparison table. Tags, footnotes, the terminal and captions all print these.
 
-`marks` has decided where each one appears.
+`comparison_table.marks` has decided where each one appears.
 """
 
 from collections import defaultdict
@@ -215,7 +215,7 @@ def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, F
 
 
 def _outlast_waits(points: Sequence[Point]) -> Fix | None:
-    """Return a longer duration, unless the service was down, which more time may never end."""
+    """Return a fix that runs longer, unless the service was down and may never recover."""
     if all(point["outage"] for point in points):
         return None
     return Fix(RUN_LONGER, {"duration_s": two_digits(2 * max(p["duration_s"] for p in points))})

@@ -68,7 +68,7 @@ def pair_text(pair: SweepPair) -> PairText:
 
 
 def differences(baseline: pd.DataFrame, current: pd.DataFrame) -> list[Difference]:
-    """Return the `comparison.changes` between two run tables in words, and any changed axes."""
+    """Describe the `regressions.changes` between two run tables, and any changed axes."""
     changes = regressions.changes(baseline, current)
     is_setting = changes["kind"] == "configuration"
     keys = [*changes.loc[is_setting, "what"], *regressions.varying_settings(baseline, current)]

@@ -1,4 +1,4 @@
-"""Names schedules of faults in a few words, such as "leader crashes"."""
+"""Gives fault schedules short names, such as "leader crashes"."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
@@ -19,13 +19,13 @@ _FAULTS = {
 _REPAIRS = {"restart": "restarts", "resume": "resumes", "heal": "heals"}
 
 _FAULTS_NAMED_MAX = 2
-_WORDS_OF_PARTS = {"client_actor": "client process", "node": "node"}
+_PART_NAMES = {"client_actor": "client process", "node": "node"}
 
 
 def schedule_names(schedules: Iterable[str]) -> dict[str, str]:
     """Return a different name for each schedule.
 
-    A name has the first faults. Schedules that agree in these also get the events in which they
+    A name lists the first faults. Schedules that share these also get the events in which they
     differ, with their times.
     """
     alike: defaultdict[str, dict[str, Sequence[Event]]] = defaultdict(dict)
@@ -84,7 +84,7 @@ def _in_detail(event: Event) -> str:
 
 
 def _who(target: Target) -> str:
-    part = _WORDS_OF_PARTS.get(target.part, target.part)
+    part = _PART_NAMES.get(target.part, target.part)
     if isinstance(target.who, int):
         return f"{part} {target.who}"
     if target.who == "it":

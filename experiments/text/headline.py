@@ -1,4 +1,4 @@
-"""What stands above the figures and the table of a sweep: its title, its tags and its answer."""
+"""The headline above a sweep's figures and table: its title, tags and answer line."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -12,18 +12,18 @@ from experiments.text.caveats import sweep_caveats
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
-"""The conditions get what the rest leaves of so many words. A page adds five, for its buttons."""
+"""The headline's word budget. Conditions get what is left; a page's buttons add five more."""
 
 
 class Headline(NamedTuple):
-    """The head of a first screen, as plain text."""
+    """The top of a sweep's first screen, as plain text."""
 
     title: str
     tags: Sequence[Tag]
     further_conditions: Sequence[str]
-    """The conditions for which there is no room among the tags."""
+    """The conditions that do not fit among the tags."""
     answer: str
-    """It is empty if none of the four forms holds."""
+    """Empty if none of the four forms holds."""
 
     @property
     def conditions(self) -> str:
@@ -32,7 +32,7 @@ class Headline(NamedTuple):
 
 
 def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
-    """Return the head of a study. It has no `table` if it has no points."""
+    """Return a sweep's headline. `table` is None if the sweep has no points."""
     title, _ = sweep.description
     about_runs = list(tags.about_runs(sweep))
     if table is None:
@@ -51,5 +51,5 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
 
 
 def count_words(text: str) -> int:
-    """Return the number of words in a text. Numbers and signs are none."""
+    """Count the words in a text, ignoring numbers and symbols."""
     return sum(any(map(str.isalpha, token)) for token in text.split())

@@ -76,7 +76,7 @@ def shorten(text: str, length: int = 28) -> str:
 
 
 def shorten_apart(texts: Iterable[str], length: int) -> list[str]:
-    """Return texts as `shorten` does. Those that would become equal keep where they differ."""
+    """Like `shorten`, but texts that would become equal keep the part where they differ."""
     lines = [" ".join(text.split()) for text in texts]
     shortened = []
     for line in lines:
@@ -97,7 +97,7 @@ def shorten_apart(texts: Iterable[str], length: int) -> list[str]:
 
 
 def _common_length(texts: Iterable[str]) -> int:
-    """Return the number of characters with which all texts begin."""
+    """Return the length of the texts' common prefix."""
     is_common = (len(set(characters)) == 1 for characters in zip(*texts, strict=False))
     return sum(takewhile(bool, is_common))
 

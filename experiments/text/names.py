@@ -18,7 +18,7 @@ RatioOf = Callable[[Row], Ratio | None]
 
 
 class Names:
-    """The words for the values that the rows of a table have. All are plain text."""
+    """Plain-text names for the values in a table's rows."""
 
     def __init__(self, table: ComparisonTable) -> None:
         self._table = table
@@ -31,13 +31,13 @@ class Names:
         return setting_names.setting_heading(key, self._services)
 
     def value(self, row: Row, key: str) -> str:
-        """Return a setting of a row as it stands below its heading."""
+        """Return a row's value of a setting, as shown below its heading."""
         if key not in self._texts:
             self._texts[key] = setting_names.value_texts(key, self._values(key), self._table.points)
         return self._texts[key][row.settings[key]]
 
     def companions(self, row: Row, key: str) -> str:
-        """Return the settings of a row that change together with one of its others."""
+        """Return a row's settings that change together with `key`."""
         return self._listed(row.highest, self._table.question.companions(key))
 
     def tuned(self, row: Row) -> str:
@@ -46,7 +46,7 @@ class Names:
         return self._listed(row.highest, keys)
 
     def phrase(self, key: str, value: Any) -> str:
-        """Return a value of a setting in words that need no heading."""
+        """Return a phrase for a setting's value that needs no heading."""
         if key not in self._phrases:
             self._phrases[key] = setting_names.setting_phrases(
                 key, self._values(key), self._services, self._table.points
@@ -54,7 +54,7 @@ class Names:
         return self._phrases[key][value]
 
     def briefly(self, row: Row, key: str) -> str:
-        """Return a setting of a row where it is named already: a quantity needs only its unit."""
+        """Return a row's value where the setting is already named: a number needs only its unit."""
         value = row.settings[key]
         return self.value(row, key) if is_quantity(key, value) else self.phrase(key, value)
 
@@ -64,13 +64,13 @@ class Names:
         return self.phrase(key, cell(point, key))
 
     def contender(self, contender: Values) -> str:
-        """Return a protocol, with its own settings if these tell it from another row of it."""
+        """Return a protocol's name, with its own settings if it appears as several contenders."""
         name, own = self.protocol_and_settings(contender)
         namesakes = [each for each in self._table.contenders if each[0] == contender[0]]
         return f"{name} ({own})" if own and len(namesakes) > 1 else name
 
     def protocol_and_settings(self, contender: Values) -> tuple[str, str]:
-        """Return the name of a protocol, and the settings of which it has its own values."""
+        """Return a protocol's name, and its protocol-specific settings."""
         protocol, *values = contender
         name = protocol_name(protocol)
         own = []

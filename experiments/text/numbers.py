@@ -26,7 +26,7 @@ TIMES = "\N{MULTIPLICATION SIGN}"
 OVERLOADED = "overloaded"
 
 _BEFORE = (AT_LEAST, AT_MOST, TIE)
-"""The marks that stand before a number. The others follow it."""
+"""The marks that precede a number. The others follow it."""
 
 _ROUNDINGS: Mapping[Bound, Callable[[float], int]] = {"at least": math.floor, "at most": math.ceil}
 

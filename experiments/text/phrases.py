@@ -31,7 +31,7 @@ def kind_of_intervals(points: pd.DataFrame) -> str:
 
 
 def checked_replies(share: float) -> str:
-    """Return which share of the replies was checked, rounded down to a tenth of a percent."""
+    """Return the share of replies that was checked, rounded down to a tenth of a percent."""
     if share == 1:
         return "all replies"
     percentage = math.floor(1000 * share) / 10

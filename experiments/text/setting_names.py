@@ -1,7 +1,7 @@
-"""Puts settings into words and units, such as "16 KiB batches". All texts are plain.
+"""Formats settings as plain text with units, such as "16 KiB batches".
 
-A `heading` names a setting, `value_texts` stand below it, and `phrases` need no heading. The names
-come from the `Label` on each setting's field.
+`setting_heading` names a setting, `value_texts` go below it, and `setting_phrases` need no heading.
+The names come from the `Label` on each setting's field.
 """
 
 from collections.abc import Iterable, Mapping
@@ -50,7 +50,7 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("tuned", ""): "as set",
     ("workload", "none"): "no named workload",
 }
-"""These values have the same words with and without a heading."""
+"""These values have the same text with and without a heading."""
 
 _UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
 _UNITS |= {"rps": "requests/s"}
@@ -58,7 +58,7 @@ _BYTE_UNITS = (("MB", 1000**2), ("kB", 1000), ("MiB", 1024**2), ("KiB", 1024))
 
 
 def sized_item(services: Iterable[str]) -> str:
-    """Return what `request_bytes` is the size of with these services: a record or a request."""
+    """Return what `request_bytes` measures with these services: a record or a request."""
     return "record" if set(services) == {"kv"} else "request"
 
 
@@ -89,7 +89,7 @@ def unit_label(key: str) -> str:
 def value_texts(
     key: str, values: Iterable[Any], points: pd.DataFrame | None = None
 ) -> dict[Any, str]:
-    """Return each of some values of a setting with its unit. No two texts are equal.
+    """Format each value of a setting with its unit. No two texts are equal.
 
     `points` give the context for a value whose meaning depends on other settings.
     """
@@ -111,7 +111,7 @@ def setting_phrases(
     services: Iterable[str] = (),
     points: pd.DataFrame | None = None,
 ) -> dict[Any, str]:
-    """Return each of some values of a setting in words that are clear without a heading."""
+    """Return a phrase for each value of a setting that is clear without a heading."""
     services = set(services)
     words = {"noun": setting_noun(key, services), "item": sized_item(services)}
     result = {}
@@ -127,14 +127,14 @@ def setting_phrases(
 
 
 def setting_phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
-    """Return the `phrases` of a single value, such as "3 hosts"."""
+    """Like `setting_phrases`, for a single value, such as "3 hosts"."""
     if (key, value) == ("clients", AUTO):
         value = CHOSEN
     return setting_phrases(key, [value], services)[value]
 
 
 def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:
-    """Return a text for a default warm-up or duration that only runs until steady have."""
+    """Return a text for a default warm-up or duration that only `until_steady` runs have."""
     if key not in ("warmup_s", "duration_s"):
         return {}
     default = getattr(RunConfig(), key)

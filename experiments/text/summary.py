@@ -43,7 +43,7 @@ class Summary(msgspec.Struct, frozen=True):
 
 
 def summarize(sweep: Sweep, stamp: str) -> Summary:
-    """Return the summary of a study."""
+    """Return the summary of a sweep."""
     runs = sweep.runs
     table = None if sweep.points.empty else sweep.table()
     failed = int((runs["outcome"] != OK).sum())

@@ -41,7 +41,7 @@ _RULE_NAMES = {
     "mixed-frames": "mixed client batching",
     "saturated-client-actor": "saturated client process",
 }
-"""Words for the warnings whose names do not speak for themselves."""
+"""Labels for the warnings whose names are not self-explanatory."""
 
 
 class Tag(NamedTuple):
@@ -127,7 +127,7 @@ def _real_place(runs: pd.DataFrame) -> str:
     machines = runs["machines"].max()
     if machines > 1:
         return f"on {machines:.0f} machines"
-    if nodes > 1 and math.isnan(machines):  # Older results do not say whose nodes these were.
+    if nodes > 1 and math.isnan(machines):  # Older results do not record the machines.
         return f"on {nodes:.0f} Ray nodes"
     return "on Ray, on one machine"
 
@@ -149,7 +149,7 @@ def _unless_all(limits: "pd.Series[float]") -> str:
 
 
 def about_runs(sweep: Sweep) -> Iterator[Tag]:
-    """Yield where the runs of a study took place, and how they ended."""
+    """Yield where the runs of a sweep took place, and how they ended."""
     runs = sweep.runs
     valid = runs[is_valid(runs)]
     yield from map(Tag, places(valid))
@@ -179,5 +179,5 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
 
 
 def rule_name(name: str) -> str:
-    """Return the name of a warning as words, such as "few batches"."""
+    """Return the display name of a warning, such as "few batches"."""
     return _RULE_NAMES.get(name, name.replace("-", " "))

@@ -35,11 +35,11 @@ class Text(NamedTuple):
 
     text: str = ""
     note: str = ""
-    """What stands beside or below the text, in smaller type."""
+    """Smaller text beside or below the main text."""
     is_clear: bool = False
     """Whether it is a ratio whose direction is known."""
     remark: str = ""
-    """A caveat about a protocol. Unlike the note, it does not tell the row from others."""
+    """A caveat about a protocol. Unlike the note, it does not identify the row."""
 
 
 class Column(NamedTuple):
@@ -89,9 +89,9 @@ class TextTable(NamedTuple):
 def text_table_of(
     sweep: Sweep, table: ComparisonTable, rows_max: int, *, percentile: str = ""
 ) -> TextTable:
-    """Return up to so many rows of a study's table, with the median and a `percentile`.
+    """Return up to `rows_max` rows of a sweep's table, with the median and a `percentile`.
 
-    That is a name such as "p95", by default that of the study.
+    `percentile` is a name such as "p95", by default the sweep's.
     """
     rows = table.rows[:rows_max]
     columns = list(_Columns(table, rows, PERCENTILE_COLUMNS[percentile or sweep.percentile]))
@@ -125,7 +125,7 @@ def text_table_of(
 
 
 def _repeated_columns(keys: Sequence[str], row: Row, above: Row | None) -> int:
-    """Return how many of the first settings of a row are those of the row above."""
+    """Return how many of a row's leading settings repeat the row above."""
     if above is None:
         return 0
     differing = (i for i, key in enumerate(keys) if row.settings[key] != above.settings[key])
@@ -217,7 +217,7 @@ class _Columns:
         return Column(heading, role, write, measure, marks)
 
     def _marks_at(self, row: Row, marks: ColumnMarks) -> ColumnMarks:
-        """Return a column's marks for a row. A heading does not speak for unfolded loads."""
+        """Return a column's marks for a row. A heading's marks do not cover unfolded loads."""
         return marks if row in self._rows else marks._replace(shared=())
 
     def _ratio(self, base: str, ratio_of: RatioOf) -> Column:

@@ -9,7 +9,7 @@ from experiments.suite.run_config import WINDOWS
 
 
 def windows(row: RunOrPoint, keys: Collection[str] = WINDOWS) -> str:
-    """Return those of the windows `keys` that a protocol has, such as "8" or "8, 2 per host".
+    """Return the window sizes among `keys` that a protocol uses, such as "8" or "8, 2 per host".
 
     The second is the `dissemination_window`.
     """

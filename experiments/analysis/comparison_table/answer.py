@@ -3,9 +3,9 @@
 There are four forms: `Speedup`, `Lead`, `Enough` and `Cost`. The list is closed. A sweep that none
 of them fits is answered by its figure and its table.
 
-A form reads a *section* of the table: the rows that differ only in the protocol and the subject.
-If one further setting varies, the line is about its first value, provided that the sections of all
-other values tell the same. No form quotes a point whose throughput is unsustainable.
+A form reads a *section* of the table: the rows that differ only in the protocol and the subject. If
+one other setting varies, the line is about its first value, provided that the sections for its
+other values agree. No form quotes a point whose throughput is unsustainable.
 """
 
 from collections import defaultdict
@@ -24,7 +24,7 @@ _PROTOCOLS_IN_COST_MAX = 3
 
 
 class Compared(NamedTuple):
-    """A row, and the ratio of one of its measures to that of another row."""
+    """A row, and the ratio of one of its measures to another row's."""
 
     row: Row
     ratio: Ratio
@@ -42,12 +42,12 @@ class Speedup(NamedTuple):
 
 
 class Lead(NamedTuple):
-    """Along the subject, the lead of one of two protocols ends, or that of the other begins."""
+    """Where along the subject one of two protocols stops leading, or the other takes the lead."""
 
     until: Row | None
     """The last row of the protocol that leads at first, if one does."""
     since: Row
-    """The first row of the protocol that leads in the end, or else the first without a leader."""
+    """The first row of the protocol that leads in the end, or else the first tied row."""
     has_leader_since: bool
 
     @property
@@ -57,7 +57,7 @@ class Lead(NamedTuple):
 
 
 class Enough(NamedTuple):
-    """From one value of the subject on, the only protocol gains nothing more."""
+    """The subject value beyond which the only protocol stops improving."""
 
     row: Row
 
@@ -68,7 +68,7 @@ class Enough(NamedTuple):
 
 
 class Cost(NamedTuple):
-    """What one value of the subject changes against the first, for each sustainable protocol."""
+    """The effect of one subject value relative to the first, for each sustainable protocol."""
 
     changes: Sequence[Compared]
 
@@ -88,7 +88,7 @@ class Answer(NamedTuple):
 
     form: Form
     section: dict[str, Any]
-    """The value of the further setting for which the form holds, if there is one."""
+    """The value of the other varied setting for which the form holds, if there is one."""
 
 
 class _Section(NamedTuple):
@@ -100,7 +100,7 @@ class _Section(NamedTuple):
 def answer(table: ComparisonTable) -> Answer | None:
     """Return the first form that holds for a table, if any does."""
     measure, keys, rows = table.question.measure, table.keys, table.rows
-    # A folded row has only the latency of its lowest load, and the other loads may tell otherwise.
+    # A folded row has only the latency at its lowest load, and the other loads may disagree.
     if is_latency(measure) and table.is_folded and table.question.has_common_loads:
         keys, rows = [*keys, table.question.load], table.unfolded
     further = [key for key in keys if key != table.question.subject]
@@ -124,7 +124,7 @@ def answer(table: ComparisonTable) -> Answer | None:
 
 
 def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
-    """Return the forms that suit the subject, the most telling first."""
+    """Return the forms that apply to the subject, the most informative first."""
     subject = table.question.subject
     if subject == table.question.load:  # More load is expected to change the measure.
         return _speedup, _lead, _enough, _tie
@@ -166,7 +166,7 @@ def _tie(section: _Section) -> Speedup | None:
 
 
 def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Speedup | None:
-    """Return the ends of the curve that ends best. No row may go against what they say."""
+    """Return the ends of the curve that ends best, unless a row contradicts them."""
     if not curves:
         return None
     best = ranked([each[-1].ratio.cell.point for each in curves], measure)[0]
@@ -181,7 +181,7 @@ def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Speedup | No
 
 
 def _lead(section: _Section) -> Lead | None:
-    """Find where the direction changes. With only two values, the ratios at both say more."""
+    """Find where the verdict changes. With only two values, the ratios at both say more."""
     if len(section.curves) != 2 or _skips_clear_ratio(section):
         return None
     compared = _against_baseline(section.curves[1], section.measure)
@@ -200,7 +200,7 @@ def _lead(section: _Section) -> Lead | None:
 
 
 def _length_of_first_run(verdicts: Sequence[Verdict]) -> int:
-    """Return the place of the first direction that differs from the first one."""
+    """Return the index of the first verdict that differs from `verdicts[0]`."""
     return next(index for index, each in enumerate(verdicts) if each != verdicts[0])
 
 
@@ -246,7 +246,7 @@ def _cost(section: _Section) -> Cost | None:
 
 
 def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared]]:
-    """Yield the changes at each value of the subject where all protocols have a telling ratio.
+    """Yield the changes at each subject value where all protocols have an informative ratio.
 
     A protocol that left a replica behind is skipped, so that it does not hide the others.
     """
@@ -275,8 +275,8 @@ def _is_queueing(latency: Cell) -> bool:
 
 
 def _may_be_outdone(changes: Sequence[Compared], section: _Section) -> bool:
-    """Return whether a value looks like the best, while another has not shown what it can do."""
+    """Return whether a value looks best while another is still below its peak."""
     named = [each.row for each in changes]
     others = (row for curve in section.curves for row in curve if row not in named)
-    is_gain = any(each.ratio.verdict is Verdict.BETTER for each in changes)
-    return is_gain and any(row.is_below_peak and row.origin for row in others)
+    is_better = any(each.ratio.verdict is Verdict.BETTER for each in changes)
+    return is_better and any(row.is_below_peak and row.origin for row in others)

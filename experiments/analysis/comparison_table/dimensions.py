@@ -23,7 +23,7 @@ from experiments.schema.points import FOLDER
 from experiments.storage.presentations import protocol_name
 
 _CASES_AS_LINES_MAX = 8
-"""Up to this many cases that each have one protocol are lines of the same panel."""
+"""Up to this many single-protocol cases are drawn as lines in one panel."""
 
 _SETTINGS_IN_LABEL_MAX = 2
 """A label can list this many further settings in place of their umbrella."""
@@ -34,7 +34,7 @@ _ALWAYS_NAMED = "backend"
 
 @dataclass
 class Dimension:
-    """A setting, and the others that change with it and must be named beside it."""
+    """A setting, and the companions that change with it and must be named beside it."""
 
     key: str
     companions: list[str] = field(default_factory=list)
@@ -50,8 +50,8 @@ def find_dimensions(
 ) -> dict[str, Dimension]:
     """Return the dimensions that tell all points of a table apart, each under its `key`.
 
-    The protocol, `x` and the `chosen` settings are always among them. The companions of the
-    protocol belong into the legend, and include those of `in_legend` that vary.
+    The protocol, `x` and the `chosen` settings are always included. The protocol's companions go in
+    the legend, and include the `in_legend` settings that vary.
     """
     variation = Variation(table)
     dimensions = {key: Dimension(key) for key in (PROTOCOL, x, *chosen) if key}
@@ -68,7 +68,7 @@ def find_dimensions(
     unplaced = [key for key in variation.keys if key in needed]
     dimensions[PROTOCOL].companions += [key for key in unplaced if key in in_legend]
 
-    # Umbrellas come first. Otherwise a setting can only follow from one with as many values.
+    # Umbrellas first, then by value count: a setting only follows from one with at least as many.
     settings = [key for key in unplaced if key not in UMBRELLAS]
     settings.sort(key=variation.count, reverse=True)
     for key in (*UMBRELLAS, *settings):
@@ -118,7 +118,7 @@ def _is_replaced_by_its_settings(
 
 
 def repeats_protocol(case_name: str, protocol: str) -> bool:
-    """Return whether the name of a case says nothing that the name of its protocol does not."""
+    """Return whether a case name adds nothing to its protocol's name."""
     spellings = protocol, protocol_name(protocol)
     words = {letters(word) for each in spellings for word in (each, *each.split())}
     return letters(case_name) in words or {*map(letters, case_name.split())} <= words
@@ -130,9 +130,9 @@ def letters(name: str) -> str:
 
 
 def _accompanies(key: str, owner: str, x: str, variation: Variation) -> bool:
-    """Return whether a setting can share the place of another."""
+    """Return whether a setting can share another's dimension."""
     if owner == PROTOCOL and key == "case" and PROTOCOL in variation.keys:
-        # Such cases are what the user compares, so panels must not separate them.
+        # The user compares these cases, so panels must not separate them.
         are_few = variation.count(key) <= _CASES_AS_LINES_MAX
         each_has_one_protocol = variation.follows(PROTOCOL, key)
         return (are_few and each_has_one_protocol) or variation.follows(key, PROTOCOL)

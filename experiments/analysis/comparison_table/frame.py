@@ -15,7 +15,7 @@ from experiments.schema.rows import cell
 
 
 def as_frame(table: ComparisonTable, *, by_load: bool = False) -> pd.DataFrame:
-    """Return the rows of a table, or with `by_load` one for each point.
+    """Return a table's rows, or with `by_load` one row per point.
 
     `Results.table` describes the columns.
     """

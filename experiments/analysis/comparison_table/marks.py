@@ -1,4 +1,4 @@
-"""Decides where each caveat of a comparison table appears. `caveats` puts them into words.
+"""Decides where each caveat of a comparison table appears. `text.caveats` writes them.
 
 - A warning about both the throughput and the latency of most points is a tag, and marks nothing.
 - A caveat that applies to every number of a column marks the heading instead.
@@ -73,7 +73,7 @@ class ColumnMarks(NamedTuple):
         return most_serious({each.mark for each in _reasons(number) if each not in covered})
 
     def stated(self, number: Number | None) -> list[Reason]:
-        """Return the reasons of a number whose mark is visible, in its cell or on the heading."""
+        """Return a number's reasons whose marks are visible, in its cell or on the heading."""
         reasons = [each for each in _reasons(number) if each not in self.elsewhere]
         visible = self.mark(number) + self.heading
         return [each for each in reasons if each.mark in visible]

@@ -24,9 +24,9 @@ class Question(NamedTuple):
     """The roles of the settings that a sweep has varied, and its main measure."""
 
     contender: Dimension
-    """The protocol, and the settings of which each protocol has its own values."""
+    """The protocol, and the settings with per-protocol values."""
     dimensions: Sequence[Dimension]
-    """All that was varied beside the protocol and the load, in the order of the suite."""
+    """Everything varied besides the protocol and the load, in suite order."""
     load: str
     """The setting that defines the load."""
     has_common_loads: bool
@@ -38,10 +38,10 @@ class Question(NamedTuple):
 
     @classmethod
     def of(cls, points: pd.DataFrame, subject: str = "", measure: str = "") -> Self:
-        """Return the question of some points, of which there must be at least one.
+        """Return the question for one or more points.
 
-        `subject` and `measure` replace those that the suite names, or that follow from the points.
-        Raise InputError if the points cannot have them.
+        `subject` and `measure` override what the suite names or the points imply. Raise InputError
+        if they do not apply to the points.
         """
         named = suite_order.named_by_suite(points)
         load = usual_load(points)
@@ -67,7 +67,7 @@ class Question(NamedTuple):
 
     @property
     def varied(self) -> list[str]:
-        """The settings that were varied beside the protocol and the load."""
+        """The settings varied besides the protocol and the load."""
         return [dimension.key for dimension in self.dimensions]
 
     @property
@@ -81,7 +81,7 @@ class Question(NamedTuple):
 
 
 def _without_steps_to_peaks(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points without the lower loads of searches, unless there are no others yet."""
+    """Drop the lower loads of peak searches, unless there are no other points yet."""
     at_peaks = without_lower_loads(points)
     return at_peaks if len(at_peaks) else points
 

@@ -1,7 +1,7 @@
-"""The comparison table of a sweep, which everything that shows or judges a comparison reads.
+"""A sweep's comparison table, read by everything that shows or judges a comparison.
 
-It has a row for each protocol and combination of settings. Unless the load is the subject, it is
-*folded* into its row, which then has the highest throughput, and the latency at the lowest load.
+It has a row per protocol and combination of settings. Unless the load is the subject, all loads are
+*folded* into one row, which has the highest throughput and the latency at the lowest load.
 """
 
 from collections import defaultdict
@@ -27,10 +27,10 @@ from experiments.schema.rows import Point, cell, points_in
 from experiments.schema.variants import with_variants
 
 REGION = "region"
-"""A further column of points whose latencies are those of the clients in one region."""
+"""An extra column of points: the client region whose latencies the point holds."""
 
 BELOW_PEAK = "is_below_peak"
-"""A further column of points: whether the throughput of its row is only a lower bound."""
+"""An extra column of points: whether the throughput of the point's row is a lower bound."""
 
 Values = tuple[Any, ...]
 
@@ -40,24 +40,24 @@ class Row:
     """One protocol with one combination of settings."""
 
     contender: Values
-    """Its values of the keys of `Question.contender`. The first is the protocol."""
+    """The values of the `Question.contender` keys, the protocol first."""
     settings: Mapping[str, Any]
-    """Its values of `ComparisonTable.keys`, with placeholders for what a search has chosen."""
+    """The values of `ComparisonTable.keys`, with placeholders for what a search has chosen."""
     points: Sequence[Point]
-    """In the order of their load. There are several only if that is folded."""
+    """Ordered by load. There are several only if the load is folded."""
     highest: Point
     """The point with the highest throughput."""
     is_below_peak: bool
-    """Whether it presents a peak or a highest throughput that is only a lower bound.
+    """Whether the row's peak or highest throughput is only a lower bound.
 
     The throughput at a load that the user chose is exact, whatever its bottleneck.
     """
     loads: Sequence["Row"] = ()
     """The rows that are folded into this one."""
     baseline: "Row | None" = field(default=None, repr=False)
-    """The row of the first protocol with the same settings, unless this is it."""
+    """The first protocol's row with the same settings; None for that row itself."""
     origin: "Row | None" = field(default=None, repr=False)
-    """The row of the same protocol with the first value of the subject, unless this is it."""
+    """The same protocol's row at the first subject value; None for that row itself."""
 
     @property
     def protocol(self) -> str:
@@ -66,7 +66,7 @@ class Row:
 
     @property
     def bottleneck(self) -> Bottleneck:
-        """What limited its highest throughput."""
+        """The bottleneck at the highest throughput."""
         return Bottleneck.of(self.highest)
 
     def cell(self, measure: str) -> Cell:
@@ -75,7 +75,7 @@ class Row:
         return Cell.of(point, measure, is_below_peak=self.is_below_peak)
 
     def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
-        """Return a measure relative to that of another row, if the two can be compared."""
+        """Return a measure relative to another row, if the two can be compared."""
         if other is None:
             return None
         own, base = self.cell(measure), other.cell(measure)
@@ -86,7 +86,7 @@ class Row:
 
 
 def is_latency(measure: str) -> bool:
-    """Return whether a measure is a time that requests take."""
+    """Return whether a measure is a request latency."""
     return MEASURES[measure].unit == "ms"
 
 
@@ -96,7 +96,7 @@ def load_of(point: Point) -> Values:
 
 
 def with_bounds(points: pd.DataFrame, question: Question) -> pd.DataFrame:
-    """Return points with the column `BELOW_PEAK`, so that a figure has the marks of their table."""
+    """Add the column `BELOW_PEAK`, so that a figure has the same marks as the table."""
     numbers = np.arange(len(points))
     table = ComparisonTable(points.assign(**{BELOW_PEAK: numbers}), question)
     highest: list[Mapping[str, Any]] = [row.highest for row in table.rows if row.is_below_peak]
@@ -104,7 +104,7 @@ def with_bounds(points: pd.DataFrame, question: Question) -> pd.DataFrame:
 
 
 class ComparisonTable:
-    """The rows of some points, of which there must be at least one."""
+    """The comparison table of one or more points."""
 
     def __init__(self, points: pd.DataFrame, question: Question) -> None:
         self.points = with_variants(points)
@@ -133,21 +133,21 @@ class ComparisonTable:
         return self._sorted(distinct, self.question.contender.keys)
 
     def values(self, key: str) -> list[Any]:
-        """Return the values that the `rows` have of one of the `keys`, in order."""
+        """Return the values of one of the `keys` across the `rows`, in order."""
         distinct = {row.settings[key] for row in self.rows}
         return sorted(distinct, key=suite_order.sort_key(self.points, key))
 
     def against_protocol(self, row: Row) -> Ratio | None:
-        """Return the main measure of a row relative to that of the first protocol."""
+        """Return a row's main measure relative to the first protocol."""
         return row.ratio(row.baseline, self.question.measure)
 
     def against_first(self, row: Row) -> Ratio | None:
-        """Return the main measure of a row relative to that with the first value of the subject."""
+        """Return a row's main measure relative to the first subject value."""
         return row.ratio(row.origin, self.question.measure)
 
     @cached_property
     def _curves(self) -> Mapping[tuple[Values, Values], list[Point]]:
-        """The points of each contender and combination, in the order of their load."""
+        """The points of each contender and combination, ordered by load."""
         points = self.points.sort_values(self.question.load, kind="stable")
         asked = as_asked(points)
         contenders = rows_of(asked, self.question.contender.keys)
@@ -181,7 +181,7 @@ class ComparisonTable:
         return linked
 
     def _at_one_load(self, row: Row, point: Point | None = None) -> Row:
-        """Return the row of one point of a folded row, by default of its only one."""
+        """Return the row for one point of a folded row, by default its only point."""
         point = point or row.highest
         load = self.question.load
         # Peaks are compared with each other, although each has its own number of clients.
@@ -220,7 +220,7 @@ class ComparisonTable:
         return is_same_backend or self.question.subject == "backend"
 
     def _sorted(self, places: Iterable[Values], keys: Sequence[str]) -> list[Values]:
-        """Return tuples of the values of some settings in order."""
+        """Sort tuples of setting values."""
         places = list(places)
         ranks = []
         for index, key in enumerate(keys):

@@ -38,7 +38,7 @@ class Cell(NamedTuple):
 
     @property
     def has_wide_run_interval(self) -> bool:
-        """Whether it is a p99 that a single run of automatic length has left imprecise."""
+        """Whether this is an imprecise p99 from a single run of automatic length."""
         point = self.point
         if self.measure != P99 or point.get("run_length", "fixed") == "fixed":
             return False
@@ -74,5 +74,5 @@ class Cell(NamedTuple):
 
     @property
     def marks(self) -> str:
-        """The signs for its bound and its warnings, if it has any."""
+        """The marks for its bound and its warnings, if any."""
         return self.estimate.mark + (WARNED if self.warnings else "")

@@ -1,8 +1,8 @@
 """Compares the throughputs of runs that took place at the same time: a *duet*.
 
-The speed of a shared machine changes within seconds. It does so for all runs of a duet alike, so
-the ratio within a duet scatters far less than either throughput. The method is that of Bulej and
-others, "Duet Benchmarking: Improving Measurement Accuracy in the Cloud" (ICPE 2020).
+The speed of a shared machine changes within seconds, but equally for all runs of a duet, so their
+ratio varies far less than either throughput. The method is from Bulej et al., "Duet Benchmarking:
+Improving Measurement Accuracy in the Cloud" (ICPE 2020).
 """
 
 import pandas as pd
@@ -11,14 +11,14 @@ from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
 
 RELATIVE = "duet_ratio"
-"""The column with the throughput of a run, divided by that of the first protocol of its duet."""
+"""The column with a run's throughput relative to the first protocol in its duet."""
 
 SERIES = "duets_began_at"
-"""The column that tells which points have run in the same duets: when the first of these began."""
+"""The column with the start of a point's first duet. Points from the same duets share it."""
 
 
 def with_duet_columns(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return valid runs with `RELATIVE` and `SERIES` if any are of a duet. A lone run has nan."""
+    """Add `RELATIVE` and `SERIES` to valid runs if any is in a duet. A lone run gets nan."""
     if "pairing" not in runs or not (is_paired := runs["pairing"] == "duet").any():
         return runs
     by_protocol = runs.reset_index(drop=True).sort_values("protocol")
@@ -36,7 +36,7 @@ def measure_to_compare(point: RunOrPoint, other: RunOrPoint, measure: str) -> st
         return measure
     are_of_same_duets = cell(point, SERIES) == cell(other, SERIES)
     are_known = cell(point, RELATIVE) > 0 and cell(other, RELATIVE) > 0
-    # Between two further protocols, the noise of the first would count twice.
+    # Between two other protocols, the first protocol's noise would count twice.
     has_first = any(_is_first(each) for each in (point, other))
     return RELATIVE if are_of_same_duets and are_known and has_first else measure
 

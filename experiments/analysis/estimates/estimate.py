@@ -36,7 +36,7 @@ class Estimate(NamedTuple):
     high: float
     bound: Bound = "exact"
     is_overloaded: bool = False
-    """Whether it is a latency that grows for as long as a run lasts. Then all numbers are nan."""
+    """Whether this is a latency that grows with the run length. Then all numbers are nan."""
 
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> "Estimate":

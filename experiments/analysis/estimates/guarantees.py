@@ -1,4 +1,4 @@
-"""The guarantees of a design, and those that it gives up against a baseline.
+"""The guarantees of a design, and which it gives up against a baseline.
 
 They depend on the protocol and its groups. Several groups keep no total order, and small ones
 tolerate fewer crashes.
@@ -23,7 +23,7 @@ class Guarantees(NamedTuple):
 
     @classmethod
     def of(cls, variant: Variant, replicas: int) -> "Guarantees":
-        """Return what a protocol with its groups guarantees on so many hosts."""
+        """Return what a protocol with its groups guarantees on `replicas` hosts."""
         PROTOCOLS.built_in()  # This imports the protocols, which `quorums_of` does not.
         config = Config(**variant._asdict(), replicas=replicas)
         return cls(quorums_of(config).crashes_tolerated, config.group_count == 1)
@@ -35,7 +35,7 @@ def guarantees(row: RunOrPoint) -> Guarantees:
 
 
 class Loss(NamedTuple):
-    """The guarantees that a design gives up against a baseline. It is false if there are none."""
+    """The guarantees that a design gives up against a baseline. Falsy if there are none."""
 
     design: Guarantees
     baseline: Guarantees

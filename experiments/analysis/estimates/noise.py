@@ -1,13 +1,13 @@
 """How far noise may move the ratio of two medians. Every test of a difference rests on this.
 
 A few repeats say little about their own variance, and a single run says nothing. So the test is a
-moderated Welch test on logarithms: the variance of a point is the weighted mean of what its repeats
-show and of an assumed one, the *prior*, which counts as one more repeat.
+moderated Welch test on logarithms: a point's variance is the weighted mean of its sample variance
+and an assumed variance, the *prior*, which counts as one more repeat.
 
-A point that was repeated until it had a precision keeps the interval of `precision` instead. Its
+A point that was repeated to reach a precision keeps the interval from `precision` instead. Its
 repeats ended when they happened to agree, which that interval allows for.
 
-docs/internals/statistics.md gives the rates of errors.
+docs/internals/statistics.md gives the error rates.
 """
 
 import math
@@ -31,16 +31,16 @@ from experiments.suite.revisions import options_today
 from experiments.suite.run_config import RunConfig, settings_with
 
 PRIOR_SHARE = 0.1
-"""The standard deviation that is assumed of random runs, as a share of their value."""
+"""The assumed standard deviation of random runs, as a share of their value."""
 
 SIMULATED_PRIOR_SHARE_MIN = 0.03
-"""The least that is assumed of a random simulation. A seed may affect a whole run alike."""
+"""The smallest prior of a random simulation. A seed may bias a whole run."""
 
 _ERROR_FACTOR = 2
 """A run estimates its own error from only three parts, so the true one may be twice as large."""
 
 _FREEDOM_MIN = 2
-"""The degrees of freedom of a single run. With fewer, single runs would miss a gain of 2."""
+"""A single run's degrees of freedom. With fewer, single runs would miss a 2x speedup."""
 
 _SETTINGS = (
     *("protocol", "protocol_options", "backend", "faults"),
@@ -55,7 +55,7 @@ _PRIOR_COLUMNS = {
     "latency_ms_p50": "latency_noise_share",
     "latency_ms_p99": "p99_noise_share",
 }
-"""The measures that have a prior of their own. That of the others is `noise_share`."""
+"""The measures with their own prior. The others use `noise_share`."""
 
 _EVIDENCE = (
     *("throughput_error_share", "burst_share", "completed"),
@@ -66,13 +66,13 @@ RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
 
 
 class Noise(NamedTuple):
-    """How uncertain a median is. The default is that of an exact number."""
+    """The uncertainty of a median. The default is an exact number."""
 
     variance: float = 0.0
     """The variance of its logarithm."""
     repeats: int = 1
     reach_share: float = 0.0
-    """How far the interval of a precision reaches, as a share of the median."""
+    """The half-width of a `precision` interval, as a share of the median."""
 
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> "Noise":
@@ -104,7 +104,7 @@ def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float,
 
 
 def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
-    """Return the noise that is assumed of each run; nothing if the table lacks their settings.
+    """Return each run's assumed noise; nothing if the table lacks their settings.
 
     No machine disturbs a simulation, so one without faults shows its own noise. A deterministic
     run has none, except that a p99 is never more certain than the run's own interval.
@@ -129,9 +129,9 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
 
 
 def _throughput_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
-    """Return the largest error of the throughput that each run shows; nan if it is too short."""
+    """Return each run's largest throughput error; nan if the run is too short."""
     error_share = _ERROR_FACTOR * runs["throughput_error_share"]
-    counting_share = runs["completed"].clip(lower=1) ** -0.5  # That of Poisson arrivals.
+    counting_share = runs["completed"].clip(lower=1) ** -0.5  # For Poisson arrivals.
     return error_share.clip(lower=np.fmax(runs["burst_share"], counting_share))
 
 
@@ -181,7 +181,7 @@ def _expected_width(repeats: int) -> float:
 
 
 def _variance_of_median(repeats: int) -> float:
-    """Return the variance of the median of normal repeats, relative to that of a single one."""
+    """Return the variance of the median of normal repeats, relative to a single repeat."""
     if repeats <= 2:  # The median is the mean.
         return 1 / repeats
     return math.pi / (2 * repeats + 1)

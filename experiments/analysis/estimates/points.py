@@ -23,14 +23,14 @@ METRICS = tuple(measures.MEASURES)
 
 
 BOTTLENECK_COLUMNS = ("limited_by", "busiest_resource", "busiest_share")
-"""The columns that record what limited a run (see `experiments.schema.bottleneck`)."""
+"""The columns that record a run's bottleneck (see `experiments.schema.bottleneck`)."""
 
 
 def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     """Return a row per point: its settings, capacity, bottleneck, and the `medians` of `METRICS`.
 
     `dilation` is the largest of its repeats. Only valid runs count, and points without any are left
-    out. `observed_ms_p50` and `observed_ms_p99` are the latencies also of overloaded points.
+    out. `observed_ms_p50` and `observed_ms_p99` hold latencies even for overloaded points.
     """
     valid = duets.with_duet_columns(runs[is_valid(runs)])
     by_point = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
@@ -38,7 +38,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     aggregations = {
         "dilation": "max",
         "run_length": "first",
-        # The capacity follows from the configuration, so all repeats have the same.
+        # The capacity follows from the configuration, so all repeats share it.
         "capacity_rps": "first",
         "bottleneck": "first",
         **({FOLDER: "first"} if FOLDER in valid else {}),
@@ -79,9 +79,8 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
 
     The interval is the 95% confidence interval of the median or, with fewer than
     `REPEATS_FOR_CONFIDENCE` repeats, their range. Its ends are measured values, so they are never
-    impossible ones. If a precision was asked for, it is that of
-    `experiments.analysis.estimates.precision`. A point also has the highest `noise.priors` of its
-    repeats.
+    impossible. If a precision was asked for, the interval comes from the module `precision`. A
+    point also has the highest `noise.priors` of its repeats.
     """
     keys = list(keys)
     point_id = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
@@ -116,7 +115,7 @@ def _order_statistics(
 ) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Return the lower and the upper end of the confidence interval of each point's median.
 
-    `point_id` has the number of the point that each row of `numbers` belongs to.
+    `point_id` maps each row of `numbers` to its point.
     """
     by_point = numbers.groupby(point_id)
     ranks = by_point.rank(method="first")
@@ -133,11 +132,11 @@ def _reach_with_precision(
     point_id: "pd.Series[int]",
     has_precision: "pd.Series[bool]",
 ) -> pd.DataFrame:
-    """Return how far the intervals reach from the medians, for the points that have a precision."""
+    """Return the interval half-widths, for the points that have a precision."""
     by_point = numbers.groupby(point_id)
     median = by_point.median()
     values = numbers.to_numpy()
-    reach = 0.0 * median  # Zeros in the shape of the medians, and nan where these are.
+    reach = 0.0 * median  # Zeros in the shape of the medians; nan stays nan.
     for number in has_precision.index[has_precision]:
         reach.loc[number] = precision.interval_reach(values[by_point.indices[number]])
     rounding = {name: precision.rounding(rows, name) for name in numbers.columns}
@@ -148,7 +147,7 @@ def _reach_with_precision(
 def _with_caveats(
     points: pd.DataFrame, rows: pd.DataFrame, point_id: "pd.Series[int]"
 ) -> pd.DataFrame:
-    """Add the bottleneck of the repeats, and their caveats about latencies, to each point.
+    """Add the bottleneck and the latency caveats of the repeats to each point.
 
     `lower_bound_percentile` is the lowest of the repeats, and `unanswered` the highest. A point has
     the `outage` of any repeat. It is `overloaded` if half of them are. Then it has no latencies.
@@ -166,7 +165,7 @@ def _with_caveats(
     for key, aggregation in aggregations.items():
         if key in rows:
             points[key] = rows[key].groupby(point_id).agg(aggregation)
-    # The limit is that of the repeat with the median throughput.
+    # Take the bottleneck of the repeat with the median throughput.
     if set(BOTTLENECK_COLUMNS) <= set(rows.columns):
         rates = rows["throughput_rps"].groupby(point_id)
         ranks, repeats = rates.rank(method="first", na_option="bottom"), rates.transform("size")

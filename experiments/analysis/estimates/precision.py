@@ -7,20 +7,20 @@ precision needs.
 The interval is built as follows:
 
 - Its middle is the median, which a single disturbed run does not move.
-- Its reach is that of Student's t interval, times `WIDENING`. The plain interval would be too
-  narrow, because a series that is checked after each run stops when its variance happens to be low.
-- If half of the runs are slow, the median may still be that of the fast ones. So from
-  `REPEATS_FOR_CONFIDENCE` repeats on, the interval also covers the one from order statistics.
+- Its reach is Student's t half-width, times `WIDENING`. The plain interval would be too narrow,
+  because a series that is checked after each run stops when its variance happens to be low.
+- If half of the runs are slow, the median may still be a fast one. So with at least
+  `REPEATS_FOR_CONFIDENCE` repeats, the interval also covers the order-statistics interval.
 
-The stopping rule is adapted from that of Chow and Robbins (1965, On the asymptotic theory of
-fixed-width sequential confidence intervals for the mean, Annals of Mathematical Statistics 36,
-457-462): repeat until the interval is as narrow as asked. Their rule is for a mean and for many
-repeats, so their proof does not cover ours.
+The stopping rule is adapted from Chow and Robbins (1965, On the asymptotic theory of fixed-width
+sequential confidence intervals for the mean, Annals of Mathematical Statistics 36, 457-462): repeat
+until the interval is as narrow as asked. Their rule is for a mean and for many repeats, so their
+proof does not cover ours.
 
 Two protocols count as different if their intervals do not overlap. Runs are repeated until that is
 clear, unless the medians differ by less than the precision.
 
-`tests/benchmarks/precision/coverage.py` measures how often such intervals contain the true value,
+`tests/benchmarks/precision/coverage.py` measures how often these intervals contain the true value,
 and how often they report equal protocols as different.
 """
 
@@ -48,14 +48,14 @@ REPEATS_FOR_CONFIDENCE = 6
 """With fewer repeats, not even their range contains the median with 95% confidence."""
 
 WIDENING = 1.48
-"""Width of the interval, relative to that of a mean after a fixed number of repeats.
+"""Width of the interval, relative to a mean's interval after a fixed number of repeats.
 
 With it, the interval contains the true median in 95 of 100 cases, whatever the variance. The median
 alone needs a factor of 1.25.
 """
 
 MEASURES: Mapping[str, str] = {"throughput_rps": "throughput", "latency_ms_p99": "p99"}
-"""The measures that must be exact, with their names."""
+"""The measures that must meet the precision, with their names."""
 
 
 def intervals_per_deviation(repeats: ArrayLike) -> Floats:
@@ -95,9 +95,9 @@ def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) ->
     """Return the reach that the intervals of two protocols need so as not to overlap.
 
     All arrays have the shape (..., 2), for the two protocols. The result is inf unless their
-    comparison is undecided: both intervals are as narrow as `asked_share` demands, and they overlap
-    although the medians differ by more than that share. Then each interval may reach to the middle
-    between the medians, or up to the other interval if that is further away.
+    comparison is inconclusive: both intervals are as narrow as `asked_share` demands, and they
+    overlap although the medians differ by more than that share. Then each interval may reach to the
+    midpoint of the medians, or up to the other interval if that is further away.
     """
     medians, reaches = np.asarray(medians, float), np.asarray(reaches, float)
     asked_reach = asked_share * medians
@@ -150,7 +150,7 @@ class Exactness(NamedTuple):
 
 
 def why_repeats_cannot_tell(rows: Sequence[Run], measure: str) -> str:
-    """Return why no number of repeats like these determines a measure, or "" if some number may."""
+    """Return why no number of similar repeats can determine a measure, or ""."""
 
     def is_usual(holds: Iterable[bool]) -> bool:
         """Return whether something holds for at least half of the repeats."""
@@ -166,11 +166,11 @@ def why_repeats_cannot_tell(rows: Sequence[Run], measure: str) -> str:
 
 
 def exactness_without_chance(row: Run, measure: str) -> Exactness:
-    """Return how exactly a single run determines a measure if nothing in it is random.
+    """Return how exactly a single deterministic run determines a measure.
 
-    Repeats would then be equal, so the only error is that of measuring for a finite time. A run
-    stores that error as `throughput_error_share` or `p99_error_share`. With faults, the measured
-    time is part of the experiment, so there is no such error.
+    Repeats would be equal, so the only error comes from measuring for a finite time. A run stores
+    it as `throughput_error_share` or `p99_error_share`. With faults, the measured time is part of
+    the experiment, so this error does not arise.
     """
     name = MEASURES[measure]
     median = float(cell(row, measure))

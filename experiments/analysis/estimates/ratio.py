@@ -50,7 +50,7 @@ class Ratio(NamedTuple):
     verdict: Verdict
     """The verdict on the true values, which bounds may leave inconclusive."""
     as_measured: Verdict
-    """The verdict on what the runs have shown, whether or not their throughputs are peaks."""
+    """The verdict on the measured values, whether or not the throughputs are peaks."""
 
     @classmethod
     def of(cls, cell: Cell, base: Cell) -> Self:
@@ -90,7 +90,7 @@ class Ratio(NamedTuple):
 
     @property
     def marks(self) -> str:
-        """The signs for its bound, a tie, an inconclusive result and warnings, if it has any."""
+        """The marks for its bound, a tie, an inconclusive result and warnings, if any."""
         if not self.has_number:
             return ""
         signs = {
@@ -110,7 +110,7 @@ def times_of(point: RunOrPoint, base: RunOrPoint, measure: str) -> Estimate:
     """Divide two medians, and return the quotient with its 95% confidence interval."""
     measure = measure_to_compare(point, base, measure)
     times = quotient(float(cell(point, measure)), float(cell(base, measure)))
-    if times == 0:  # It has no logarithm, and differs from any other number.
+    if times == 0:  # Zero has no logarithm, and differs from any other number.
         return Estimate.single(0.0)
     return Estimate(times, *ends_of_ratio(times, Noise.of(point, measure), Noise.of(base, measure)))
 
@@ -158,5 +158,5 @@ def _judge_lead(better: Cell, worse: Cell, higher_over_lower: Estimate) -> Verdi
 
 
 def _is_cut_short(number: Cell) -> bool:
-    """Return whether the end of the run has hidden a part of a latency or a downtime."""
+    """Return whether the end of the run truncated a latency or a downtime."""
     return number.measure != THROUGHPUT and number.estimate.may_be_higher

@@ -36,11 +36,10 @@ def speedup(row: RunOrPoint, baseline: RunOrPoint) -> Ratio:
 def best_of(points: Sequence[AnyRow]) -> AnyRow:
     """Return the point that stands for the highest throughput of one protocol.
 
-    `points` differ in their load. The highest throughput gives way to a peak that nearly equals
-    it. A burst gives way to a peak that is closer to the computed capacity, and an unsustainable
-    throughput to any peak.
+    `points` differ in their load. A peak is preferred to a slightly higher throughput, to a burst
+    that is further from the computed capacity, and to any unsustainable throughput.
     """
-    # Lower loads exceed the peak that a search has found only by noise.
+    # Only noise can put a lower load above the peak that a search found.
     points = [point for point in points if point.get("peak_role") == AT] or points
     highest = max(points, key=_throughput_rps)
     peaks = [point for point in points if is_peak(point) and not exceeds_capacity(point)]
@@ -63,7 +62,7 @@ def _distance_from_capacity(row: RunOrPoint) -> float:
 
 
 def exceeds_capacity(row: RunOrPoint) -> bool:
-    """Return whether a throughput is more than the hosts can sustain: it has counted a burst."""
+    """Return whether a throughput is more than the hosts can sustain, so it includes a burst."""
     return bool(row[THROUGHPUT] > BURST_FACTOR * row.get("capacity_rps", math.inf))
 
 
@@ -71,7 +70,7 @@ def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) 
     """Return whether a point stands for a peak that it has not reached.
 
     Runs with faults have no peak, and neither have simulated hosts without limits. A single light
-    load is meant to stay below the peak, and so is the best trial within a bound on the latency.
+    load is meant to stay below the peak, and so is the best trial within a latency bound.
     """
     has_no_limits = point["backend"] == "simulation" and not point["busiest_resource"]
     if point["faults"] or has_no_limits or point["peak_role"] == BEST:

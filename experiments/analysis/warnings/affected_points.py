@@ -19,7 +19,7 @@ NAMES_MAX = 4
 """How many names a warning lists. It only counts the remaining points."""
 
 _IDENTITY = ("folder", "suite", "run_id")
-"""The columns that identify a run, as far as a table has them."""
+"""The columns that identify a run. A table may lack some."""
 
 _FIRST_KEYS = ("folder", "suite", *NAMES, "protocol", "replicas")
 _SEARCH_KEYS = ("tuned", "peak_role")
@@ -29,15 +29,15 @@ _KEYS = (
     "clients",
     *_SEARCH_KEYS,
 )
-"""The columns that can name a point, the most telling first."""
+"""The columns that can name a point, the most informative first."""
 
 
 class PointNames:
-    """Names sets of points among those of a table of runs."""
+    """Names subsets of the points in a table of runs."""
 
     def __init__(self, runs: pd.DataFrame) -> None:
-        # `as_asked` hides the values that a search for the peak has chosen. Keep the number of
-        # clients, because it distinguishes the runs of one search.
+        # `as_asked` hides the values that a peak search has chosen. Keep the client count, because
+        # it distinguishes the runs of one search.
         asked = as_asked(runs).assign(clients=runs["clients"])
         keys = varying_settings(asked, [key for key in _KEYS if key in asked])
         self._identities = runs[[key for key in _IDENTITY if key in runs]]
@@ -46,8 +46,8 @@ class PointNames:
     def describe(self, warnings: pd.DataFrame) -> str:
         """Return the points of the runs with these warnings, such as "protocol=raft; window=2".
 
-        A name stands for all points that have its settings. The result is "all" if every point has
-        such a run, and empty if there is only one point.
+        A name stands for all points that have its settings. The result is "all" if every point is
+        affected, and empty if there is only one point.
         """
         if self._settings.columns.empty:
             return ""
@@ -73,7 +73,7 @@ class PointNames:
 def _fewest_keys(affected: pd.DataFrame, points: pd.DataFrame) -> list[str]:
     """Return columns whose values select exactly the affected points from all points.
 
-    Columns are dropped one by one, the least telling first, unless that would select more points.
+    Columns are dropped one by one, least informative first, unless that would select more points.
     """
     keys = list(points.columns)
     for key in reversed(points.columns):

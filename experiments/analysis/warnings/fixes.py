@@ -76,7 +76,7 @@ def two_digits(value: float, to_whole: Callable[[float], int] = math.ceil) -> fl
 
 
 class FixRecipe(NamedTuple):
-    """The settings that a rule proposes. Each has a fixed value or a `Target`."""
+    """The settings that a rule's fix changes. Each has a fixed value or a `Target`."""
 
     action: str
     settings: Mapping[str, Value | Target]
@@ -99,7 +99,7 @@ class FixRecipe(NamedTuple):
         return Fix(self.action, change) if change else None
 
     def is_met(self, key: str, actual: Any, value: Value) -> Any:
-        """Return whether a setting, or each entry of its column, satisfies a proposed value."""
+        """Return whether a setting, or each entry of its column, satisfies the fix's value."""
         wanted = self.settings[key]
         if not isinstance(wanted, Target):
             return actual == value
@@ -113,7 +113,7 @@ def _value_for(runs: Sequence[Facts], key: str, wanted: Value | Target) -> Value
 
 
 class PeakSearch(NamedTuple):
-    """Proposes a peak search that may choose the client count and each limiting setting."""
+    """A fix by a peak search, which may choose the client count and each limiting setting."""
 
     action: str = "Find the peak"
     settings: Sequence[str] = (_PEAK,)

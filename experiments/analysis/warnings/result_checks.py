@@ -1,8 +1,8 @@
 """Finds the runs whose numbers may mislead, and summarises the warnings about them.
 
 This module applies the `rules` to a table of runs. Runs that failed or were unsafe get an error,
-and no other warning. `check_results` returns a warning for each run, and `group_by_rule` merges
-those of one rule.
+and no other warning. `check_results` returns warnings per run, and `group_by_rule` merges them per
+rule.
 """
 
 import math
@@ -76,16 +76,16 @@ def check_results(runs: pd.DataFrame) -> pd.DataFrame:
         needed = {"run_id", "percentile", *folder, *templates.columns(rule.message)}
         inputs = rule.fix_recipe.inputs(found) if rule.fix_recipe else {}
         for facts in found[sorted(needed)].assign(**inputs).to_dict("records"):
-            words = templates.of_run(rule.message, facts)
-            row = (facts["run_id"], name, rule.severity, words, facts["percentile"])
+            message = templates.of_run(rule.message, facts)
+            row = (facts["run_id"], name, rule.severity, message, facts["percentile"])
             rows.append((*row, *(facts[column] for column in folder)))
-    # The dtype `str` would turn `Words` into plain text.
+    # The dtype `str` would turn `WarningText` into plain text.
     warnings = pd.DataFrame(rows, columns=[*COLUMNS, *folder], dtype=object)
     return warnings.astype({column: str for column in [*COLUMNS, *folder] if column != "words"})
 
 
 def at_percentile(warnings: pd.DataFrame, percentile: str = PERCENTILE) -> pd.DataFrame:
-    """Return the warnings without those about other percentiles than the one in this column."""
+    """Drop the warnings about percentiles other than `percentile`, a column name."""
     return warnings[warnings["percentile"].isin(["", percentile])]
 
 
@@ -101,8 +101,8 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
         affected_runs = affected_runs.head(0)
     rule = RULES[MIXED_FRAMES]
     warning = templates.of_run(rule.message, {"frame_limits": limits})
-    words = pd.Series([warning] * len(affected_runs), affected_runs.index, object)
-    return affected_runs.assign(rule=MIXED_FRAMES, severity=rule.severity, words=words)
+    messages = pd.Series([warning] * len(affected_runs), affected_runs.index, object)
+    return affected_runs.assign(rule=MIXED_FRAMES, severity=rule.severity, words=messages)
 
 
 def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> list[RuleSummary]:
@@ -146,7 +146,7 @@ def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.D
 
 
 def _strictest_fix(summary: RuleSummary, summaries: Sequence[RuleSummary]) -> Fix | None:
-    """Return a fix that also satisfies other warnings with its action, so one rerun clears all."""
+    """Return a fix that covers all warnings with the same action, so one rerun clears all."""
     fix_recipe, fix = summary.rule.fix_recipe, summary.fix
     if not (fix and isinstance(fix_recipe, FixRecipe)):
         return fix
@@ -168,6 +168,6 @@ def _summarise(name: str, warnings: Sequence[str]) -> RuleSummary:
     if rule.counts_points:
         # Each run counts as its share of a point.
         count = math.ceil(sum(1 / run["repeats"] for run in runs) - ROUNDING)
-    words = templates.of_group(rule.message, runs, count)
+    message = templates.of_group(rule.message, runs, count)
     fix = rule.fix_recipe.fix(runs) if rule.fix_recipe else None
-    return RuleSummary(name, rule, len(runs), words, fix=fix)
+    return RuleSummary(name, rule, len(runs), message, fix=fix)

@@ -20,7 +20,7 @@ Scope = Literal["invalid runs", "valid runs", "latencies", "percentiles"]
 
 - invalid runs: the runs that failed or violated safety.
 - valid runs: all other runs.
-- latencies: the valid runs whose latencies are shown. Those of an overloaded run are not.
+- latencies: the valid runs whose latencies are shown, which excludes overloaded runs.
 - percentiles: a row for each percentile of those latencies, in runs without faults.
 """
 
@@ -29,13 +29,13 @@ class Rule(NamedTuple):
     """A reason why numbers may mislead, and what to do about it."""
 
     condition: str
-    """When the rule applies, in words for the manual."""
+    """When the rule applies, as text for the manual."""
     finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
-    """Returns to which rows of its `scope` the rule applies."""
+    """Selects the rows of its `scope` to which the rule applies."""
     message: str
-    """What was observed, and what that means for the result, as a template of `wording`."""
+    """What was observed, and what that means for the result, as a template (see `templates`)."""
     manual_fix: str = ""
-    """What to do, as far as no option does it."""
+    """Advice that no option can express."""
     fix_recipe: FixRecipe | PeakSearch | None = None
     """Computes the options that remove the cause."""
     concerns: tuple[str, ...] = ()
@@ -52,7 +52,7 @@ class Rule(NamedTuple):
 
     @property
     def is_specific(self) -> bool:
-        """Whether the rule is about one kind of numbers, and not about the whole run."""
+        """Whether the rule is about specific measures, rather than the whole run."""
         return len(self.concerns) == 1
 
     def is_about(self, column: str) -> bool:

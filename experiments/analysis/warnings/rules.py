@@ -4,17 +4,17 @@ After an experiment, each rule looks for runs whose numbers may mislead. It read
 with the columns that the module `run_facts` adds. `RULES`, at the end, collects all rules, and the
 manual's page of warnings is generated from it. The fields of a `Rule` are:
 
-- `condition`: when the rule applies, in words for that page.
+- `condition`: when the rule applies, as text for that page.
 - `finds`: the same condition as a function, which selects rows of the table.
 - `scope`: the rows that `finds` is given. By default these are the valid runs.
 - `message`: the template of the warning. `{column:format}` is a value of the selected runs,
-  `{column.first}` that of the first one, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
-  picks the singular or the plural. The module `wording` has the details.
+  `{column.first}` the first run's value, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
+  picks the singular or the plural. The module `templates` has the details.
 - `fix_recipe`: the settings that fix the cause. `manual_fix` is any advice that no option
   expresses.
 - `concerns`: the prefixes of the columns that may mislead.
 
-The column `limited_by` names what limited a run.
+The column `limited_by` names a run's bottleneck.
 """
 
 from collections.abc import Callable, Mapping
@@ -48,7 +48,7 @@ REPEATS_MIN = 3
 RUN_LONGER = "Run longer"
 
 _HEADROOM = 1.25
-"""A proposed value clears its threshold by this factor, so that noise does not undo the fix."""
+"""A fix clears its threshold by this factor, so that noise does not undo it."""
 
 _SIMULATE = FixRecipe(
     "Use the simulator",
@@ -155,7 +155,7 @@ _ABOUT_FAULTS = {
         "median latencies.",
         finds=lambda runs: (
             (runs["retry_wait_s"] > runs["unavailability_s"] / 3)
-            # A few round trips to find the new leader take as long with any timeout.
+            # Finding the new leader takes a few round trips, whatever the timeout.
             & (1e3 * runs["retry_wait_s"] > 3 * runs["latency_ms_p50"])
         ),
         message="A client retried {retry_wait_s:.2f} s after the election, so the "
@@ -194,7 +194,7 @@ _ABOUT_FAULTS = {
 
 
 def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> "pd.Series[bool]":
-    """Return in which runs a replica of a protocol with this setting fell behind."""
+    """Return the runs with this `lagging_replicas` setting in which a replica fell behind."""
     evidence = runs.filter(["limited_by", "system_version", "follower_lag_share"])
     is_behind_link = pd.Series(
         map(bottleneck.lags_behind_link, runs_in(evidence)), runs.index, bool
@@ -349,7 +349,7 @@ _ABOUT_THE_MEASUREMENT = {
     ),
     "saturated-client-actor": Rule(
         condition="A client process used at least 85% of a core.",
-        # `limited_by` is not used: busy clients inflate the latency whatever limits the run.
+        # `limited_by` is not used: busy clients inflate the latency whatever the bottleneck.
         finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE,
         message="A client process used {cpu_cores_busiest_client_actor:.0%} of a core, so the load "
         "generator may be the bottleneck",
@@ -368,7 +368,7 @@ _ABOUT_THE_MEASUREMENT = {
     "busy-machine": Rule(
         condition="Other programs used more than 10% of a machine's CPU, in a run on Ray without a "
         "modelled CPU.",
-        # The kernel takes a few percent, and so does Ray on other machines than the command's.
+        # The kernel takes a few percent, and so does Ray on remote machines.
         finds=lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
         "may have lowered throughput",
@@ -383,7 +383,7 @@ _ABOUT_THE_LOAD = {
         "is read-only.",
         finds=lambda runs: (
             (runs["missed_read_share"] > 0.01)
-            & (runs["kv_trace"] == "")  # The misses of a trace are recorded ones.
+            & (runs["kv_trace"] == "")  # A trace's misses are part of the recording.
             # Without writes, nothing ever fills the store.
             & ((runs["kv_writes"] != "mixed") | (runs["kv_get_fraction"] == 1))
         ),
@@ -455,7 +455,7 @@ _ABOUT_INCIDENTS = {
         "faults.",
         finds=lambda runs: (
             (runs["faults"] == "")
-            & (runs["system_version"] == "")  # Only a real system, such as etcd, has a version.
+            & (runs["system_version"] == "")  # Only an external system has a version.
             & ((runs["retried"] > 0) | (runs["dropped"] > 0))
         ),
         message="Hosts dropped {dropped:,.0f} {dropped:message|messages} and clients retried "
@@ -516,7 +516,7 @@ _ABOUT_INCIDENTS = {
     ),
     "rejected-connections": Rule(
         condition="The actors rejected more than 30 outside connections per second.",
-        # A rejection takes 0.3 ms of CPU time, so 30 in a second take 1% of a core.
+        # A rejection takes 0.3 ms of CPU time, so 30 per second take 1% of a core.
         finds=lambda runs: runs["rejected_per_s"] > 30,
         message="Another program opened {rejected_per_s:,.0f} connections/s, and rejecting them "
         "took CPU time from the run",
@@ -617,7 +617,7 @@ _ABOUT_BOTTLENECKS = {
         condition="A peak search ended with a setting as the bottleneck, rather than a saturated "
         "resource.",
         finds=lambda runs: (
-            (runs["peak_role"] == AT)  # The run with which a search has ended.
+            (runs["peak_role"] == AT)  # The final run of a search.
             & runs["limited_by"].isin(bottleneck.OF_SETTINGS)
             & (runs["has_peak"] | (runs["limited_by"] != Cause.CLIENTS))
             & ~runs["measures_latency"]

@@ -1,4 +1,4 @@
-"""Derives from the table of runs the further columns that the rules for warnings need.
+"""Derives the extra columns that the warning rules need from the table of runs.
 
 `facts_by_scope` returns a table for each `scope` that a rule may have. The *facts* are its
 columns: the stored ones, and those that each `_facts_of_...` function adds.
@@ -34,17 +34,17 @@ ROUNDING = 1e-6
 """More than the rounding error of a count."""
 
 SAMPLES_MIN = 10
-"""How many independent samples must lie above a percentile. Noise alone makes these 7 to 13."""
+"""The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
 
 PLATEAU_GAIN_MAX = 1.33
-"""If twice the clients raise the throughput by less, something else than their number limits it."""
+"""If doubling the clients gains less than this factor, they are not the bottleneck."""
 
 Columns = dict[str, Any]
 """New columns by name. Each has a value for every run, or one value for all."""
 
 
 def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
-    """Return for each scope of rules its rows, with the derived columns.
+    """Return the rows of each rule scope, with the derived columns.
 
     The column `percentile` names the percentile that a row is about, and is empty in most scopes.
     """
@@ -52,7 +52,7 @@ def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
     is_counted = is_valid(runs)
     valid = _with_facts_of_valid(runs[is_counted])
     with_latencies = valid[~_is_overloaded(valid)]
-    # With faults, the high percentiles are meant to show these few events.
+    # With faults, the high percentiles are meant to reflect a few events.
     without_faults = with_latencies[with_latencies["faults"] == ""]
     return {
         "invalid runs": _with_facts_of_invalid(runs[~is_counted]),
@@ -75,8 +75,8 @@ def _is_overloaded(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def _with_facts_of_invalid(runs: pd.DataFrame) -> pd.DataFrame:
-    # A run that really failed never got as far as the check of its safety. So a failed run that
-    # has a result of that check was only discarded, because the machine was too slow.
+    # A run that really failed never reached its safety check. So a failed run with a safety result
+    # was only discarded, because the machine was too slow.
     was_too_slow = (runs["outcome"] != "ok") & (runs["safety"] != "")
     return runs.assign(was_too_slow=was_too_slow, safety=runs["safety"].str.removesuffix("."))
 
@@ -93,7 +93,7 @@ def _with_facts_of_valid(runs: pd.DataFrame) -> pd.DataFrame:
 def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
     """Return the facts that are computed run by run.
 
-    `warmup_s` and `duration_s` become those of the window that was really measured.
+    `warmup_s` and `duration_s` are replaced with the values actually measured.
     """
     rows = runs_in(runs)
     configs = [config_of(row) for row in rows]
@@ -119,7 +119,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
 
 
 def _batch_bytes_max(config: RunConfig) -> float:
-    """Return the size of a full batch, or nan unless a shipped protocol batches the requests."""
+    """Return the size of a full batch, or nan unless a built-in protocol batches the requests."""
     protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None or not protocol.batches_requests:
         return math.nan
@@ -127,19 +127,19 @@ def _batch_bytes_max(config: RunConfig) -> float:
 
 
 def _doubt(run: Run) -> str:
-    """Return why the limit of a run is undetermined, or "" if it is not."""
+    """Return why a run's bottleneck is undetermined, or ""."""
     doubt = doubt_about(run) if bottleneck.cause_of(run) is bottleneck.Cause.UNDETERMINED else None
     return describe_doubt(doubt) if doubt else ""
 
 
 def _weakness_of_verdict(run: Run) -> str:
-    """Return why the check of linearizability may have missed a violation, or "" if it has not."""
+    """Return why the linearizability check may have missed a violation, or ""."""
     if is_undecided(run):
         if run["undecided"]:
             return str(run["undecided"])
         # Older results do not store the reason.
         return NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
-    # Results without the waits of writes are from releases whose check was incomplete.
+    # Results without a write downtime are from releases whose check was incomplete.
     had_incomplete_check = is_external(run) and math.isnan(run["write_unavailability_s"])
     if had_incomplete_check and run["kv_writes"] == "mixed" and run["unknown"] > 0:
         return "values repeat, so a write with an unknown outcome could explain a stale read"

@@ -1,7 +1,7 @@
 """Fills in the sentences of a warning, for one run or for a group of runs.
 
-A template is whole sentences, with names of columns in braces. In a group, a number becomes its
-range, and a text becomes its alternatives. A sentence is left out if one of its values is unknown.
+A template is whole sentences, with column names in braces. In a group, a number becomes its range,
+and a text becomes its alternatives. A sentence is left out if one of its values is unknown.
 
     {lag_ms:.2f}          0.13, or 0.10 to 0.13
     {lag_ms.max:.2f}      the highest value; there are also `.min`, and `.first` for the first run
@@ -9,7 +9,7 @@ range, and a text becomes its alternatives. A sentence is left out if one of its
     {runs}, {points}      "the run" or "3 runs"; {count} is the size of the group alone
 
 If a template has neither {runs} nor {points}, the warning about a group begins with "In 3 runs".
-Templates lack the last full stop, as the column `words` does.
+Templates lack the last full stop, like the column `words`.
 """
 
 import math
@@ -41,13 +41,13 @@ def columns(template: str) -> list[str]:
 
 def of_run(template: str, facts: Facts) -> WarningText:
     """Return the warning about one run."""
-    words = WarningText(of_group(template, [facts], 1))
-    words.facts = facts
-    return words
+    warning = WarningText(of_group(template, [facts], 1))
+    warning.facts = facts
+    return warning
 
 
 def of_group(template: str, group: Sequence[Facts], count: int) -> str:
-    """Return the warning about a group of runs, which are `count` runs or points."""
+    """Return the warning about a group of `count` runs or points."""
     values = {
         column: _Values([run[column] for run in group if _is_known(run[column])])
         for column in columns(template)

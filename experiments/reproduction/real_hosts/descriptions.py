@@ -12,9 +12,9 @@ from experiments.storage.placements import are_hosts_apart
 
 
 def describe_hosts(hardware: Hardware, hosts_run: int = 0) -> str:
-    """Return the hosts in a few words, such as "up to 7 hosts on 12 machines".
+    """Describe the hosts briefly, such as "up to 7 hosts on 12 machines".
 
-    `hosts_run` is the largest run's host count. A test bed fits more hosts if links are the limit.
+    `hosts_run` is the largest run's host count. A test bed fits more hosts in link-bound runs.
     """
     hosts = f"up to {hardware.hosts_max} hosts"
     if hosts_run > hardware.hosts_max:
@@ -24,7 +24,7 @@ def describe_hosts(hardware: Hardware, hosts_run: int = 0) -> str:
 
 def describe_hardware(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
     """Return what a reader must know about the hosts of a measurement, a sentence for each fact."""
-    # The kernel's release is like 6.6.87.2-microsoft-standard-WSL2.
+    # A kernel release looks like 6.6.87.2-microsoft-standard-WSL2.
     systems = {system.lower() for runs in runs_by_suite.values() for system in runs["os"]}
     is_on_wsl = hardware.machines == 1 and any("microsoft" in system for system in systems)
     cores = counted(hardware.cores, "virtual core" if is_on_wsl else "physical core")
@@ -68,7 +68,7 @@ def _describe_links(hardware: Hardware) -> str:
 
 
 def _describe_placement(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFrame]) -> list[str]:
-    """Say where the runs had their hosts. A cluster may have changed since its survey."""
+    """Describe where the runs' hosts were placed. A cluster may have changed since its survey."""
     if hardware.setup is not Setup.CLUSTER or not hardware.hosts_apart_max:
         return []
     valid = {name: runs[is_valid(runs)] for name, runs in runs_by_suite.items()}

@@ -16,12 +16,12 @@ HOST_COUNTS = (3, 5, 7, 9, 11)
 """The numbers of hosts in the paper."""
 
 PREDICTED_HOSTS = 7
-"""The hosts whose peaks test the model. No other claim needs as many."""
+"""The host count whose peaks test the model. No other claim needs as many."""
 
 QUOTA_MIN = 0.045
-"""The least cores of a host on the reference machine; a slower one needs more in proportion.
+"""The minimum cores per host on the reference machine; a slower one needs proportionally more.
 
-A host of S-Paxos uses a fifth of that for being alive, which lowers its gain by a tenth.
+An S-Paxos host spends a fifth of that on idle overhead, which lowers the speedup by a tenth.
 """
 
 MACHINE_SHARE = 0.8
@@ -31,10 +31,10 @@ JPAXOS_CORES = 2
 """What JPaxos and its clients use at its peak, in units of a host's cores."""
 
 LINKED_HOST_CORES = 0.15
-"""The cores that a test bed needs for each host and client, if slow links are the limit."""
+"""The cores that a test bed needs per host and client, if slow links are the bottleneck."""
 
 TEST_BED_MBIT_S = 10.0
-"""The links of a test bed where they are meant to limit. Faster ones cost the kernel much CPU."""
+"""A test bed's link rate in link-bound suites. Faster links cost the kernel a lot of CPU."""
 
 
 class Setup(StrEnum):
@@ -43,7 +43,7 @@ class Setup(StrEnum):
     CLUSTER = "cluster"
     PINNED_CORES = "pinned cores"
     TEST_BED = "test bed"
-    """One that the measurement builds, so that it can change the limits between its suites."""
+    """Built by the measurement, so that it can change the limits between suites."""
 
 
 class Hardware(msgspec.Struct, frozen=True, kw_only=True):
@@ -63,7 +63,7 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     cpu_models: tuple[str, ...]
     keeps_cores_awake: bool = False
     has_duets: bool = False
-    """Whether there are hosts for both protocols, which then reach their CPUs' peaks together."""
+    """Whether there are enough hosts to measure both protocols' CPU-bound peaks at once."""
     client_actors_apart: int | None = None
     """How many client actors fit on the nodes that `hosts_apart_max` hosts leave; None for all."""
 
@@ -78,13 +78,13 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         return self.host_cores < 1
 
     def client_actors(self, hosts: int) -> int:
-        """Return the number of processes that the clients of so many hosts need."""
+        """Return the number of client processes needed for `hosts` hosts."""
         return math.ceil(self.host_cores * client_cores(hosts))
 
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
         spare = ["machines", "cores", "client_actors_apart"]
-        if self.has_duets and other.has_duets:  # These follow the speed of the moment.
+        if self.has_duets and other.has_duets:  # These depend on the machine's current speed.
             spare = ["hosts_max", "host_cores"]
         fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
@@ -146,7 +146,7 @@ def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
     """Return the most hosts of a test bed on a machine, or None if fewer than three fit.
 
     The machine takes `slowness` times as long as the reference. If it is too slow for three hosts,
-    they get as much as it has, and `are_too_small`.
+    they get all that it has, and `are_too_small`.
     """
     machine = machine.with_equal_cores()  # Hosts with a quota run on any core of the test bed.
     usable_percent = 100 * MACHINE_SHARE * machine.cores
@@ -175,7 +175,7 @@ def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
 
 
 def are_too_small(host_cores: float, slowness: float) -> bool:
-    """Return whether hosts spend so much of their quota on being alive that it biases a gain."""
+    """Return whether idle overhead takes enough of a host's quota to bias a speedup."""
     return host_cores < QUOTA_MIN * slowness
 
 
@@ -189,7 +189,7 @@ def _usable_cores(on_machine: Sequence[Node]) -> float:
 
 
 class _Layout(NamedTuple):
-    """What comes of the placement of some hosts and their clients, at worst."""
+    """The worst-case placement of some hosts and their clients."""
 
     fits: bool
     is_apart: bool

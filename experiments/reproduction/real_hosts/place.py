@@ -1,4 +1,4 @@
-"""Says where the runs that judge the claims of a reproduction took place."""
+"""Says where the runs of a reproduction took place."""
 
 from pathlib import Path
 

@@ -30,9 +30,9 @@ _SITUATIONS = {"jpaxos": Situation.CPU, "spaxos": Situation.DISSEMINATION}
 
 
 def study(points: Points) -> Source:
-    """Return the measured peaks as a study of the validation.
+    """Return the measured peaks as a validation study.
 
-    Raise NotMeasuredError unless a CPU has limited all of them.
+    Raise NotMeasuredError unless all of them are CPU-bound.
     """
     peaks = [
         _peak(points, protocol, hosts)

@@ -1,4 +1,4 @@
-"""The measurement that comes with Paxoscope, and the same summary of any other.
+"""The built-in measurement, and the same kind of summary for any other.
 
 It holds points and no verdicts, so that it is always judged by today's rules.
 """
@@ -28,8 +28,8 @@ HARDWARE_KEY = "hardware"
 """The key of the `Hardware` among the options of a reproduction."""
 
 _SETTINGS = ("protocol", "replicas", "clients", "request_bytes", "accept_to", "case", "repeats")
-_LIMIT = ("limited_by", "busiest_resource", *map(str, (*WINDOWS, *DELAYS, Cause.BACKPRESSURE)))
-"""What limited a point, and the settings whose values the words for a limit may quote."""
+_BOTTLENECK = ("limited_by", "busiest_resource", *map(str, (*WINDOWS, *DELAYS, Cause.BACKPRESSURE)))
+"""A point's bottleneck, and the settings that its description may quote."""
 _MEASURES = (
     "throughput_rps", "latency_ms_mean", "latency_ms_p50", "latency_ms_p99", "unavailability_s",
     "cpu_cores_leader_host", "cpu_cores_other_hosts",
@@ -53,7 +53,7 @@ class StoredMeasurement(msgspec.Struct, frozen=True):
 
 @cache
 def built_in_measurement() -> StoredMeasurement:
-    """Return the measurement that comes with Paxoscope. `make measurement` stores it anew."""
+    """Return the built-in measurement. `make measurement` regenerates it."""
     return read_json(BUILT_IN_FILE, StoredMeasurement)
 
 
@@ -87,7 +87,7 @@ def summarise(folder: Path) -> StoredMeasurement:
 
 def _columns(points: pd.DataFrame) -> dict[str, list[str | int | float | None]]:
     points = points.sort_values(list(_SETTINGS))
-    columns = {key: points[key].tolist() for key in (*_SETTINGS, *_LIMIT)}
+    columns = {key: points[key].tolist() for key in (*_SETTINGS, *_BOTTLENECK)}
     measures: tuple[str, ...] = _MEASURES
     if duets.SERIES in points:
         columns[duets.SERIES] = points[duets.SERIES].tolist()

@@ -1,8 +1,8 @@
 """The suites of a measurement, as they follow from its hardware.
 
-A search for each peak would take most of an hour. Each host that serves clients instead gets so
-many that it can fill its batches, which does not depend on its speed. Each run records what limited
-it, so a throughput that is no peak counts only as a bound.
+A search for each peak would take most of an hour. Instead, each host that serves clients gets
+enough of them to fill its batches, a count that does not depend on its speed. Each run records its
+bottleneck, so a throughput that is not a peak counts only as a bound.
 """
 
 from collections.abc import Mapping
@@ -23,7 +23,7 @@ from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig, Value
 
 WITH_QUOTA = (REPLICAS, CLIENTS)
 WITH_SLOW_LINKS = (LINKS, CRASHES)
-"""The suites for which our own test bed has each limit. Other hardware keeps the limits it has."""
+"""The suites for which our test bed sets each limit. Other hardware keeps its own limits."""
 
 SMALL_REQUEST_BYTES = 20
 
@@ -57,7 +57,7 @@ _REQUESTS_PER_LARGE_BATCH = 8
 _LARGE_BATCHES_IN_FLIGHT = 8
 
 _LARGE_REQUESTS_PER_S = 4000
-"""Requests are made so large that no more of them fill a link, as far as the sizes allow."""
+"""Requests are sized to fill a link at this rate or less, as far as the sizes allow."""
 
 _LARGE_REQUEST_SIZES: tuple[int, ...] = tuple(2**exponent for exponent in range(10, 17))
 
@@ -107,7 +107,7 @@ def why_left_out(hardware: Hardware) -> dict[str, str]:
 
 
 def large_request_bytes(hardware: Hardware) -> int:
-    """Return the size of requests with which the links should limit, and not the CPUs."""
+    """Return a request size that should make the links the bottleneck, rather than the CPUs."""
     if hardware.link_mbit_s is None:
         return max(_LARGE_REQUEST_SIZES)
     needed_bytes = hardware.link_mbit_s * 1e6 / 8 / _LARGE_REQUESTS_PER_S
@@ -146,7 +146,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 
 
 def _at_peaks(hosts: int, clients_per_host: int) -> dict[str, dict[str, Value]]:
-    """Return a case for each protocol, with the clients that saturate it on up to so many hosts."""
+    """Return a case per protocol, with enough clients to saturate it on up to `hosts` hosts."""
     serving_hosts = {"jpaxos": 1, "spaxos": hosts}
     return {
         label: {"protocol": protocol, "clients": clients_per_host * serving_hosts[protocol]}
@@ -156,7 +156,7 @@ def _at_peaks(hosts: int, clients_per_host: int) -> dict[str, dict[str, Value]]:
 
 def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     most_hosts = hardware.hosts_apart_max
-    if quick:  # It has the hosts of our own result, however many would fit.
+    if quick:  # Use the host count of our own result, however many would fit.
         most_hosts = min(most_hosts, PREDICTED_HOSTS)
     client_actors = hardware.client_actors(most_hosts)
     request_bytes = large_request_bytes(hardware)
@@ -167,7 +167,7 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         "base": {
             **_WITHOUT_TIMEOUTS,
             "request_bytes": request_bytes,
-            # Few large requests cost the clients little, so they keep off the links of the hosts.
+            # Few large requests cost the clients little, so clients stay off the hosts' links.
             "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
             # TCP shares a full uplink unevenly. A quorum that ran ahead would inflate the peak.
             "lagging_replicas": "wait",
@@ -208,7 +208,7 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 
 
 def _unloaded(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
-    # One client at each host, with so few requests that they seldom overlap.
+    # One client per host, with so few requests that they seldom overlap.
     cases = {
         f"n = {hosts}": {"replicas": hosts, "clients": hosts}
         for hosts in _host_counts(hardware.hosts_max, quick=quick)
@@ -250,6 +250,6 @@ def _crashes(*, quick: bool) -> dict[str, Any]:
 
 
 def _host_counts(most: int, *, quick: bool) -> list[int]:
-    """Return all numbers of hosts up to `most`, or only both ends for a quick measurement."""
+    """Return all host counts up to `most`, or only both ends for a quick measurement."""
     counts = [hosts for hosts in HOST_COUNTS if hosts <= most]
     return sorted({*counts[:1], *counts[-1:]}) if quick else counts

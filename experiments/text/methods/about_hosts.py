@@ -1,6 +1,6 @@
 """Writes the sentences of a paper's methods paragraph about the hosts, their network and faults.
 
-The public functions take a table of runs. The module `methods` joins the sentences that they yield.
+The public functions take a table of runs. The module `paragraph` joins the sentences they yield.
 """
 
 from collections.abc import Iterator, Sequence
@@ -93,7 +93,7 @@ def _backend_clause(runs: pd.DataFrame) -> str:
 
 
 def regions(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe in which regions hosts and clients were, and how far these are apart."""
+    """Describe the regions of the hosts and clients, and how far apart they are."""
     return for_each(runs, ["regions", "client_actors"], _regions_clause)
 
 
@@ -171,7 +171,7 @@ def _jitter_and_loss_clause(runs: pd.DataFrame) -> str:
 
 
 def cpu(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe what the work of a host cost."""
+    """Describe the modelled CPU costs of a host."""
 
     def describe(group: pd.DataFrame) -> str:
         if costs := _describe_costs(group, _CPU_COSTS):
@@ -204,7 +204,7 @@ def _storage_clause(runs: pd.DataFrame) -> str:
     That is nothing ("crash_stop"), a count of restarts ("epoch"), or all promises and votes
     ("full").
     """
-    if are_real(runs).any():  # A real system, such as etcd, decides itself what it stores.
+    if are_real(runs).any():  # An external system decides for itself what it stores.
         is_synced = runs["crash_model"].iloc[0] == "full"
         return f"replicas {'synced' if is_synced else 'did not sync'} their logs to a disk"
     match runs["crash_model"].iloc[0]:
@@ -230,8 +230,8 @@ def faults(runs: pd.DataFrame) -> Iterator[str]:
             runs, ["faults"], lambda group: describe_faults(group["faults"].iloc[0])
         )
         yield from target_of_leader_faults(runs)
-        # `faults` lists events, separated by semicolons. A time such as "+1" counts from the event
-        # before. A restart may take so long that such an event falls after the measurement.
+        # `faults` lists events, separated by semicolons. A time such as "+1" counts from the
+        # previous event. A slow restart may push that time past the end of the measurement.
         if runs["faults"].str.contains("restart.*; [+]").any():
             yield "Events that would have followed the end of the measurement were skipped."
 

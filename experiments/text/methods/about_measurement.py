@@ -1,8 +1,8 @@
 """Writes the sentences of a paper's methods paragraph that say how the results were measured.
 
-Each public function covers one subject, such as the length of the runs or the confidence intervals.
-It takes a table of runs, and yields whole sentences, or none if the subject does not apply. The
-module `methods` joins them.
+Each public function covers one subject, such as the run length or the confidence intervals. It
+takes a table of runs, and yields whole sentences, or none if the subject does not apply. The module
+`paragraph` joins them.
 """
 
 from collections import Counter
@@ -44,16 +44,16 @@ _TUNED_SETTINGS = {
     "(?:^| )batch_delay_ms": "the batch delay",
     "protocol_options": "the protocol options",
 }
-"""The words for each setting that a search for the peak may adjust.
+"""The text for each setting that a peak search may adjust.
 
-The keys are patterns for the column `tuned`, which lists the adjusted settings with spaces between.
+The keys are patterns for the column `tuned`, a space-separated list of the adjusted settings.
 """
 
 
 def peaks(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how the peak throughputs were searched, and whether they were reached.
 
-    A search tries several settings. The column `peak_role` marks the point that it ended with.
+    A search tries several settings. The column `peak_role` marks its final point.
     """
     points = aggregate_repeats(runs)
     peak_points = points[points["peak_role"] == AT_PEAK]
@@ -199,7 +199,7 @@ def _misses_precision(points: pd.DataFrame) -> "pd.Series[bool]":
         {measure: points[f"{measure}_high"] / points[measure] - 1 for measure in MEASURES}
     )
     # If a system keeps up with an open-loop load, its throughput merely repeats the arrival rate.
-    # The interval of such a throughput does not count.
+    # That throughput interval does not count.
     equals_offered_load = is_given(points["throughput_rps"], points["arrival_rate_rps"])
     half_widths.loc[equals_offered_load, "throughput_rps"] = 0
     widest = half_widths.max(axis=1).round(6)  # Floating-point error must not count as a miss.

@@ -1,7 +1,7 @@
-"""Writes the sentences of a paper's methods paragraph about real systems and real hosts.
+"""Writes the sentences of a paper's methods paragraph about external systems and real hosts.
 
-A real host has a link and cores that are limited in fact, and not by a model. Each function takes a
-table of runs, and `methods` joins the results.
+A real host's link and cores have actual limits, rather than modelled ones. Each function takes a
+table of runs, and `paragraph` joins the results.
 """
 
 import math
@@ -18,7 +18,7 @@ from experiments.text.methods.references import cite
 
 
 def versions(runs: pd.DataFrame) -> str:
-    """List the real systems among the runs, each with its citation and its versions."""
+    """List the external systems among the runs, each with its citation and its versions."""
     versions_by_system = runs[are_real(runs)].groupby("protocol")["system_version"]
     return listed(
         f"{protocol_name(str(name))}{cite(str(name))} (version {format_values(system_versions)})"
@@ -45,7 +45,7 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe where real systems and their clients behave unlike Paxoscope's own protocols."""
+    """Describe where external systems and their clients differ from Paxoscope's own protocols."""
     external_runs = runs[are_real(runs)]
     has_unknown_outcomes = external_runs["unknown"] > 0
     if external_runs["faults"].any() or has_unknown_outcomes.any():

@@ -1,11 +1,11 @@
 """Writes the sentences of a paper's methods paragraph about the clients and their requests.
 
 Most public functions cover one subject each. They take a table of runs, and yield sentences. The
-module `methods` joins these.
+module `paragraph` joins these.
 
 The setting `service` is "null", which does no work, "kv", a key-value store, or a user's file.
 Requests to the store are either replayed from the file `kv_trace`, or *drawn* at random as the
-other settings `kv_*` say. The setting `workload` names a preset of those from YCSB, the Yahoo!
+other `kv_*` settings say. The setting `workload` names a preset for them from YCSB, the Yahoo!
 Cloud Serving Benchmark, or is "none".
 """
 
@@ -68,7 +68,7 @@ _TRACE_OPERATIONS = {
     "update": "partial updates",
     "read_and_update": "atomic read-modify-writes",
 }
-"""The words for each operation that a trace file can contain."""
+"""The text for each operation that a trace file can contain."""
 
 
 def load(runs: pd.DataFrame) -> Iterator[str]:
@@ -97,7 +97,7 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
         [config_of(run).is_modelled for run in runs_in(runs)], runs.index
     )
     # Old results lack the measure `unanswered`. They also predate the setting `client_groups`,
-    # whose column then holds a default that was not in force. Nothing is said about such runs.
+    # whose column then holds a default that was not in force. These runs are not described.
     records_client_groups = runs["unanswered"].notna()
     needs_sentence = has_modelled_hosts & records_client_groups
 
@@ -242,7 +242,7 @@ def _with_drawn_requests(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def sizes(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe how large requests and replies were measured to be."""
+    """Describe the measured request and reply sizes."""
     # The module `message_sizes` adds the columns `SIZES`. They are nan if a run was not measured.
     measured = runs[SIZES].dropna().round()
     if len(measured):
@@ -266,8 +266,8 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
         if not protocol.is_replicated
     ]
     runs = runs[~runs["protocol"].isin(unreplicated)]  # They have neither a log nor a leader.
-    # With the read path "log", a real system such as etcd serves reads in its own way. So a
-    # sentence about the log holds only for Paxoscope's protocols, and names them if both kinds ran.
+    # With the read path "log", an external system serves reads in its own way. So a sentence about
+    # the log holds only for Paxoscope's protocols, and names them if both kinds ran.
     is_external_system = are_real(runs)
     has_both_kinds = is_external_system.nunique() > 1
     of_protocols = f" of {protocol_names(runs[~is_external_system])}" if has_both_kinds else ""
@@ -295,5 +295,5 @@ def _used_read_paths(runs: pd.DataFrame) -> set[str]:
 
 
 def describe_read_paths(reads_from: Collection[str]) -> str:
-    """Return the words that follow "reads were served", for some values of `reads_from`."""
+    """Return the text that follows "reads were served", for some values of `reads_from`."""
     return either(text for key, text in READS.items() if key in reads_from)

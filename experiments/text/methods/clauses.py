@@ -36,7 +36,7 @@ def for_each(
     runs_by_clause = _runs_by_clause(runs, keys, describe)
     undescribed_count = len(runs)
     some_or_other = "some"
-    # The clause with the most cases comes last, so that they need not be named.
+    # The clause with the most cases comes last, so that its cases need not be named.
     for clause in sorted(runs_by_clause, key=lambda clause: _sort_key(runs_by_clause[clause])):
         group = runs_by_clause[clause]
         undescribed_count -= len(group)

@@ -44,8 +44,8 @@ def _mean_sizes(run: Run, counters: pd.DataFrame) -> tuple[float, float]:
     rows = counters[(counters["run_id"] == run["run_id"]) & (counters["role"] == "client_actor")]
     counted = ["completed", "retried", "outstanding", *_BYTES_SENT, _BYTES_RECEIVED]
     rows = rows.reindex(columns=["actor", "time_s", *counted]).sort_values("time_s")
-    # No counter has the requests sent in an interval. Each one is a retry, or it adds to the
-    # outstanding requests, from which those that completed in the interval have been removed.
+    # No counter has the requests sent in an interval, so derive them: retries + completed requests
+    # + the growth in outstanding requests.
     outstanding_before = rows.groupby("actor")["outstanding"].shift(fill_value=0)
     rows["sent"] = rows["completed"] + rows["retried"] + rows["outstanding"] - outstanding_before
     sums = in_window(rows, *measured_window(run)).sum(numeric_only=True)

@@ -2,8 +2,8 @@
 
 The paragraph is the sentences of `SUBJECTS`. A subject is a function that takes the valid runs and
 yields plain sentences about them, or none if it does not apply. It cites by `references.cite`.
-Each module `about_*` lists in `DESCRIBED` the settings that it puts into words. All other changed
-settings appear by their names, so none is lost.
+Each `about_*` module lists the settings that it covers in `DESCRIBED`. All other changed settings
+appear by name, so none is lost.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -41,7 +41,7 @@ _GROUP_LEADERS = {
 """A clause for each value of the setting `group_leaders`."""
 
 _HASH_DIGITS, _SHOWN_HASH_DIGITS = 40, 12
-"""The length of the hash of a Git commit, and how much of it a paper gives."""
+"""The length of a Git commit hash, and how much of it a paper gives."""
 
 _DESCRIBED = {
     *("protocol", "replicas", "case", "own_files", *_KEY_SETTINGS),
@@ -58,7 +58,7 @@ def methods_paragraph(runs: pd.DataFrame, language: Language, folder: Path | Non
 
 
 def cited(runs: pd.DataFrame) -> list[str]:
-    """Return the keys of the references that `methods` cites."""
+    """Return the keys of the references that `methods_paragraph` cites."""
     return references.cited_in(_paragraph(runs, None))
 
 
@@ -69,7 +69,7 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 
 
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
-    """Name what was measured: Paxoscope's own protocols, and real systems such as etcd."""
+    """Name what was measured: Paxoscope's own protocols, and external systems such as etcd."""
     names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
     paxoscope = _paxoscope_version(runs)
     replicas = counted_values(runs["replicas"], "replica")
@@ -124,7 +124,7 @@ def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
 def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     """List the `_KEY_SETTINGS`, and every changed setting that no other subject describes."""
     runs = runs.assign(seed=runs["seed"] - runs["repeat"])  # Each repeat takes the next seed.
-    # What a named profile or workload sets counts as changed, as readers cannot know its values.
+    # Settings from a named profile or workload count as changed: readers cannot know the values.
     changed = {key for key, default in default_settings().items() if (runs[key] != default).any()}
     planned = [key for key in WINDOWS if is_planned(runs, key).any()]
     key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]

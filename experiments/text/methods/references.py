@@ -1,4 +1,4 @@
-"""Provides the BibTeX entries that a paper may need, and the citations of them in its text.
+"""Provides the BibTeX entries that a paper may need, and their citations in its text.
 
 Sentences are first written as plain text, in which `cite` puts marks such as `[@key1,key2]`.
 `write` turns that text into LaTeX or Markdown, `cited_in` finds the keys in its marks, and `bibtex`

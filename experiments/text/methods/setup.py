@@ -20,7 +20,7 @@ _UNITS = {
     "uplink": "{} Mbit/s up",
     "downlink": "{} Mbit/s down",
 }
-"""How the amount of each resource other than the cores and the disk is written."""
+"""The format of each resource amount, except cores and disk."""
 
 
 def where_clients_were(points: Sequence[RunOrPoint]) -> str:
@@ -55,11 +55,11 @@ def regions_of_clients(places: Placement) -> str:
 
 
 def _is_modelled_on_ray(point: RunOrPoint) -> bool:
-    """Return whether real processes ran a point, but a model gave its hosts their limits."""
+    """Return whether a point ran in real processes, but with modelled host limits."""
     if point["backend"] == "simulation":
         return False
     protocol = Variant.named(point["protocol"]).protocol
-    # A configuration needs a seed, which a point lacks because each of its runs has another one.
+    # A configuration needs a seed, which a point lacks because its runs have different seeds.
     return config_of({"seed": 0, **point, "protocol": protocol}).is_modelled
 
 
