@@ -1,1 +1,1 @@
-"""Answers which way to offload a leader suits some hosts, and what it costs."""
+"""Recommends a way to offload the leader on given hosts, and says what it costs."""

@@ -1,7 +1,7 @@
-"""Chooses the errors of the model that an answer states: its part of a `Decision`.
+"""Chooses the model errors that an answer states: the `Accuracy` of a `Decision`.
 
 They are about one design: at most one range for its peak, and one for its latency. A range is
-stated only if it was measured in a situation like that of the user.
+stated only if it was measured in a situation like the user's.
 """
 
 from typing import NamedTuple
@@ -22,11 +22,11 @@ from experiments.schema.bottleneck import LINKS, Cause
 from experiments.suite.profile_file import Profile
 
 LIGHT_LOAD_SHARE = 0.2
-"""The scorecard's measurements of queues begin at this share of the peak."""
+"""The scorecard's queueing measurements begin at this share of the peak."""
 
 
 class Precedent(NamedTuple):
-    """The errors of the model on external systems in a situation like that of the user."""
+    """The model's errors on external systems in a situation like the user's."""
 
     situation: Situation
     errors: Errors
@@ -37,14 +37,14 @@ class Accuracy(NamedTuple):
 
     peak: Precedent | None
     calibrated_percent: float | None
-    """The error of a calibration on the user's system, if the hosts are still those."""
+    """The error of a calibration on the user's system, unless a setting overrides its profile."""
     lacks_cpu_calibration: bool
     """Whether the peak rests on CPU costs that no calibration has fitted to the user's system."""
     statistic: Statistic | None
-    """The statistic of the latency that matters; None if the design is overloaded."""
+    """The latency statistic that matters; None if the design is overloaded."""
     latency: Precedent | None
     real_p99_ms_max: float | None
-    """How high the real 99th percentile may be, if that would miss the need."""
+    """How high the 99th percentile may be on real hosts, if that would miss the target."""
 
 
 def accuracy(question: Question, subject: Assessment) -> Accuracy:
@@ -74,7 +74,7 @@ def _peak_precedent(situation: Situation) -> Precedent | None:
 def _peak_situation(
     question: Question, design: Design, *, is_cpu_calibrated: bool
 ) -> Situation | None:
-    """Return the situation in which the peak of such a design was measured, if there is one."""
+    """Return the measured situation that applies to a design's peak, if there is one."""
     if design.resource is Cause.CPU:
         return _cpu_situation(design) if is_cpu_calibrated else OVERESTIMATED.get(design.name)
     if small_request_error(question, design) > errors_of_peaks()[Situation.LINK].highest:

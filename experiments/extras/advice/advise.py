@@ -43,7 +43,7 @@ def advise(
     """Return the simulated answer. `on_change` gets the computed answer, and then each update.
 
     The runs and the answer go to `folder`. `command` is the one that resumes after an interruption.
-    The simulations run on this machine, also if the environment names a cluster.
+    The simulations run on this machine, even if the environment names a cluster.
     """
     folder = folder or Path("results") / question.folder_name
     computed = replace(of_designs_alone(question), folder=str(folder))
@@ -68,7 +68,7 @@ def _suite_of(question: Question, cases: Iterable[Case]) -> Suite:
 
 
 class _AdvicePlan(StagedPlan):
-    """Has a stage per round of cases, and enters the results into the designs of an answer."""
+    """Has one stage per round of cases, and records their results in the answer's designs."""
 
     def __init__(
         self,
@@ -109,7 +109,7 @@ class _AdvicePlan(StagedPlan):
 
     def tell(self, run: RunSpec, row: Run) -> None:
         super().tell(run, row)
-        # A trial of a search is shown meanwhile if it looks like the peak.
+        # While a search runs, a trial is shown if it looks like the peak.
         looks_final = is_peak(row) and not exceeds_capacity(row)
         if is_valid_run(row) and (run.config.arrival_rate_rps or looks_final):
             self._add(row)

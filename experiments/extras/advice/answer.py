@@ -1,8 +1,8 @@
 """The answer of `paxoscope advise`, as it is stored and returned.
 
-The answer compares designs by their peak throughput, by their *costs* (the latency at low load,
-and the waits after crashes), and by how they do under the needed load. The `Decision` follows from
-these numbers, and the tables and the sentences from that.
+The answer compares designs by their peak throughput, by their *costs* (the latency at low load, and
+the downtime after crashes), and by how they do under the needed load. The `Decision` follows from
+these numbers, and the tables and text from the `Decision`.
 """
 
 import math
@@ -112,11 +112,11 @@ class Advice(msgspec.Struct, frozen=True):
     def table(self) -> pd.DataFrame:
         """One row per design. Unknown values are nan.
 
-        `gain_bound` says whether `gain` is "exact", or the true gain is "at least" or "at most"
-        that, or "unknown". `leader_wait_is_lower_bound` and `follower_wait_is_lower_bound` say
-        whether the downtime lasted until the simulation ended. `needs_building` is false for the
-        designs that only change settings, and `window` and `batch_bytes` are the values chosen by
-        the search.
+        `gain_bound` says whether the speedup in `gain` is "exact", or the true one is "at least" or
+        "at most" that, or "unknown". `leader_wait_is_lower_bound` and
+        `follower_wait_is_lower_bound` say whether the downtime lasted until the simulation ended.
+        `needs_building` is false for the designs that only change settings, and `window` and
+        `batch_bytes` are the values chosen by the search.
 
         With a load or latency target, `p99_ms` is the 99th percentile under that load. While
         `hosts_down` hosts are down it is `degraded_p99_ms`, and the computed peak is
@@ -204,7 +204,7 @@ class Advice(msgspec.Struct, frozen=True):
 
     @property
     def reasons(self) -> list[str]:
-        """The recommendation's cost, its bottleneck, and what further gains are possible."""
+        """The recommendation's cost, its bottleneck, and what further speedup is possible."""
         return sentences.reasons(self.decision)
 
     @property
@@ -241,7 +241,7 @@ def with_what_ifs(advice: Advice) -> Advice:
 
 
 def with_stored_results(computed: Advice, stored: Advice) -> Advice:
-    """Return a computed answer with what was simulated for the same hosts.
+    """Return a computed answer with the results simulated for the same hosts.
 
     That is `stored` itself if it has the same needs. With other needs, only the peaks and the costs
     of equal designs carry over.

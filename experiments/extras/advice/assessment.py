@@ -1,4 +1,4 @@
-"""Collects how one design compares with the user's needs: its part of a `Decision`."""
+"""Compares one design with the user's needs: an `Assessment` of a `Decision`."""
 
 import math
 from collections.abc import Sequence
@@ -13,14 +13,14 @@ from experiments.extras.advice.question import Question
 from experiments.extras.advice.recommendation import is_clear_gain, missed_needs
 
 USUAL_DOWNTIME_S = 0.1
-"""Clients wait for so long also without a fault."""
+"""Clients wait this long even without a fault."""
 
 USUAL_LATENCIES = 3
-"""Between regions, a usual wait is longer by so many mean latencies."""
+"""Between regions, the usual downtime is longer by this many mean latencies."""
 
 
 class Reservation(Enum):
-    """Why the `Verdict` on a design does not count. The column `verdict` then has these values."""
+    """Why a design's `NeedVerdict` does not count. The column `verdict` then has these values."""
 
     EXCLUDED = "excluded"
     SMALL_GAIN = "no clear gain"
@@ -31,7 +31,7 @@ Standing = NeedVerdict | Reservation
 
 
 class Assessment(NamedTuple):
-    """How a design compares with the user's needs, and with the lesser changes."""
+    """How a design compares with the user's needs, and with the smaller changes."""
 
     design: Design
     missed: list[Guarantee]
@@ -43,14 +43,14 @@ class Assessment(NamedTuple):
     lowest_peak_rps: float
     highest_p99_ms: float
     reserve_share: float
-    """By this share its peak must exceed a load, in case the model is too high."""
+    """The share by which its peak must exceed a load, in case the model overestimates it."""
     has_reserve: bool
     is_peak_overestimated: bool
-    """Whether all real systems of its kind have stayed below the peak of the model."""
+    """Whether all external systems of its kind stayed below the model's peak."""
     surely_slow: list[UnderLoad]
     """The states in which even a lower bound of its latency is too high."""
     usual_downtime_s: float
-    """A wait after a crash is noticeable from this length on."""
+    """The shortest downtime after a crash that is noticeable."""
 
     @property
     def standing(self) -> Standing:
@@ -74,7 +74,7 @@ class Assessment(NamedTuple):
         return self.verdict is NeedVerdict.TOO_CLOSE
 
     def is_downtime_noticeable(self, name: str) -> bool:
-        """Return whether a wait of the design may be longer than those that occur anyway."""
+        """Return whether the downtime called `name` may be longer than the usual one."""
         wait_s = self.design.wait_s(name)
         return wait_s.may_be_higher or wait_s.value >= self.usual_downtime_s
 

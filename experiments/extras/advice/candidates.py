@@ -1,12 +1,12 @@
-"""Lists the *candidates* that `paxoscope advise` compares, from the least change to the greatest.
+"""Lists the *candidates* that `paxoscope advise` compares, from the smallest change to the largest.
 
-The first is the system as it is: Raft with one leader. Then come the *cheap changes*, which need
-only a setting, as far as they apply: the leader's region, reads that bypass the log, and fewer
-replicas. Last come the designs that offload the leader, which have to be built: the shipped
-protocols that declare `is_advised`, and groups.
+The first is the baseline: Raft with one leader. Then come the *cheap changes* that apply, which
+need only a setting: the leader's region, local reads, and fewer replicas. Last come the designs
+that offload the leader, which have to be built: the built-in protocols that declare `is_advised`,
+and groups.
 
-In several regions, a *steered* leader is kept in the best region whose host is up. The leader of
-the system as it is begins in the first region, and after its crash any host may win the election.
+In several regions, a *steered* leader is kept in the best region whose host is up. The baseline's
+leader begins in the first region, and after its crash any host may win the election.
 """
 
 import math
@@ -34,10 +34,10 @@ AMPLE_MARGIN = 1.25
 """Queues and batches add less than this factor to the round trips between regions."""
 
 _READ_PATHS = {READS_AT_LEADER: "leader", READS_AT_FOLLOWERS: "any_replica"}
-"""The value of the setting `reads_from` for each change of the way that reads take."""
+"""The value of the setting `reads_from` for each change of the read path."""
 
 _ROUTES = {"leader": Route.LEADER, "nearest": Route.NEAREST_HOST, "key": Route.EVERY_LEADER}
-"""The route of writes for each value of `Protocol.clients`."""
+"""The route of writes for each value of `Protocol.clients_go_to`."""
 
 
 class Candidate(NamedTuple):
@@ -45,14 +45,14 @@ class Candidate(NamedTuple):
 
     name: str
     changes: Settings
-    """The settings in which it differs from the system as it is, without those of `layout`."""
+    """The settings in which it differs from the baseline, except `layout.settings`."""
     layout: HostLayout
     """The hosts of the candidate while all are up."""
     is_steered: bool = False
     needs_building: bool = False
 
     def after_crashes(self, crashes: int) -> HostLayout:
-        """Return its hosts after those crashes that raise the latency most."""
+        """Return its hosts after the crashes that raise the latency most."""
         return self.layout.with_worst_crashes(crashes, self._elect_leader)
 
     def _elect_leader(self, layout: HostLayout) -> HostLayout:
@@ -86,7 +86,7 @@ def candidates(question: Question) -> Iterator[Candidate]:
 
 
 def _moved_leader(question: Question, as_it_is: Candidate) -> Candidate | None:
-    """Return the system with a steered leader, if that lowers the latency."""
+    """Return the baseline with a steered leader, if that lowers the latency."""
     steered = _steered(question, ONE_LEADER, {}, question.replicas)
     moves_leader = steered.layout.hosts != as_it_is.layout.hosts
     # Even the best region for the leader has a better and a worse successor.
@@ -123,7 +123,7 @@ def _offloading_designs(question: Question) -> Iterator[Candidate]:
                 has_one_leader=protocol.clients_go_to == "leader" or protocol.orders_ids,
             )
     yield _to_build(question, GROUPS, {"groups": 0}, Route.EVERY_LEADER)
-    if question.replicas > 3:  # Otherwise its groups would be on all hosts, as those above are.
+    if question.replicas > 3:  # Otherwise its groups would span all hosts, like `GROUPS`.
         changes: Settings = {"groups": 0, "group_replicas": 3}
         yield _to_build(question, GROUPS_OF_THREE, changes, Route.EVERY_LEADER)
 
@@ -136,7 +136,7 @@ def _to_build(
     *,
     has_one_leader: bool = False,
 ) -> Candidate:
-    """Return a design that offloads the leader. If it still has one, that is steered."""
+    """Return a design that offloads the leader. A remaining single leader is steered."""
     if has_one_leader:
         design = _steered(question, name, changes, question.replicas)
     else:
@@ -184,9 +184,9 @@ def _latencies_ms(question: Question, candidate: Candidate) -> tuple[float, ...]
 
 
 def _least_p99_ms(question: Question, candidate: Candidate) -> float:
-    """Return the least 99th percentile after the crashes to tolerate.
+    """Return a lower bound of the 99th percentile after the crashes to tolerate.
 
-    If the user needs no 99th percentile, it is 0 for all candidates, so that it decides nothing.
+    Without a latency target it is 0 for all candidates, so that it decides nothing.
     """
     if not question.p99_ms:
         return 0.0

@@ -1,8 +1,8 @@
 """Derives the settings of the simulations of one design, each as a case of the suite.
 
-The case of the peak leaves the windows and batches to a search. All other cases keep what it has
-chosen, and have open-loop clients: one with a low load, two in which a host falls silent, and those
-with the load that the user needs. The planner sizes each of them.
+The peak case leaves the windows and batches to a search. All other cases keep that tuning, and have
+open-loop clients: one with a low load, two in which a host falls silent, and the cases with the
+needed load. The planner sizes each of them.
 """
 
 from typing import NamedTuple
@@ -25,10 +25,10 @@ from experiments.runner.search.peak_settings import TUNED
 from experiments.suite.run_config import RunConfig, in_range
 
 FULL_TRIAL_CPU_S = 1.5
-"""A trial of the search that costs more than this is shortened."""
+"""A search trial that costs more than this is shortened."""
 
 FULL_BASELINE_TRIAL_CPU_S = 4.0
-"""A trial of the baseline may cost more, since all gains depend on its peak."""
+"""A trial of the baseline may cost more, since all speedups depend on its peak."""
 
 LOW_LOAD_RPS = 200.0
 
@@ -36,14 +36,14 @@ LOW_LOAD_SHARE = 0.1
 """On slow hosts, the low load is this share of a single leader's capacity."""
 
 LOW_LOAD_REQUESTS = 60
-"""How many requests measure the latency at low load, for each region."""
+"""The number of requests per region that measure the latency at low load."""
 
 FAULT_AT_S = 0.1
 
 WAIT_REQUEST_BYTES = 100
-"""The largest size of a request in the runs with a fault.
+"""The largest request size in the runs with a fault.
 
-A wait depends on timeouts, and not on this size. With small requests, even slow links carry enough
+Downtime depends on timeouts, not on request size. With small requests, even slow links carry enough
 of them to measure it.
 """
 
@@ -51,13 +51,13 @@ RETRY_MS = 200.0
 """When clients retry after a fault. In a wide area they wait at least as long as hosts do."""
 
 LONGER_FACTOR = 3
-"""A run under load that was too short is repeated with this multiple of its times."""
+"""A run under load that was too short is rerun this many times as long."""
 
 
 class WaitRun(NamedTuple):
     """The load and the length of a run with a fault.
 
-    Each client of the silent host has to find that out for itself. So a run lasts until all clients
+    Each client of the silent host has to detect the fault itself, so a run lasts until all clients
     have had their turn. In a wide area that takes several retries, and a lower load makes up for
     the longer run.
     """
@@ -66,7 +66,7 @@ class WaitRun(NamedTuple):
     """The length of the run after the fault, in multiples of `suspect_timeout_ms`."""
     low_load_share: float
     turn_s: float
-    """There are so many clients that each sends one request in this time."""
+    """The client count is chosen so that each sends one request in this time."""
 
 
 LOCAL_WAIT_RUN = WaitRun(timeouts=2.3, low_load_share=0.5, turn_s=1.0)
@@ -74,7 +74,7 @@ WIDE_AREA_WAIT_RUN = WaitRun(timeouts=10.0, low_load_share=0.25, turn_s=5.0)
 
 
 def peak_case(question: Question, design: Design) -> Settings:
-    """Return the settings of the search for the peak of a design."""
+    """Return the settings of a design's peak search."""
     case = searched_case(question, design.settings)
     trial = first_trial(question, case)
     warmup_s, duration_s = trial.warmup_s, trial.duration_s
@@ -125,7 +125,7 @@ def wait_case(question: Question, design: Design, cost: str) -> Settings:
 
 
 def _timeouts_for_waits(question: Question, config: RunConfig) -> Settings:
-    """Return when clients retry, and how much the timeouts of Raft vary."""
+    """Return when clients retry, and how much Raft's timeouts vary."""
     settings: Settings = {}
     if question.is_wide_area:
         settling_ms = 1e3 * open_loop.settling_s(config)

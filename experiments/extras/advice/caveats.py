@@ -1,4 +1,4 @@
-"""Puts into words what a `Decision` rests on: assumptions, and the accuracy of the model."""
+"""Describes what a `Decision` rests on: assumptions, and the model's accuracy."""
 
 from collections.abc import Iterator
 
@@ -50,7 +50,7 @@ def assumption_notes(decision: Decision) -> Iterator[str]:
 
 
 def _describe_effect(question: Question, doubt: Doubt) -> str:
-    """Return how the recommendation may change. Which greater change would pass is not known."""
+    """Return how the recommendation may change. Which larger change would pass is unknown."""
     other_name = doubt.outcome.design
     if doubt.endangered:
         return f"{doubt.endangered.name} may no longer be clearly enough"
@@ -62,7 +62,7 @@ def _describe_effect(question: Question, doubt: Doubt) -> str:
 
 
 def model_errors(decision: Decision) -> str:
-    """Return how far the model erred on external systems that resemble the answer's design."""
+    """Return the model's error on external systems that resemble the answer's design."""
     accuracy, subject = decision.accuracy, decision.subject
     if accuracy is None or subject is None:
         return ""

@@ -1,7 +1,7 @@
 """Computes what can be known of each design without a simulation.
 
-The windows and batches are those with which the search for the peak would begin. The peak is the
-capacity of the hosts with these settings.
+The windows and batches are the peak search's starting values. The peak is the capacity of the hosts
+with these settings.
 """
 
 from collections.abc import Mapping
@@ -22,7 +22,7 @@ TUNING = settings_with(Trait.TUNING)
 """The settings that are chosen for the peak, and that all other runs of a design keep."""
 
 _ONLY_FOR_PEAKS = settings_with(Trait.OPEN_LOOP)
-"""The runs with open-loop clients choose these settings, even if the user has given them."""
+"""Open-loop runs choose these settings, even if the user has given them."""
 
 
 def computed_designs(question: Question) -> tuple[list[Design], list[str]]:
@@ -64,7 +64,7 @@ def _computed_design(question: Question, candidate: Candidate) -> Design:
         layouts.append(candidate.after_crashes(crashes))
     under_load = []
     for layout in layouts:
-        # A layout after crashes may be that of the user again, with a leader in the first region.
+        # A layout after crashes may equal the user's, with a leader in the first region.
         changes: Settings = {"regions": layout.config.regions, **layout.settings}
         with_layout = question.config(settings | tuning_of(config) | changes)
         computed_rps = capacity(with_layout).throughput_rps

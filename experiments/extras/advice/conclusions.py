@@ -1,4 +1,4 @@
-"""The conclusions to which `paxoscope advise` may come, each with its reasons."""
+"""The conclusions that `paxoscope advise` may reach, each with its reasons."""
 
 from enum import Enum, auto
 from typing import NamedTuple
@@ -13,7 +13,7 @@ class Aim(Enum):
     """What a recommended design achieves."""
 
     NEED = auto()
-    """It is the least change that meets the needed load and latency."""
+    """It is the smallest change that meets the load and latency targets."""
     PEAK = auto()
     """It raises the peak."""
     LATENCY = auto()
@@ -28,22 +28,22 @@ class Recommended(NamedTuple):
     chosen: Assessment
     aim: Aim
     peak_rival: Design
-    """The lesser change with the highest peak."""
+    """The smaller change with the highest peak."""
     latency_rival: Design
-    """The lesser change with the lowest latency."""
+    """The smaller change with the lowest latency."""
     longest_wait_s: Estimate | None
-    """How long clients wait for a silent host, if that matters for the need."""
+    """The downtime when a host falls silent, if that matters for the need."""
     baseline_safe_rps: float
     """The load that the baseline serves with a reserve."""
     setting_to_try: Design | None
-    """A setting that has met the need, but by too small a gain to spare the user from building."""
+    """A setting that met the need, but with too small a speedup to rule out building."""
 
 
 class Nearness(Enum):
-    """In what a design comes nearest to a need that none clearly meets."""
+    """In which respect a design comes nearest to a need that none clearly meets."""
 
     PASSED = auto()
-    """It has met the need in the simulation, but by too small a gain."""
+    """It met the need in the simulation, but its speedup is too small."""
     LATENCY = auto()
     PEAK = auto()
 
@@ -52,20 +52,20 @@ class Obstacle(Enum):
     """Why no better hardware would be enough."""
 
     SMALL_GAIN = auto()
-    """The nearest design lacks no hardware, but a clear gain."""
+    """The nearest design has enough hardware, but no clear speedup."""
     ROUND_TRIPS = auto()
     TOO_FAR = auto()
     """The need is beyond all hardware that was tried."""
 
 
 class Remedies(NamedTuple):
-    """The better hardware with which a design would be enough, or why there is none."""
+    """The hardware upgrades with which a design would be enough, or why there are none."""
 
     outcomes: list[Outcome]
     is_latency_known: bool
     """Whether the outcomes also meet the needed latency, and not only the load."""
     one_thread_rps: float | None
-    """What one thread executes, if further cores are a remedy only for a parallel service."""
+    """One thread's execution rate, if more cores help only a parallel service."""
     obstacle: Obstacle | None
 
 
@@ -73,14 +73,14 @@ class NoneIsEnough(NamedTuple):
     """No design with the needed guarantees clearly meets the load and the latency."""
 
     nearest: Assessment
-    """The least change that is about as near to the need as any."""
+    """The smallest change that is about as near to the need as any."""
     nearness: Nearness
     highest: Assessment
     """The design with the needed guarantees whose lower peak in the tables is the highest."""
     is_overloaded_below_peak: bool
     """Whether `nearest` did not keep up in the simulation, although its peak is high enough."""
     least_ms: float
-    """The round trips and the syncs of `nearest`."""
+    """The time of `nearest`'s round trips and syncs."""
     remedies: Remedies | None
     """None until the last simulation has ended, and in the answers of earlier releases."""
 
@@ -96,7 +96,7 @@ class PeaksUnknown(NamedTuple):
 
 
 class SimulationFailed(NamedTuple):
-    """The least change is unknown, because a simulation has ended with an error."""
+    """The smallest change is unknown, because a simulation ended with an error."""
 
     design: Design
 

@@ -1,7 +1,7 @@
-"""Makes the one record of what `paxoscope advise` has decided, and why.
+"""Builds the `Decision`: the record of what `paxoscope advise` has decided, and why.
 
-`recommendation` has the rules. `sentences`, `caveats` and `design_table` put the record into words,
-and an import rule keeps them from applying a rule themselves.
+`recommendation` has the rules. `sentences`, `caveats` and `design_table` format the record, and an
+import rule keeps them from applying a rule themselves.
 """
 
 from collections.abc import Mapping, Sequence
@@ -46,7 +46,7 @@ class Doubt(NamedTuple):
 
     outcome: Outcome
     endangered: Design | None
-    """The recommended design, if it might then miss the need. Else a lesser change may do."""
+    """The recommended design, if it might then miss the need. Otherwise a smaller change may do."""
 
 
 class Decision(NamedTuple):
@@ -54,17 +54,17 @@ class Decision(NamedTuple):
 
     question: Question
     assessments: list[Assessment]
-    """One for each design. The first is that of the baseline."""
+    """One per design, the baseline first."""
     best_setting: Design
-    """The baseline, or the change of its settings that a design to build has to beat."""
+    """The baseline or the cheap change that a design which needs building has to beat."""
     conclusion: Conclusion
     alternatives: Alternatives = Alternatives()
     assumptions: Mapping[Quantity, float] = {}
     doubts: Sequence[Doubt] = ()
     one_thread_rps: float | None = None
-    """What one thread executes, if the hosts' cores are enough only for a parallel service."""
+    """One thread's execution rate, if the hosts' cores are enough only for a parallel service."""
     accuracy: Accuracy | None = None
-    """That of `subject`, if there is one."""
+    """The accuracy of `subject`, if there is one."""
 
     @property
     def baseline(self) -> Assessment:
@@ -97,7 +97,7 @@ def decide(
     doubts: Sequence[Outcome],
     remedies: Sequence[Outcome] | None,
 ) -> Decision:
-    """Return the decision on some designs. The last three arguments are those of `what_if`."""
+    """Return the decision on some designs. The last three arguments come from `what_if`."""
     assessed = {design.name: assess(question, design, designs) for design in designs}
     best_setting = recommendation.best_cheap_design(question, designs)
     conclusion = _conclude(question, assessed, best_setting, remedies)
@@ -176,9 +176,9 @@ def _quickest(designs: Sequence[Design]) -> Design:
 
 
 def _downtime_s(question: Question, chosen: Assessment) -> Estimate | None:
-    """Return the longer of the two waits, if one matters.
+    """Return the longer of the two downtimes, if one matters.
 
-    Every design waits for a silent leader. So that wait matters only for a needed latency.
+    Every design waits for a silent leader, so that downtime matters only for a latency target.
     """
     both = ("leader_wait_s", "follower_wait_s")
     if not any(
@@ -218,7 +218,7 @@ def _none_is_enough(
 
 
 def _shown_peak_rps(design: Design) -> float:
-    """Return the lower of the two peaks in the design's row, with as many digits as there."""
+    """Return the lower of the two peaks in the design's row, rounded as in the table."""
     peak_rps = design.peak_rps
     if design.degraded:
         peak_rps = min(peak_rps, design.sustained_rps_in(design.degraded))
@@ -285,6 +285,6 @@ def _doubt(
 
 
 def _one_thread_rps(question: Question, load_rps: float) -> float | None:
-    """Return how many requests one thread executes in a second, if that is less than a load."""
+    """Return how many requests one thread executes per second, if that is below `load_rps`."""
     execution_us = question.config().cpu_us_per_executed_request
     return 1e6 / execution_us if execution_us * load_rps > 1e6 else None

@@ -1,6 +1,6 @@
-"""What is known of one design: its peak throughput, its guarantees, its latency and its waits.
+"""What is known of one design: its peak throughput, guarantees, latency and downtime.
 
-The numbers of a design are first *computed* from the limits of the hosts, and later *simulated*.
+A design's numbers are first *computed* from the host limits, and later *simulated*.
 `paxoscope advise` compares each design with a baseline, which has a single leader.
 """
 
@@ -24,11 +24,11 @@ from experiments.schema.variants import Variant
 from experiments.text.numbers import with_bound
 
 COMPUTED = "\N{ALMOST EQUAL TO}"
-"""Marks a number that is computed from the limits of the hosts, and not simulated."""
+"""Marks a number that is computed from the host limits, not simulated."""
 
 
 COSTS = ("latency_ms", "leader_wait_s", "follower_wait_s")
-"""The fields of `Design` that say what it costs: its latency at low load, and its waits."""
+"""The fields of `Design` that say what it costs: its latency at low load, and its downtimes."""
 
 
 class UnderLoad(msgspec.Struct, frozen=True):
@@ -40,11 +40,11 @@ class UnderLoad(msgspec.Struct, frozen=True):
     computed_rps: float
     """The computed peak."""
     least_ms: float
-    """The computed time of the round trips and the syncs of the slowest requests."""
+    """The computed round-trip and sync time of the slowest requests."""
     low_load_ms: float = 0.0
-    """The simulated 95th percentile of the latency at low load; 0 if it is not known."""
+    """The simulated 95th percentile latency at low load; 0 if unknown."""
     p99_ms: float = 0.0
-    """The simulated 99th percentile of the latency; 0 before the simulation."""
+    """The simulated 99th percentile latency; 0 before the simulation."""
     is_overloaded: bool = False
     """Whether the simulation did not keep up with the load."""
     has_failed: bool = False
@@ -83,27 +83,27 @@ class Design(msgspec.Struct, frozen=True):
     simulated_limit: str = ""
     """The `Bottleneck.name` of the simulated peak."""
     is_lower_bound: bool = False
-    """Whether a setting, and not a resource, limited the simulation of the peak."""
+    """Whether the simulated peak's bottleneck was a setting, not a resource."""
     latency_ms: float = 0.0
     """The mean latency at low load."""
     leader_wait_s: float = 0.0
-    """The longest wait of a client after the leader has crashed silently."""
+    """The downtime after the leader has crashed silently."""
     follower_wait_s: float = 0.0
-    """The longest wait of a client after a follower has crashed silently."""
+    """The downtime after a follower has crashed silently."""
     cut_short: tuple[str, ...] = ()
-    """The names of the waits above that lasted until their run ended. They are lower bounds."""
+    """The names of the downtimes that lasted until their run ended. They are lower bounds."""
     needs_building: bool = True
     """False for the baseline, and for a change of its settings."""
     settings: Settings = {}
     """The settings in which the design differs from the baseline."""
     host_regions: list[str] = []
-    """The region of each host, beginning with that of host 0; empty without regions."""
+    """The region of each host, host 0 first; empty without regions."""
     is_steered: bool = False
     """Whether its leader is kept in the best region whose host is up."""
     tuning: Settings = {}
-    """The windows, batches, options and buffers that the search for the peak has chosen."""
+    """The windows, batches, options and buffers that the peak search has chosen."""
     spending: dict[str, float] = {}
-    """The shares of the limiting resource, by the values of `spending.Use`."""
+    """The share of the bottleneck resource for each value of `spending.Use`."""
     cpu_share: float = 0.0
     """The utilization of the busiest CPU at the computed peak."""
     is_peak_skipped: bool = False
@@ -127,19 +127,19 @@ class Design(msgspec.Struct, frozen=True):
 
     @property
     def peak_bottleneck(self) -> Bottleneck:
-        """What limits the simulated peak, or else the computed one."""
+        """The bottleneck of the simulated peak, or else of the computed one."""
         return Bottleneck.named(self.simulated_limit or self.computed_limit)
 
     @property
     def resource(self) -> Cause:
-        """The resource that limits the peak. If a setting limited the simulation: as computed."""
+        """The bottleneck resource; the computed one if the simulation's was a setting."""
         if self.peak_bottleneck.is_peak:
             return self.peak_bottleneck.cause
         return Bottleneck.named(self.computed_limit).cause
 
     @property
     def limit(self) -> str:
-        """The limit of the peak for a table, such as "leader's uplink" or "all downlinks"."""
+        """The peak's bottleneck for a table, such as "leader's uplink" or "all downlinks"."""
         return short_name(self.peak_bottleneck)
 
     @property
@@ -177,7 +177,7 @@ class Design(msgspec.Struct, frozen=True):
 
     @property
     def needs_successor(self) -> bool:
-        """Whether its latency while hosts are down rests on a well-placed new leader."""
+        """Whether its latency while hosts are down depends on a well-placed new leader."""
         return self.is_steered and self.degraded is not None
 
     @property
@@ -208,7 +208,7 @@ class Design(msgspec.Struct, frozen=True):
         return min(self.peak_rps, self.computed_rps or math.inf)
 
     def sustained_rps_in(self, state: UnderLoad) -> float:
-        """Return `sustained_rps`, scaled by what the computed peak gains or loses in a state."""
+        """Return `sustained_rps`, scaled by the change of the computed peak in a state."""
         return self.sustained_rps * state.computed_rps / self.computed_rps
 
     def wait_s(self, name: str) -> Estimate:

@@ -1,4 +1,4 @@
-"""Shows the designs of a `Decision` as tables of texts, with a legend.
+"""Formats the designs of a `Decision` as text tables, with a legend.
 
 `text_rows` has the main numbers in one wide table. `tables` has all numbers, in several tables that
 each fit a terminal of 80 columns. A heading can be understood without the legend.
@@ -69,9 +69,9 @@ class DesignTable(NamedTuple):
 
     @property
     def numeric_headings(self) -> list[str]:
-        """The headings of the columns that are aligned to the right."""
-        of_words = {column.heading for column in (_NAME, LIMIT, _VERDICT)}
-        return [heading for heading in self.headings if heading not in of_words]
+        """The headings of the right-aligned columns."""
+        textual = {column.heading for column in (_NAME, LIMIT, _VERDICT)}
+        return [heading for heading in self.headings if heading not in textual]
 
 
 def _downtime_cell(name: str, row: Assessment) -> str:
@@ -120,7 +120,7 @@ def text_rows(decision: Decision) -> list[list[str]]:
 
 
 def tables(decision: Decision) -> list[DesignTable]:
-    """Return the tables of the peaks, of the costs, and of the needed load if there is one."""
+    """Return the tables for the peaks, the costs, and the needed load if there is one."""
     columns_by_title = {
         "Peaks and guarantees": [PEAK, *_speedup_columns(decision), LIMIT, *_GUARANTEES],
         "Settings and costs": [*_TUNING, *_COSTS],
@@ -179,7 +179,7 @@ def _load_columns(decision: Decision) -> Iterator[DesignColumn]:
 
 
 def _degraded_columns(hosts_down: int) -> Iterator[DesignColumn]:
-    """Yield the peak and the latency while hosts are down. A row with fewer of them says so."""
+    """Yield the peak and the latency while hosts are down. A row with fewer down says so."""
 
     def peak_cell(row: Assessment) -> str:
         state = row.design.degraded

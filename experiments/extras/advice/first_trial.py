@@ -1,4 +1,4 @@
-"""The settings with which the search for the peak of a design begins, before any simulation."""
+"""The settings with which a design's peak search begins, before any simulation."""
 
 from functools import lru_cache
 
@@ -9,7 +9,7 @@ from experiments.suite.run_config import RunConfig
 
 
 def searched_case(question: Question, design_settings: Settings) -> Settings:
-    """Return the settings of a design, with the pipelining that suits the needed load.
+    """Return the settings of a design, with pipelining chosen for the needed load.
 
     The search cannot choose that, since it sees only full batches.
     """
@@ -20,16 +20,16 @@ def searched_case(question: Question, design_settings: Settings) -> Settings:
 
 
 def unless_given(question: Question, planned: Settings) -> Settings:
-    """Return planned settings without those that the user has given."""
+    """Return the planned settings that the user has not given."""
     return {key: value for key, value in planned.items() if key not in question.settings}
 
 
 def first_trial(question: Question, case: Settings) -> RunConfig:
-    """Return the settings of the first trial, given those that a design has fixed."""
+    """Return the settings of the first trial, given the settings that `case` fixes."""
     return _first_trial(question.config(case), frozenset({*question.base_settings, *case}))
 
 
-@lru_cache(maxsize=256)  # Every estimate of the CPU time of a search needs its first trial again.
+@lru_cache(maxsize=256)  # Every estimate of a search's CPU time needs its first trial again.
 def _first_trial(config: RunConfig, fixed_keys: frozenset[str]) -> RunConfig:
     trial = PeakSettings(config, fixed_keys).next_trial([])
     assert trial is not None

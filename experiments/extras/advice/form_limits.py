@@ -1,4 +1,4 @@
-"""The values that the form of the dashboard's page "Design" accepts, by the fields of a question.
+"""The values that the form on the dashboard's Design page accepts, by `Question` field.
 
 `paxoscope advise` accepts more. It prints a link to the page only if the form accepts its question.
 """
@@ -19,7 +19,7 @@ CHOICES: Mapping[str, list[Any]] = {
     "one_order": [True, False],
     "crashes": [0, 1, 2, 3, 4],
 }
-"""The form offers only these names, since the command would take other ones for files."""
+"""The form offers only these names, since the command would read any other as a file name."""
 
 MAXIMA: Mapping[str, float] = {
     "link_mbit_s": 400_000,

@@ -1,4 +1,4 @@
-"""Where the hosts of a design are, which of them are down, and how long a request takes at least.
+"""Where a design's hosts are, which of them are down, and the minimum latency of a request.
 
 All of this is arithmetic on round trips. It chooses the leader's region, the hosts to keep, and the
 crashes that hurt most, so that only these have to be simulated. Every region has clients. Without
@@ -20,11 +20,11 @@ from experiments.runner.planning.path import RequestPath, slowest_path
 from experiments.suite.run_config import RunConfig
 
 _CRASH_SETS_MAX = 500
-"""With very many hosts, only so many ways to choose the crashed ones are compared."""
+"""The most sets of crashed hosts that are compared. Only very large clusters have more."""
 
 
 class Route(Enum):
-    """The host at which the path of the slowest requests of a design begins."""
+    """The host that a design's slowest requests go to first."""
 
     LEADER = auto()
     """Host 0."""
@@ -74,7 +74,7 @@ class HostLayout(NamedTuple):
 
     @property
     def settings(self) -> Settings:
-        """The settings with which a run has these hosts, as far as they differ from the user's."""
+        """The settings that give a run these hosts, where they differ from the user's."""
         settings: Settings = {}
         if len(self.hosts) != self.config.replicas:
             settings["replicas"] = len(self.hosts)
@@ -86,7 +86,7 @@ class HostLayout(NamedTuple):
         return settings
 
     def with_each_leader(self) -> list["HostLayout"]:
-        """Return a layout for each region that could lead, beginning with that of host 0."""
+        """Return a layout for each region that could lead, host 0's region first."""
         return [self._led_by(host) for host in self._one_per_region(self._live_hosts)]
 
     def with_fewer_hosts(self, count: int) -> Iterator["HostLayout"]:
@@ -98,15 +98,15 @@ class HostLayout(NamedTuple):
     def with_worst_crashes(
         self, crashes: int, recover: Callable[["HostLayout"], "HostLayout"]
     ) -> "HostLayout":
-        """Return the layout after those crashes that raise the latency most.
+        """Return the layout after the crashes that raise the latency most.
 
-        `recover` returns the layout that results from one with crashed hosts, once a leader is
-        elected. Of equally bad crashes, those of the last hosts are chosen.
+        `recover` maps a layout with crashed hosts to the layout after the election. Among equally
+        bad crashes, the last hosts are chosen.
         """
         crash_sets = combinations(reversed(range(len(self.hosts))), crashes)
         layouts = {}
         for down in islice(crash_sets, _CRASH_SETS_MAX if self.config.regions else 1):
-            # Of the followers, only the region matters.
+            # For followers, only the region matters.
             effect = 0 in down, *sorted(self.hosts[host] for host in down)
             if effect not in layouts:
                 layouts[effect] = recover(self._replace(down=tuple(sorted(down))))
@@ -138,7 +138,7 @@ class HostLayout(NamedTuple):
         )
 
     def _latencies_ms(self) -> list[float]:
-        """Return the least latency of the clients in each region."""
+        """Return the minimum client latency in each region."""
         clients = range(min(len(self._table.names), self.config.client_actors))
         entries = [0] if self.route is Route.LEADER else self._one_per_region(self._live_hosts)
         ordering_ms = {host: self._ordering_ms(host) for host in entries}

@@ -1,8 +1,8 @@
-"""How far the model may err for a design, according to the scorecard of measured systems.
+"""The model's error for a design, according to the scorecard of measured systems.
 
-An error is the share by which the model's number was higher than the measured one. The scorecard
-has the lowest and the highest error in each *situation*, such as a saturated link. A gain of one
-design over another is *clear* if it remains even with the least favourable of these errors.
+An error is the share by which the model's number exceeded the measured one. The scorecard has the
+lowest and the highest error in each *situation*, such as a saturated link. A speedup of one design
+over another is *clear* if it remains even with the least favourable of these errors.
 """
 
 from functools import cache
@@ -21,16 +21,16 @@ from experiments.model.model_errors import (
 from experiments.schema.bottleneck import LINKS, Cause
 
 OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
-"""The designs whose peak the model overestimates if a CPU limits it, each with that situation."""
+"""The designs whose CPU-bound peak the model overestimates, each with its situation."""
 
 SMALL_REQUEST_BYTES = 100
-"""The size of the requests with which `Situation.SMALL_REQUESTS` was measured."""
+"""The request size with which `Situation.SMALL_REQUESTS` was measured."""
 
 
 def peak_situation(design: Design) -> Situation:
     """Return the situation that resembles the peak of a design most.
 
-    A design without measurements of its own borrows those of one leader. A disk counts as a link,
+    A design without its own measurements borrows the single leader's. A disk counts as a link,
     since both limit the bytes per second.
     """
     if design.resource is Cause.CPU:
@@ -55,7 +55,7 @@ def _peak_margins() -> dict[Situation, Errors]:
 
 @cache
 def errors_of_latencies(statistic: Statistic) -> dict[Situation, Errors]:
-    """Return the errors of a statistic of the latency in the shipped scorecard."""
+    """Return the errors of a latency statistic in the built-in scorecard."""
     return built_in_validation().latency_errors(statistic)
 
 
@@ -65,14 +65,14 @@ def peak_errors(design: Design) -> Errors:
 
 
 def is_peak_overestimated(design: Design) -> bool:
-    """Return whether all real systems with this design and limit stayed below the model's peak."""
+    """Return whether the model overestimated all external systems of this design and bottleneck."""
     return peak_situation(design) in OVERESTIMATED.values() and peak_errors(design).lowest > 0
 
 
 def peak_error_max(question: Question, design: Design) -> float:
     """Return the largest share by which the peak of a design may be too high.
 
-    Even if a link is the limit in the model, a real CPU may be saturated before it.
+    Even if the model's bottleneck is a link, a real CPU may saturate first.
     """
     of_cpu = _peak_margins()[OVERESTIMATED.get(design.name, Situation.CPU)]
     through_cpu = design.cpu_share * (1 + of_cpu.highest) - 1
@@ -80,10 +80,10 @@ def peak_error_max(question: Question, design: Design) -> float:
 
 
 def small_request_error(question: Question, design: Design) -> float:
-    """Return the error of a link's peak from the headers of a real system; 0 for other limits.
+    """Return the error that an external system's headers cause in a link-bound peak, or else 0.
 
-    The error was measured for one size, and shrinks as requests grow. A profile has these headers.
-    They weigh on all designs alike, so they do not count against a gain.
+    The error was measured for one request size, and shrinks as requests grow. A profile includes
+    these headers. They weigh on all designs alike, so they do not count against a speedup.
     """
     if design.resource not in LINKS or question.profile:
         return 0.0
@@ -94,14 +94,14 @@ def small_request_error(question: Question, design: Design) -> float:
 
 
 def peak_speedup_min(design: Design, other: Design) -> float:
-    """Return the least ratio of the peaks of two designs that is a clear gain."""
+    """Return the smallest peak ratio of two designs that is a clear speedup."""
     return (1 + peak_errors(design).highest) / (1 + peak_errors(other).lowest)
 
 
 def latency_speedup_min(question: Question) -> float:
-    """Return the least ratio of the latencies of two designs that is a clear gain.
+    """Return the smallest latency ratio of two designs that is a clear speedup.
 
-    It rests on the errors of the mean. Those of the 99th percentile include the hiccups of real
+    It uses the errors of the mean. The 99th percentile's errors include the hiccups of real
     machines, which would add to both designs.
     """
     situation = Situation.DISTANCE if question.is_wide_area else Situation.QUEUE

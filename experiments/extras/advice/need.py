@@ -1,8 +1,8 @@
-"""Judges whether a design meets the load and the latency that a user needs.
+"""Judges whether a design meets the user's load and latency targets.
 
-It must do so with all hosts, and while as many are down as the user needs to tolerate. Before the
-simulation the verdict is optimistic, since it rests on the highest possible throughput and on the
-least possible latency.
+It must do so with all hosts up, and with as many down as the user needs to tolerate. Before the
+simulation the verdict is optimistic, since it uses the highest possible throughput and the lowest
+possible latency.
 """
 
 import math
@@ -16,22 +16,22 @@ PEAK_NOISE_SHARE = 0.05
 """A short simulation may be off by this share of a peak."""
 
 P99_NOISE_SHARE = 0.15
-"""A short simulation may be off by this share of the time that the slowest requests queue."""
+"""A short simulation may be off by this share of the slowest requests' queueing time."""
 
 
 class Guarantee(Enum):
-    """What a user may need beside a load and a latency."""
+    """What a user may need besides a load and a latency."""
 
     TOTAL_ORDER = auto()
     CRASHES = auto()
 
 
 class NeedVerdict(Enum):
-    """Whether a design meets the need. The values are those of the column `verdict`."""
+    """Whether a design meets the need. The values appear in the column `verdict`."""
 
     ENOUGH = "enough"
     NO_RESERVE = "no reserve"
-    """Enough in the model, but not if that overestimates the peak as much as it has done."""
+    """Enough in the model, but not after allowing for its largest known overestimate."""
     TOO_CLOSE = "too close"
     """Enough in the simulation, but by less than its noise."""
     TOO_SLOW = "too slow"
@@ -89,7 +89,7 @@ def lowest_peak_rps(design: Design) -> float:
 def highest_p99_ms(design: Design) -> float:
     """Return the 99th percentile with all hosts or with hosts down, whichever is higher.
 
-    For a state that is not simulated, a lower bound stands in.
+    A state that is not simulated contributes a lower bound.
     """
     return max((state.p99_ms or state.p99_ms_min for state in design.under_load), default=0.0)
 

@@ -1,6 +1,6 @@
-"""Phrases that the tables and the sentences of `paxoscope advise` share.
+"""Phrases shared by the tables and sentences of `paxoscope advise`.
 
-They name no option of the command, because the dashboard shows them, too.
+They name no command-line option, because the dashboard shows them too.
 """
 
 from collections.abc import Sequence

@@ -1,8 +1,8 @@
 """Chooses what `paxoscope advise` simulates, so that the answer comes in about a minute.
 
-The simulations run in rounds. The first searches the peaks, and the second measures what each
-design costs. Further rounds repeat a run whose wait was cut short, and try designs under the needed
-load until the recommended one has passed. What is left of the budget goes to the other designs.
+The simulations run in rounds. The first searches for the peaks, and the second measures what each
+design costs. Further rounds extend a run whose downtime was cut short, and try designs under the
+needed load until the recommended one has passed. The remaining budget goes to the other designs.
 
 The budgets are estimates of CPU time, and no clock is read. So every machine gives the same answer.
 """
@@ -34,16 +34,16 @@ PEAKS_AND_COSTS_CPU_S = 34.0
 """The budget for the first two rounds."""
 
 DECISIVE_PEAK_CPU_S = 15.0
-"""The peaks of the baseline and of the recommended design may each take so long, in any case."""
+"""The peak searches of the baseline and the recommended design may each always take this long."""
 
 LOADS_CPU_S = 36.0
-"""The budget for the runs under the needed load. Those that decide may exceed it."""
+"""The budget for the runs under the needed load. Decisive runs may exceed it."""
 
 OVERHEAD_S = 6.0
 """The time to start the processes, to store the runs and to write the report."""
 
 WAIT_S_MAX = 100.0
-"""A run with a fault is doubled in length at most until it lasts so long."""
+"""A run with a fault is doubled in length only up to this duration."""
 
 QUEUED_SHARE_MAX = 0.05
 """A run under load is too short if its requests queue for more than this share of it."""
@@ -53,7 +53,7 @@ BELOW_PEAK_SHARE = 0.7
 
 
 class Purpose(Enum):
-    """What a case measures. The values of costs are their fields in `Design`."""
+    """What a case measures. For a cost, the value is its field name in `Design`."""
 
     PEAK = "peak"
     LATENCY = "latency_ms"
@@ -81,7 +81,7 @@ class Case(NamedTuple):
     purpose: Purpose
     settings: Settings
     is_lengthened: bool = False
-    """Whether it repeats a run under load that was too short."""
+    """Whether it reruns a load case that was too short."""
 
     @property
     def name(self) -> str:
@@ -118,7 +118,7 @@ def peak_cases(question: Question, designs: Sequence[Design]) -> list[Case]:
 
 
 def cost_cases(question: Question, designs: Sequence[Design]) -> list[Case]:
-    """Return the runs for the latency at low load and for the waits of all designs."""
+    """Return the runs that measure each design's latency at low load and its downtimes."""
     chosen = []
     for design in designs:
         chosen.append(Case(design.name, Purpose.LATENCY, cases.low_load_case(question, design)))
@@ -149,7 +149,7 @@ def further_cases(
 
 
 def awaiting_load(question: Question, designs: Sequence[Design]) -> list[Design]:
-    """Return the designs that must still run under the needed load before the answer stands.
+    """Return the designs that must still run under the needed load before the answer is final.
 
     These are the baseline, the design that is best so far, and the rivals that it must beat by
     more than their peak. A design whose peak is below the load needs no simulation.
@@ -157,9 +157,9 @@ def awaiting_load(question: Question, designs: Sequence[Design]) -> list[Design]
     if failed_design(question, designs):
         return []
     if not question.p99_ms and recommend(question, designs) is None:
-        return []  # No simulation can make a design enough.
+        return []  # No simulation can make a design meet the need.
     favourite = _favourite(question, designs)
-    # A rival that may be enough is among them, since it may only gain too little to be the best.
+    # Include a rival that may be enough: it may have lost only for lack of a clear speedup.
     undecided = [
         rival
         for rival in rivals(question, favourite, designs)
@@ -243,7 +243,7 @@ def _longer_loads(
 def _longer_overloads(
     question: Question, designs: Sequence[Design], earlier: Mapping[str, Case]
 ) -> Iterator[Case]:
-    """Yield longer runs for the overloads that contradict a peak, and that the answer rests on.
+    """Yield longer runs for the overloads that contradict a peak and affect the answer.
 
     Queues that are slow to reach their steady length look like an overload in a short run.
     """
@@ -260,7 +260,7 @@ def _longer_overloads(
 def _first_load_runs(
     design: Design, earlier: Mapping[str, Case]
 ) -> Iterator[tuple[UnderLoad, Case]]:
-    """Yield each state in which a design has run under the load just once, with that case."""
+    """Yield each state in which a design has run under load only once, with its case."""
     for purpose, state in zip(LOADS, design.under_load, strict=False):
         case = earlier.get(Case(design.name, purpose, {}).name)
         if case and not case.is_lengthened:
@@ -268,7 +268,7 @@ def _first_load_runs(
 
 
 def _longer_waits(designs: Sequence[Design], earlier: Mapping[str, Case]) -> Iterator[Case]:
-    """Yield each run whose wait was cut short, with twice its length."""
+    """Yield each run whose downtime was cut short, with twice its length."""
     cut_short = {(design.name, wait) for design in designs for wait in design.cut_short}
     for case in earlier.values():
         if (case.design, case.purpose.value) in cut_short:

@@ -36,14 +36,14 @@ Settings = dict[str, Value]
 DEFAULT_REQUEST_BYTES = 1000
 
 WIDE_AREA_DELAY_MS = 5.0
-"""From this one-way delay on, hosts are as far apart as regions."""
+"""Hosts with at least this one-way delay count as a wide area."""
 
 _DEFAULT_SETTINGS: Mapping[str, Value] = {
     "backend": "simulation",
     "protocol": "raft",  # It stands in for the user's service. No rule depends on this name.
     "profile": "srds12",
     "requests_per_frame_max": 128,
-    # The search for a peak would gain a few percent with these three, at a high cost in latency.
+    # With these three, the peak search would gain a few percent at a high cost in latency.
     "batch_delay_ms": 0,
     "dissemination_batch_delay_ms": 0,
     "accept_to": "all",
@@ -63,7 +63,7 @@ _SETTING_OF: Mapping[str, str] = {
     "workload": "workload",
     "profile": "profile",
 }
-"""The setting of a run for each field of `Question` about the hosts and the requests."""
+"""The run setting for each `Question` field that describes the hosts or requests."""
 
 _CHOSEN_SETTINGS = (
     *("protocol", "protocol_options", "groups", "group_replicas"),
@@ -79,12 +79,12 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     link_mbit_s: float | None = None
     request_bytes: int | None = None
     cpu_us: float | None = None
-    """The CPU time of a request at the host that serves its client."""
+    """The CPU time per request at the host that serves the client."""
     disk: str | None = None
     regions: str | None = None
     workload: str | None = None
     profile: str | None = None
-    """The name or the file of a set of limits for the links, the CPU and the disk of a host."""
+    """The name or file of a profile: a host's link, CPU and disk limits."""
     one_order: bool | None = None
     """Whether all requests need one total order."""
     crashes: int | None = None
@@ -94,12 +94,12 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     settings: dict[str, Value] = {}
     """Further settings of all runs."""
     p99_ms: float | None = None
-    """The highest acceptable 99th percentile of the latency, under `load_rps`."""
+    """The highest acceptable 99th percentile latency under `load_rps`."""
     execution_us: float | None = None
     """The CPU time to execute a request, which every replica spends."""
     cores: int | None = None
     delay_ms: float | None = None
-    """The one-way delay of the network, beside that between regions."""
+    """The one-way network delay, on top of the delay between regions."""
 
     @classmethod
     def of(cls, given: Mapping[str, Any], settings: Mapping[str, Any]) -> Self:
@@ -134,7 +134,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def has_load_or_latency(self) -> bool:
-        """Whether the user needs a load or a latency, and does not ask for the highest peak."""
+        """Whether the user has a load or latency target, instead of wanting the highest peak."""
         return bool(self.load_rps or self.p99_ms)
 
     @property
@@ -149,12 +149,12 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def has_disk(self) -> bool:
-        """Whether the disks of the hosts take time."""
+        """Whether disk latency is modelled."""
         return self.config().models_disk
 
     @property
     def folder_name(self) -> str:
-        """The name of the folder with the results. It does not depend on the needs."""
+        """The name of the result folder. It does not depend on the needs."""
         settings = msgspec.json.encode([self.config(), sorted(self.settings)])
         digest = hashlib.blake2b(settings, digest_size=3)
         return f"advise-{self.replicas}-hosts-{digest.hexdigest()}"
@@ -175,7 +175,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def query(self) -> str:
-        """The URL query that asks this question on the dashboard's page Design.
+        """The URL query that asks this question on the dashboard's Design page.
 
         It is "" if the form on that page cannot express the question.
         """
@@ -196,7 +196,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def stated_settings(self) -> Settings:
-        """The settings of runs that the user has given, as fields or by their names."""
+        """The run settings that the user has given, as fields or by name."""
         field_values = {setting: getattr(self, field) for field, setting in _SETTING_OF.items()}
         field_values["ingress_mbit_s"] = self.link_mbit_s
         stated = {key: value for key, value in field_values.items() if value is not None}
@@ -204,7 +204,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def base_settings(self) -> Settings:
-        """The settings of all runs: the user's, over those that they imply, over the defaults."""
+        """The settings of all runs. The user's override implied ones, which override defaults."""
         stated = self.stated_settings
         implied: Settings = {}
         if stated.get("workload", NONE) == NONE and "kv_trace" not in stated:
@@ -218,7 +218,7 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
         return {**_DEFAULT_SETTINGS, **implied, **stated}
 
     def config(self, case: Mapping[str, Value] | None = None) -> RunConfig:
-        """Return the settings of a run with those of a case; by default, of one leader."""
+        """Return the run config for a case; by default, for a single leader."""
         return next(self.suite({"": dict(case or {})}).points())
 
     def suite(self, cases: Mapping[str, Settings]) -> Suite:
@@ -235,14 +235,14 @@ def conflict_of(config: RunConfig) -> str:
 
 
 def _format_for_form(value: Value) -> str:
-    """Return the value of a field as the form of the page Design writes it."""
+    """Return a field's value as the Design page's form writes it."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     return value if isinstance(value, str) else format_number(value)
 
 
 def option_of(field: str) -> str:
-    """Return the option of the command line for a field of a question. It has no unit."""
+    """Return the command-line option for a `Question` field. Its name has no unit."""
     for unit in ("_mbit_s", "_bytes", "_us", "_ms", "_rps"):
         field = field.removesuffix(unit)
     return f"--{field.replace('_', '-')}"
@@ -254,7 +254,7 @@ def format_link(mbit_s: float) -> str:
 
 
 def describe(question: Question) -> str:
-    """Return the hosts and the requests in words. This shows how each given number was read."""
+    """Describe the hosts and the requests. This shows how each given number was read."""
     config = question.config()
     resources = []
     if config.egress_mbit_s:
@@ -293,7 +293,7 @@ def _check_field(key: str, value: Any) -> Any:
 
 
 def _undone_fields(question: Question, config: RunConfig) -> Iterator[tuple[str, str]]:
-    """Yield each field that further settings leave without an effect, and these settings."""
+    """Yield each field that further settings leave without effect, with these settings."""
     if question.link_mbit_s not in (None, config.egress_mbit_s, config.ingress_mbit_s):
         yield "link_mbit_s", "the settings egress_mbit_s and ingress_mbit_s"
     if config.disk != NONE and config.crash_model != "full":

@@ -6,7 +6,7 @@ from actors.notation.quantities import Number
 from experiments.suite.run_config import in_range
 
 P99_MS_MAX = 3_600_000
-"""An hour. No run depends on the needed latency, so this only catches a wrong unit."""
+"""An hour. No run depends on the latency target, so this only catches a wrong unit."""
 
 
 def _highest(setting: str) -> float:

@@ -1,12 +1,12 @@
 """The rules by which `paxoscope advise` chooses a design.
 
-The designs are ordered from the least change to the greatest. The first is the baseline, which has
-a single leader. Then come *cheap* designs, which only change its settings, and then those that need
-building. A design counts only if it keeps every guarantee that the user has not waived, and if it
-gains more than the model may err: a cheap one over the baseline, and any other over all cheap ones.
+The designs are ordered from the smallest change to the largest: the single-leader baseline, then
+*cheap* designs, which only change its settings, and then designs that need building. A design
+counts only if it keeps every guarantee that the user has not waived, and if its speedup exceeds the
+model's error: a cheap one over the baseline, and any other over all cheap ones.
 
-If the user needs a load or a latency, the first design that meets this need is recommended, if
-there is one. Otherwise it is the first whose peak throughput is about as high as the highest.
+With a load or latency target, the first design that meets it is recommended, if there is one.
+Without a target, it is the first whose peak throughput is about the highest.
 """
 
 from collections.abc import Sequence
@@ -40,7 +40,7 @@ def eligible(question: Question, designs: Sequence[Design]) -> list[Design]:
 
 
 def is_acceptable(question: Question, design: Design, leader: Design) -> bool:
-    """Return whether a design gives up only those guarantees of one leader that the user waived."""
+    """Return whether a design gives up only single-leader guarantees that the user waived."""
     waives_order = question.one_order is False
     waives_crashes = question.crashes is not None
     if not design.total_order and not waives_order:
@@ -57,7 +57,7 @@ def with_needed_guarantees(question: Question, designs: Sequence[Design]) -> lis
 
 
 def cheap_designs(question: Question, designs: Sequence[Design]) -> list[Design]:
-    """Return the baseline, and those changes of its settings that keep the needed guarantees."""
+    """Return the baseline, and the changes of its settings that keep the needed guarantees."""
     changes = [design for design in designs[1:] if not design.needs_building]
     return [designs[0], *eligible(question, changes)]
 
@@ -68,14 +68,14 @@ def best_cheap_design(question: Question, designs: Sequence[Design]) -> Design:
 
 
 def _first_with_highest_peak(question: Question, designs: Sequence[Design]) -> Design:
-    """Return the first design whose peak is about the highest, less the error of the model."""
+    """Return the first design whose peak is about the highest, allowing for the model's error."""
     safe_rps = [design.decisive_rps / (1 + peak_error_max(question, design)) for design in designs]
     enough_rps = (1 - TIE_SHARE) * max(safe_rps)
     return next(design for design, rps in zip(designs, safe_rps, strict=True) if rps >= enough_rps)
 
 
 def rivals(question: Question, design: Design, designs: Sequence[Design]) -> list[Design]:
-    """Return the lesser changes that a design has to beat clearly."""
+    """Return the smaller changes that a design has to beat clearly."""
     if design is designs[0]:
         return []
     if not design.needs_building:
@@ -83,22 +83,22 @@ def rivals(question: Question, design: Design, designs: Sequence[Design]) -> lis
     cheap = cheap_designs(question, designs)
     if question.has_load_or_latency:
         return cheap
-    # A setting that would not be recommended itself must not keep a faster design from it.
+    # A setting that would not be recommended itself must not block a faster design.
     return [rival for rival in cheap if is_clear_gain(question, rival, designs)]
 
 
 def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
-    """Return whether a design beats all its `rivals` by more than the model may err."""
+    """Return whether a design beats all its `rivals` by more than the model's error."""
     return all(
         _beats(question, design, rival, designs) for rival in rivals(question, design, designs)
     )
 
 
 def _beats(question: Question, design: Design, rival: Design, designs: Sequence[Design]) -> bool:
-    """Return whether a design is clearly better than a rival, in what is lacking.
+    """Return whether a design clearly beats a rival where that rival falls short.
 
-    That is what the rival lacks. If the rival lacks nothing, but gains too little to be
-    recommended, it is what the baseline lacks.
+    If the rival meets the need, but gains too little to be recommended, the design must beat it
+    where the baseline falls short.
     """
     if not question.has_load_or_latency:
         return design.decisive_rps >= peak_speedup_min(design, rival) * rival.decisive_rps
@@ -123,7 +123,7 @@ def are_peaks_known(designs: Sequence[Design]) -> bool:
 
 
 def failed_design(question: Question, designs: Sequence[Design]) -> Design | None:
-    """Return a design whose failed simulation leaves the least change unknown, if there is one."""
+    """Return a design whose failed simulation leaves the smallest change unknown, if any."""
     for design in by_preference(question, with_needed_guarantees(question, designs)):
         verdict = need.verdict(question, design)
         if verdict is NeedVerdict.FAILED:
@@ -195,7 +195,7 @@ def passed_in_simulation(question: Question, designs: Sequence[Design]) -> Desig
 def closest(question: Question, designs: Sequence[Design]) -> Design:
     """Return the first design with the needed guarantees that is about as near the need as any."""
     acceptable = with_needed_guarantees(question, designs)
-    if passed := passed_in_simulation(question, acceptable):  # Its gain is too small.
+    if passed := passed_in_simulation(question, acceptable):  # Its speedup is too small.
         return passed
     missing_load = (NeedVerdict.OVERLOADED, NeedVerdict.FAILED)
     serving = [
@@ -216,10 +216,10 @@ def subject_of_answer(question: Question, designs: Sequence[Design]) -> Design |
 
 
 def by_preference(question: Question, designs: Sequence[Design]) -> list[Design]:
-    """Return the designs from the least change to the greatest.
+    """Return the designs from the smallest change to the largest.
 
-    In regions, rotating owners are the first to build, unless a needed latency decides: their
-    clients use the nearest host, and their requests need no second round trip.
+    With regions, rotating owners come first among the designs to build, unless a latency target
+    decides: their clients use the nearest host, and their requests need no second round trip.
     """
     if not question.has_regions or question.p99_ms:
         return list(designs)

@@ -65,13 +65,13 @@ def _changed_state(
         least_ms=least_ms,
         low_load_ms=scaled_ms(state.low_load_ms, 0.0),
         p99_ms=scaled_ms(state.p99_ms, utilization),
-        # The simulation has refuted the computed peak, so only a clear gain may end the overload.
+        # The simulation refuted the computed peak, so only a clear speedup may end the overload.
         is_overloaded=state.is_overloaded and speedup < peak_speedup_min(design, design),
     )
 
 
 def _quick_to_compute(config: RunConfig) -> RunConfig:
-    """Return settings whose capacity changes alike with the hosts, but takes less time to compute.
+    """Return settings whose capacity scales the same with the hosts, but is faster to compute.
 
     That computation encodes every batch of a dissemination window.
     """
@@ -82,9 +82,9 @@ def _quick_to_compute(config: RunConfig) -> RunConfig:
 def _queue_factor(
     question: Question, before: RunConfig, after: RunConfig, utilization: float, speedup: float
 ) -> float:
-    """Return the factor by which the time in queues changes, if the peak grows by `speedup`.
+    """Return the factor by which the queueing time changes if the peak grows by `speedup`.
 
-    As in an M/M/1 queue, that time is the time to serve a request, divided by the idle share.
+    As in an M/M/1 queue, that time is `service time / (1 - utilization)`.
     """
     for_idle_share = (1 - utilization) / (1 - utilization / speedup)
     if question.is_wide_area:  # Requests wait for batches, which leave at fixed intervals.

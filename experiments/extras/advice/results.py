@@ -1,4 +1,4 @@
-"""Enters the result of a simulated run into what is known of its design."""
+"""Records the result of a simulated run in its `Design`."""
 
 from collections.abc import Iterable
 
@@ -43,9 +43,9 @@ def with_result(question: Question, design: Design, purpose: Purpose, run: Run) 
 
 
 def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
-    """Return a computed design with what was simulated for an equal one, under another need."""
+    """Return a computed design with the results of an equal one, simulated for another need."""
     for other in simulated:
-        # The delay of batches depends on the needed load.
+        # The batch delay depends on the needed load.
         is_equal = (other.name, other.settings) == (design.name, design.settings)
         if is_equal and other.tuning and other.batch_delay_ms == design.batch_delay_ms:
             return replace(design, **{field: getattr(other, field) for field in _PEAK_AND_COSTS})
@@ -81,7 +81,7 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
 def _with_curve_point(design: Design, purpose: Purpose, run: Run) -> Design:
     """Return a design whose curve has a run, in place of a shorter one with the same purpose.
 
-    An overloaded run has no point, since its latency only says how long it was.
+    An overloaded run has no point, since its latency only reflects the run's length.
     """
     curve = {key: point for key, point in design.curve.items() if key != purpose.value}
     if not run["overloaded"] > 0:
@@ -91,8 +91,8 @@ def _with_curve_point(design: Design, purpose: Purpose, run: Run) -> Design:
 
 
 def _with_low_load(design: Design, run: Run) -> Design:
-    """Return a design with its latency at low load, which bounds that under the needed load."""
-    # A run with so few requests may overstate the 99th percentile, but hardly with its 95th.
+    """Return a design with its latency at low load, a lower bound under the needed load."""
+    # With so few requests the 99th percentile may be overstated, but hardly the 95th.
     under_load = [
         state if state.hosts_down else replace(state, low_load_ms=run["latency_ms_p95"])
         for state in design.under_load
@@ -101,9 +101,9 @@ def _with_low_load(design: Design, run: Run) -> Design:
 
 
 def _with_wait(design: Design, wait: str, run: Run) -> Design:
-    """Return a design with the longest latency of a run with a fault."""
-    # In such a short run, the 99.9th percentile is the longest latency. The column `DOWNTIME` would
-    # also count the pauses between the arrivals of requests.
+    """Return a design with its downtime: the longest latency of a run with a fault."""
+    # In a run this short, the 99.9th percentile is the longest latency. The column `DOWNTIME` would
+    # also count the gaps between request arrivals.
     wait_s = float(run["latency_ms_p999"]) / 1e3
     cut_short = set(design.cut_short) - {wait}
     if is_lower_bound(run, DOWNTIME):
@@ -112,11 +112,11 @@ def _with_wait(design: Design, wait: str, run: Run) -> Design:
 
 
 def _with_load(design: Design, run: Run) -> Design:
-    """Return a design with the result of a run under the needed load, even of a failed one."""
+    """Return a design with the result of a run under the needed load, even a failed run."""
     result: dict[str, bool | float]
     if not is_valid_run(run):
         result = {"has_failed": True}
-    elif run["overloaded"] > 0:  # Its latency only says how long the run was.
+    elif run["overloaded"] > 0:  # Its latency only reflects the run's length.
         result = {"is_overloaded": True, "p99_ms": 0.0}
     else:
         result = {"is_overloaded": False, "p99_ms": run["latency_ms_p99"]}

@@ -1,4 +1,4 @@
-"""Puts a `Decision` into words: what to do, what it costs, and what more can be had."""
+"""Describes a `Decision`: what to do, what it costs, and what further speedup is possible."""
 
 from collections.abc import Iterator
 from typing import assert_never
@@ -65,7 +65,7 @@ def headline(decision: Decision) -> str:
 
 
 def reasons(decision: Decision) -> list[str]:
-    """Return paragraphs on the costs of the recommendation, on its limit, and on alternatives."""
+    """Return paragraphs on the recommendation's costs, its bottleneck, and alternatives."""
     match conclusion := decision.conclusion:
         case Recommended():
             paragraphs = [
@@ -148,7 +148,7 @@ def _peak_and_capacity(design: Design) -> str:
 
 
 def _describe_costs(recommended: Recommended, baseline: Design) -> Iterator[str]:
-    """Yield sentences on the guarantees, the latency and the waits of the recommended design."""
+    """Yield sentences on the recommended design's guarantees, latency and downtime."""
     chosen, rival = recommended.chosen.design, recommended.latency_rival
     if chosen is not baseline:
         loss = chosen.loss_against(baseline)
@@ -171,7 +171,7 @@ def _describe_costs(recommended: Recommended, baseline: Design) -> Iterator[str]
 
 
 def _describe_reserve(decision: Decision, recommended: Recommended) -> Iterator[str]:
-    """Yield how much the recommended design has to spare, and why the baseline is not enough."""
+    """Yield the recommended design's headroom, and why the baseline is not enough."""
     chosen = recommended.chosen
     if recommended.aim is Aim.PEAK:
         safe_rps = format_rounded(recommended.baseline_safe_rps)
@@ -219,7 +219,7 @@ def _none_is_enough(question: Question, nearest: Assessment) -> str:
 
 
 def _describe_shortfall(question: Question, shortfall: NoneIsEnough) -> Iterator[str]:
-    """Yield which design comes nearest to the need, and in what."""
+    """Yield which design comes nearest to the need, and in which respect."""
     nearest = shortfall.nearest
     name = nearest.design.name
     match shortfall.nearness:
@@ -264,7 +264,7 @@ def _with_needed_guarantees(design: Design) -> str:
 
 
 def _describe_remedies(question: Question, shortfall: NoneIsEnough) -> Iterator[str]:
-    """Yield the better hardware with which a design would be enough, or why none would help."""
+    """Yield the hardware upgrades that would make a design enough, or why none would help."""
     remedies, nearest = shortfall.remedies, shortfall.nearest.design
     if remedies is None:
         return
@@ -282,7 +282,7 @@ def _describe_remedies(question: Question, shortfall: NoneIsEnough) -> Iterator[
 
 
 def _describe_remedy(remedy: Outcome, nearest: Design) -> str:
-    """Return some better hardware, and the design that would be enough on it."""
+    """Describe a hardware upgrade, and the design that would be enough with it."""
     hardware = describe_quantity(remedy.quantity, remedy.value)
     if remedy.quantity is Quantity.HOSTS and nearest.degraded:
         hardware += f" of which at most {nearest.degraded.hosts_down} may be down"
@@ -310,7 +310,7 @@ def _describe_obstacle(
 
 
 def _describe_spending(design: Design) -> Iterator[str]:
-    """Yield what the resource that limits the peak of a design is spent on, if that is known."""
+    """Yield what a design's bottleneck resource is spent on, if that is known."""
     shares = [
         f"{_USES[Use(use)]} ({share:.0%})"
         for use, share in design.spending.items()
@@ -337,14 +337,14 @@ def _describe_alternatives(decision: Decision) -> Iterator[str]:
 
 
 def _describe_peaks(assessment: Assessment) -> str:
-    """Return the peak of a design, and that while hosts are down if it is lower."""
+    """Return a design's peak, plus its peak with hosts down if that is lower."""
     design = assessment.design
     is_lower = assessment.lowest_peak_rps < (1 - TIE_SHARE) * design.sustained_rps
     return _both_peaks(design) if is_lower else f"{design.peak} requests/s"
 
 
 def _both_peaks(design: Design) -> str:
-    """Return the peak of a design, and that while hosts are down if they may be."""
+    """Return a design's peak, plus its peak with hosts down if the need includes that."""
     peaks = f"{design.peak} requests/s"
     if state := design.degraded:
         degraded_rps = format_rounded(design.sustained_rps_in(state))
@@ -353,7 +353,7 @@ def _both_peaks(design: Design) -> str:
 
 
 def _describe_p99(assessment: Assessment) -> str:
-    """Return the 99th percentile of a design, and that with all hosts if it is lower."""
+    """Return a design's 99th percentile, plus its value with all hosts up if that is lower."""
     design, highest_ms = assessment.design, assessment.highest_p99_ms
     at_least = "" if assessment.is_simulated else "at least "
     text = f"{at_least}{format_significant(highest_ms)} ms"

@@ -1,6 +1,6 @@
 """Computes what a resource of the busiest host is spent on, such as the leader's CPU.
 
-Each use is found as the difference between the cost of a request with it and without it.
+Each use is the difference between the cost per request with and without it.
 """
 
 from enum import StrEnum
@@ -49,7 +49,7 @@ def cpu_share(config: RunConfig, throughput_rps: float) -> float:
 
 
 def _cost(config: RunConfig, resource: Cause, *, between_hosts: bool = True) -> float:
-    """Return what a request takes of a resource, at the host that limits the peak."""
+    """Return a request's use of a resource at the bottleneck host."""
 
     def of_resource(usage: UsagePerRequest) -> float:
         by_resource = {

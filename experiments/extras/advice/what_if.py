@@ -1,8 +1,8 @@
 """Computes what `paxoscope advise` would recommend on other hosts, without simulating again.
 
 That serves two purposes. A *doubt* is a number that the user did not give, and whose half or double
-would change the recommendation. So is the part of a given CPU time that might be execution. A
-*remedy* is better hardware with which some design would be enough, if none is.
+would change the recommendation. So is the part of a given CPU time that might be execution.
+`remedies` finds the hardware upgrades with which some design would be enough, if none is.
 """
 
 from bisect import bisect_left
@@ -23,7 +23,7 @@ from experiments.extras.advice.rescaling import with_changes
 from experiments.suite.run_config import RunConfig, in_range
 
 EXECUTED_SHARES = tuple(percent / 100 for percent in range(5, 100, 5))
-"""If the user gives only the CPU time of a request, such a share of it might be its execution."""
+"""The shares of the CPU time per request that might be execution, if the user gives only that."""
 
 _REMEDY_FACTORS = (2, 4, 10)
 _MORE_HOSTS = (2, 4, 8)
@@ -41,7 +41,7 @@ class Quantity(StrEnum):
     DISK = "disk"
     HOSTS = "hosts"
     HOSTS_DOWN = "hosts down"
-    """How many hosts may be down while the load and the latency are still needed."""
+    """How many hosts may be down while the load and latency targets still apply."""
     CPU_IS_EXECUTION = "cpu is execution"
     """A part of the user's CPU time is spent by every replica."""
     ALL_HARDWARE = "all hardware"
@@ -109,9 +109,9 @@ def doubts(question: Question, designs: Sequence[Design]) -> Iterator[Outcome]:
 def _least_deciding_execution(
     question: Question, designs: Sequence[Design], cpu_us: float, recommended: str
 ) -> Iterator[Outcome]:
-    """Yield the part of `cpu_us` from which on the recommendation changes, if it is execution.
+    """Yield the smallest execution share of `cpu_us` that changes the recommendation.
 
-    The search is binary, so it may miss a change that a slightly larger part takes back.
+    The search is binary, so it may miss a change that a slightly larger share undoes.
     """
 
     @cache
@@ -129,7 +129,7 @@ def _least_deciding_execution(
 
 
 def remedies(question: Question, designs: Sequence[Design]) -> list[Outcome]:
-    """Return the least improvement of each kind of hardware that would be enough.
+    """Return the smallest sufficient upgrade of each kind of hardware.
 
     If none is enough alone, try them together. Return nothing if a design is enough as it is.
     """
@@ -166,7 +166,7 @@ def _least_remedy(
 
 
 def _has_improved(question: Question, changed: Design, designs: Sequence[Design]) -> bool:
-    """Return whether other hosts, on which a design meets the need, have improved its verdict.
+    """Return whether the changed hosts, on which a design meets the need, improved its verdict.
 
     If it was enough before, or keeps its verdict, they have only slowed its rivals down.
     """

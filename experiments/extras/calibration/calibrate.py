@@ -1,11 +1,10 @@
-"""`paxoscope calibrate`: fits a profile to results, and predicts what offloading would gain.
+"""`paxoscope calibrate`: fits a profile to results, and predicts the speedup from offloading.
 
-The input is a result folder with measurements of a system, such as etcd. The settings that
-identify a point, such as the replicas and the size of requests, are its *shape*. `calibrate` has
-three steps:
+The input is a result folder with measurements of a system, such as etcd. The settings that identify
+a point, such as the replica count and request size, are its *shape*. `calibrate` has three steps:
 
 1. It fits a profile, with the limits and the costs of a host.
-2. It simulates one of our protocols, the *stand-in* for the system, on such hosts at each measured
+2. It simulates one of our protocols, the *stand-in* for the system, on these hosts at each measured
    peak. The difference between both peaks is the model's error.
 3. It lets `experiments.extras.advice` compare designs that offload the leader, on the same hosts.
    This is done for one typical point, the *main point*.
@@ -118,9 +117,8 @@ def calibrate(
 def _main_point(peaks: Sequence[Measured]) -> Measured:
     """Return the point for the summary: one with the most hosts, and a medium request size.
 
-    If possible it has a single leader, and not one for each of several consensus groups, because
-    the designs offload a single leader. `peaks` are sorted by their hosts and then by the size of
-    their requests.
+    If possible it has a single leader, not one per consensus group, because the designs offload a
+    single leader. `peaks` are sorted by host count and then by request size.
     """
     peaks = [peak for peak in peaks if peak.shape.get("groups", 1) == 1] or peaks
     most_hosts = peaks[-1].shape["replicas"]
@@ -131,7 +129,7 @@ def _main_point(peaks: Sequence[Measured]) -> Measured:
 def _settings_to_simulate(
     stand_in: str, peaks: Sequence[Measured], main: Measured, asked: Overrides
 ) -> Iterator[Settings]:
-    """Yield the points to simulate: the measured ones, more hosts, and what the user has asked."""
+    """Yield the points to simulate: the measured ones, more hosts, and the requested ones."""
     for peak in peaks:
         yield {"protocol": stand_in, **peak.shape}
 
@@ -173,7 +171,7 @@ def _conflicts_with(asked: Overrides, settings: Settings) -> bool:
 def _simulate_points(
     points: Iterable[Settings], fit: Fit, profile: Profile, folder: Path, console: Terminal
 ) -> list[CalibratedPoint]:
-    """Return the simulated peak of each different point, on hosts with the fitted profile."""
+    """Return the simulated peak of each distinct point, on hosts with the fitted profile."""
     base: dict[str, Value] = {"profile": profile.as_setting()}
     if "disk_sync_ms" in fit.costs or "disk_mb_s" in fit.costs:
         base["crash_model"] = "full"
@@ -184,13 +182,13 @@ def _simulate_points(
 
 
 def _offloading_protocols(protocol: str) -> list[str]:
-    """Return the protocols that offload the leader of another one."""
+    """Return the protocols that offload the leader of `protocol`."""
     built_in = presentations.built_in_protocols()
     return [name for name, presentation in built_in.items() if presentation.baseline == protocol]
 
 
 def _question_for_advice(main: Measured, profile: Profile) -> Question:
-    """Return the question which design suits the hosts and the workload of the main point."""
+    """Return the `Question` for the hosts and the workload of the main point."""
     settings = {key: main.shape[key] for key in main.shape.keys() - {"replicas", *VARIANT_SETTINGS}}
     replicas = max(3, int(main.shape["replicas"]))
     return Question.of({"replicas": replicas, "profile": profile.as_setting()}, settings)
@@ -229,7 +227,7 @@ def _offloaded_points(advice: Advice, calibration: Calibration) -> list[Calibrat
 
 
 def _without_shared(settings: Settings, peaks: Sequence[Measured]) -> dict[str, Value]:
-    """Return settings without those of the workload that all measured points share."""
+    """Return `settings` without the workload settings that all measured points share."""
     shared = {
         key: value
         for key, value in peaks[0].shape.items()
@@ -260,19 +258,19 @@ def _calibrated_point(settings: Settings, simulated: Peak, fit: Fit) -> Calibrat
     return predicted
 
 
-def _with_measurement(point: CalibratedPoint, real: Measured, fit: Fit) -> CalibratedPoint:
-    """Return a simulated point with the result that the real system had there."""
-    other_points = [other for other in fit.fitted if other is not real]
+def _with_measurement(point: CalibratedPoint, measured: Measured, fit: Fit) -> CalibratedPoint:
+    """Return a simulated point with the system's measured result."""
+    other_points = [other for other in fit.fitted if other is not measured]
     is_fitted = len(other_points) < len(fit.fitted)
-    is_peak = bottleneck.is_peak(real.row)
+    is_peak = bottleneck.is_peak(measured.row)
     error_if_left_out = None  # The error in leave-one-out cross-validation.
     if is_peak and is_fitted and len(other_points) >= 2:
-        error_if_left_out = _prediction_error(fit.model, real, other_points)
+        error_if_left_out = _prediction_error(fit.model, measured, other_points)
     return replace(
         point,
         role=FITTED if is_fitted else HELD_OUT,
-        measured_rps=float(real.row["throughput_rps"]),
-        measured_limit=describe_bottleneck(real.row),
+        measured_rps=float(measured.row["throughput_rps"]),
+        measured_limit=describe_bottleneck(measured.row),
         is_peak=is_peak,
         error_if_left_out=error_if_left_out,
     )
@@ -281,17 +279,17 @@ def _with_measurement(point: CalibratedPoint, real: Measured, fit: Fit) -> Calib
 # --- How well the model fits --------------------------------------------------------------------
 
 
-def _prediction_error(model: Model, real: Measured, other_points: Sequence[Measured]) -> float:
+def _prediction_error(model: Model, measured: Measured, other_points: Sequence[Measured]) -> float:
     """Return the relative error of the peak that a fit to only the other points predicts."""
-    config = model.observe(real).config
+    config = model.observe(measured).config
     costs = model.fit(other_points)
     config = replace(config, **model.limits(costs, other_points))
-    measured_rps: float = real.row["throughput_rps"]
+    measured_rps: float = measured.row["throughput_rps"]
     return capacity(config).throughput_rps / measured_rps - 1
 
 
 def _usage_rows(point: Measured, fit: Fit) -> Iterator[UsageRow]:
-    """Yield the measured and the modelled cost of a request, for each host and resource."""
+    """Yield the measured and the modelled cost per request, for each host and resource."""
     modelled = modelled_usage(replace(fit.model.observe(point).config, **values_of(fit.costs)))
     name = describe(_without_shared(point.shape, fit.peaks))
     for key, resource in _RESOURCES.items():

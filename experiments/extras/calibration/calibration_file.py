@@ -1,4 +1,4 @@
-"""The result of a calibration, as it is stored, and its findings in words.
+"""The stored result of a calibration, and the text of its findings.
 
 A *variant* is a protocol that offloads the stand-in's leader, for example with relays.
 """
@@ -40,15 +40,15 @@ class CalibratedPoint(ValidationPoint, frozen=True, kw_only=True):
     conditions: str
     """The `name` without the number of hosts."""
     measured_limit: str = ""
-    """What limited the real system, in words."""
+    """A description of the measured system's bottleneck."""
     is_peak: bool = False
-    """Whether the real system, too, had a saturated host here, so that it has an `error`."""
+    """Whether the measured system also had a saturated host here, so that it has an `error`."""
     error_if_left_out: float | None = None
     """The error of the computed capacity if only the other points are fitted."""
 
 
 class UsageRow(msgspec.Struct, frozen=True):
-    """What a request cost one host at one point, in the real system and in the model."""
+    """One host's cost per request at one point, measured and modelled."""
 
     point: str
     host: str
@@ -73,7 +73,7 @@ class Calibration(msgspec.Struct, frozen=True):
     main: str
     """The name of the point that `sentence` is about."""
     points: list[CalibratedPoint]
-    """The simulated peaks: those that were also measured, and those that are predictions."""
+    """The simulated peaks, both measured points and predictions."""
     costs: dict[str, Cost]
     """The fitted settings by name, each with the range of values that fit equally well."""
     usage: list[UsageRow]
@@ -105,24 +105,24 @@ class Calibration(msgspec.Struct, frozen=True):
     @property
     def sentence(self) -> str:
         """The measured peak, its bottleneck, and the peak with the first offloading variant."""
-        real, *variants = self._main_points
-        name = self.name_of(real)
-        measured = f"{real.measured_rps:,.0f} requests/s"
-        if real.is_peak:
-            text = f"Your {name} peaks at {measured}, limited by {real.measured_limit}."
+        original, *variants = self._main_points
+        name = self.name_of(original)
+        measured = f"{original.measured_rps:,.0f} requests/s"
+        if original.is_peak:
+            text = f"Your {name} peaks at {measured}, limited by {original.measured_limit}."
         else:
             text = (
-                f"Your {name} reached {measured}, limited by {real.measured_limit} and not by a "
-                "host. On saturated hosts of its own, it would reach about "
-                f"{format_rounded(real.model_rps)}."
+                f"Your {name} reached {measured}, limited by {original.measured_limit} and not by "
+                "a host. On saturated hosts of its own, it would reach about "
+                f"{format_rounded(original.model_rps)}."
             )
-        return f"{text} {self._describe_prediction(real, variants[0])}" if variants else text
+        return f"{text} {self._describe_prediction(original, variants[0])}" if variants else text
 
-    def _describe_prediction(self, real: CalibratedPoint, variant: CalibratedPoint) -> str:
+    def _describe_prediction(self, original: CalibratedPoint, variant: CalibratedPoint) -> str:
         """Return a sentence on the peak of a variant of the measured system."""
         opening = f"With {_offloading_name(variant)} it would reach"
         rate = format_rounded(variant.model_rps)
-        if not real.is_peak:
+        if not original.is_peak:
             return f"{opening} about {rate} there."
         if self._is_limited_by_cpu:  # The error with relays is known to be larger then.
             return f"{opening} up to {rate}."
@@ -188,7 +188,7 @@ class Calibration(msgspec.Struct, frozen=True):
 
     @property
     def _main_points(self) -> list[CalibratedPoint]:
-        """The main point of the system, and then those of its variants, relays first."""
+        """The main point of the system, and then of its variants, relays first."""
         points = [point for point in self.points if point.name == self.main]
         return sorted(
             points, key=lambda point: (not point.measured_rps, _offloading_name(point) != "relays")

@@ -1,8 +1,8 @@
 """Fits the bandwidth and the sync time of a modelled disk to the runs of a measured system.
 
-The measured usage of hosts has no disk time, so these need other evidence. The bandwidth follows
-from a throughput that the disk has limited. The sync time is then chosen so that a single client
-has the same latency in the simulator as was measured.
+The measured host usage has no disk time, so these need other evidence. The bandwidth follows from a
+disk-bound throughput. The sync time is then chosen so that a single client's simulated latency
+matches the measured one.
 
 `points` has a row for each measured point, and `SHAPE` names the settings that describe it.
 """
@@ -26,7 +26,7 @@ from experiments.suite.run_config import RunConfig
 
 
 def fit_disk(points: pd.DataFrame, model: Settings) -> dict[str, Cost]:
-    """Return the limits of the disk that the points show, given the `model` without a disk."""
+    """Return the disk limits that the points show, given the `model` without a disk."""
     durable = points[(points["crash_model"] == "full") & (points["groups"] == 1)]
     costs = {}
     disk_mb_s = _fit_bandwidth(durable, model)
@@ -44,13 +44,13 @@ def _fit_bandwidth(points: pd.DataFrame, model: Settings) -> float:
         config = config_with({**model, **{key: cell(row, key) for key in SHAPE}})
         request_bytes = request_bytes_in_batch(config)
         rate_rps = row["throughput_rps"] / row["busiest_share"]  # If the disk were always busy.
-        # A saturated disk spends one part of its time on syncs for `WRITES_PER_SYNC` on writes.
+        # A saturated disk spends `WRITES_PER_SYNC` times as long on writes as on syncs.
         rates_mb_s.append(rate_rps * request_bytes * (1 + 1 / WRITES_PER_SYNC) / 1e6)
     return round_significant(max(rates_mb_s, default=0.0))
 
 
 def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost | None:
-    """Return the time of a sync that a lone client with the smallest requests shows, if any."""
+    """Return the sync time implied by a lone client with the smallest requests, if any."""
     single_client = points[(points["clients"] == 1) & (points["arrival_rate_rps"] == 0)]
     smallest = points_in(single_client.nsmallest(1, "request_bytes"))
     if not smallest:
@@ -72,10 +72,10 @@ def _fit_sync(points: pd.DataFrame, model: Settings, disk_mb_s: float) -> Cost |
 
 
 def solve_sync_ms(config: RunConfig, measured_ms: float) -> tuple[float, float]:
-    """Return the time of a sync with which a lone client has the measured latency, and its error.
+    """Return the sync time that gives a lone client the measured latency, and its error.
 
-    That latency is linear in the time of a sync, so two simulations suffice. The error assumes
-    that the latency without syncs may be off by a twentieth.
+    That latency is linear in the sync time, so two simulations suffice. The error assumes that the
+    latency without syncs may be off by 5%.
     """
     # Simulate about 50 requests in a row, for at least 0.2 s and at most a minute.
     length_s = round(min(max(0.05 * measured_ms, 0.2), 60), 1)

@@ -1,16 +1,16 @@
-"""Fits the costs of a profile to what the hosts of a system used for each request.
+"""Fits the costs of a profile to a system's measured host usage per request.
 
-The *costs* are settings such as the extra bytes of a message and the CPU time of a request. The
-*usage* is what a request takes of a host in all: bytes and CPU.
+The *costs* are settings such as the overhead bytes per message and the CPU time per request. The
+*usage* is a host's total bytes and CPU time per request.
 
 The usage that `experiments.model.capacity` computes is linear in these costs. So they
 follow by non-negative least squares: first the bytes, and then the CPU, which also depends on the
 bytes. The throughput is not fitted, but follows from the costs and the limits of the hosts.
 
-Measurements may leave costs open. With a single number of hosts, for example, the leader's CPU time
-can be divided in many ways between its clients and its followers. The fit then takes the middle of
-all divisions, which keeps the worst error small, and reports their range. The range also covers the
-errors of the measurements. If two costs have similar effects, a small error changes both a lot.
+Measurements may leave costs undetermined. With a single host count, for example, the leader's CPU
+time can be divided in many ways between its clients and its followers. The fit then takes the
+middle of all divisions, which keeps the worst error small, and reports their range. The range also
+covers measurement errors. If two costs have similar effects, a small error changes both a lot.
 """
 
 from collections.abc import Mapping, Sequence
@@ -29,20 +29,20 @@ from experiments.model.capacity import usage_per_host
 BYTE_COSTS = tuple(key for key in OVERHEADS if key not in (*CPU_COSTS, "packet_header_bytes"))
 
 MESSAGE_COSTS = ("overhead_bytes_per_message", "cpu_us_per_message")
-"""Unless the batches of a system are known, these count as costs of the requests in them."""
+"""Unless a system's batches are known, these count as per-request costs."""
 
 _COST_STEP = 100.0
-"""A cost is raised by so much to find its effect: enough that whole packets hardly matter."""
+"""The step by which a cost is raised to find its effect: so large that packets hardly matter."""
 
 _TOLERANCE = 1e-4
 """Solutions are equally good if their relative errors differ by at most this."""
 
 _ERROR_MIN = 0.01
-"""The least error of a usage. Heartbeats, and messages that share a packet, cause about so much."""
+"""The minimum error of a usage: about what heartbeats and messages sharing a packet cause."""
 
 
 class Usage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """What a request costs the leader, and then a follower, as far as it is known."""
+    """What a request costs the leader, and then a follower, where known."""
 
     bytes_out: tuple[float, ...] = ()
     bytes_in: tuple[float, ...] = ()
@@ -50,7 +50,7 @@ class Usage(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Observation(NamedTuple):
-    """The measured usage of a system, and the settings of a protocol of ours that resembles it."""
+    """The measured usage of a system, and the settings of the protocol that stands in for it."""
 
     config: WorkloadConfig
     usage: Usage
@@ -61,8 +61,8 @@ class Observation(NamedTuple):
 def fit(observations: Sequence[Observation]) -> dict[str, Cost]:
     """Return the costs that explain the observations best, by the names of their settings.
 
-    Costs on which nothing was observed are left out. The CPU time of a byte, for example, shows
-    only if the observations have requests of different sizes.
+    Costs without observations are left out. The CPU time per byte, for example, shows only if the
+    observations have different request sizes.
     """
     unobservable: set[str] = set()
     if not all(observation.has_batches for observation in observations):
@@ -88,7 +88,7 @@ def values_of(costs: Mapping[str, Cost]) -> dict[str, float]:
 def with_cores(costs: Mapping[str, float], cores: float) -> dict[str, float]:
     """Return the costs on one modelled core that is as fast as `cores` real ones, such as 2 or 0.5.
 
-    The number of modelled cores would have to be a whole one.
+    The number of modelled cores must be an integer.
     """
     scaled = {key: _round_to_4_digits(costs[key] / cores) for key in CPU_COSTS if key in costs}
     return {**costs, **scaled}
@@ -152,7 +152,7 @@ def _round_to_4_digits(cost: float) -> float:
 
 
 def _uncertainty(effects: Floats, targets: Floats, solution: Floats) -> Floats:
-    """Return by how much the errors of the measurements can move each cost.
+    """Return how far measurement errors can move each cost.
 
     A fit absorbs a part of these errors. So each measurement is assumed to be off by twice the
     largest residual, and at least by `_ERROR_MIN`.
@@ -166,13 +166,13 @@ def _uncertainty(effects: Floats, targets: Floats, solution: Floats) -> Floats:
 
 
 def _column_lengths(effects: Floats) -> Floats:
-    """Return the length of each column, by which it is normalized. None is zero."""
+    """Return the length of each column, by which it is normalized. No length is zero."""
     lengths: Floats = np.maximum(np.linalg.norm(effects, axis=0), np.finfo(float).tiny)
     return lengths
 
 
 def _measured_entries(usage: Usage, measured: Usage, resources: Sequence[str]) -> Floats:
-    """Return the values of `usage` for some resources, on the hosts that `measured` has, too."""
+    """Return the values of `usage` for some resources, on the hosts that `measured` has."""
     values: list[float] = []
     for resource in resources:
         hosts = len(getattr(measured, resource))

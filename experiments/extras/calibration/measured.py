@@ -1,7 +1,6 @@
 """Reads from results what a calibration needs: the peaks of one system, and its hosts.
 
-Of the points of one shape (`SHAPE`), which differ in their load, only the one with the highest
-throughput counts.
+Points of one shape (`SHAPE`) differ in their load. Only the one with the highest throughput counts.
 """
 
 import math
@@ -61,7 +60,7 @@ class Hosts(NamedTuple):
     is_real: bool
 
     def usable_cores(self, points: Sequence["Measured"]) -> float:
-        """Return the cores that the system got where they limited it, or else all of them.
+        """Return the cores that the system used where it was CPU-bound, or else all cores.
 
         A real host also works for the operating system and for Ray.
         """
@@ -74,7 +73,7 @@ class Hosts(NamedTuple):
 
 
 class Measured(NamedTuple):
-    """The point with the highest throughput, among those with the same `SHAPE`."""
+    """The point with the highest throughput for its `SHAPE`."""
 
     shape: Mapping[str, Value]
     row: Point
@@ -105,7 +104,7 @@ class Measured(NamedTuple):
 def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     """Return the valid runs of one protocol without faults. Raise InputError.
 
-    By default it is the only protocol, or the only real system.
+    By default it is the only protocol, or the only external system.
     """
     usable = runs[(runs["faults"] == "") & (runs["regions"] == "") & (runs["throughput_rps"] > 0)]
     usable = usable[is_valid(usable)]
@@ -129,7 +128,7 @@ def runs_of_system(runs: pd.DataFrame, protocol: str | None) -> pd.DataFrame:
     all_of_shape_lag = is_lagging.groupby([usable[key] for key in SHAPE]).transform("all")
     usable = usable[~is_lagging | all_of_shape_lag]
     must_be_equal = ["crash_model", "reads_from"]
-    # `--peak` tunes the options of our own protocols, but never those of a real system.
+    # `--peak` tunes the options of our own protocols, but never an external system's.
     if any(usable["system_version"]):
         must_be_equal += ["protocol_options", "system_version"]
     for key in must_be_equal:
@@ -150,7 +149,7 @@ def highest(points: pd.DataFrame) -> list[Measured]:
 
 def hosts_of(runs: pd.DataFrame) -> Hosts:
     """Return the hosts on which all runs were measured. Raise InputError if they differ."""
-    # What Ray takes of the same hosts varies a little.
+    # Ray's overhead on the same hosts varies a little.
     alike = runs.assign(ray_cores=runs["ray_cores"].dropna().median())
     first, *other_hosts = map(_hosts_of_run, runs_in(alike))
     limit_keys = set(HostLimits.__struct_fields__) - {"profile", "disk", "dilation"}
@@ -178,7 +177,7 @@ def _hosts_of_run(row: Run) -> Hosts:
 
 
 def describe(settings: Mapping[str, Value]) -> str:
-    """Return some settings in words, such as "3 hosts, 1,000 bytes"."""
+    """Describe some settings, such as "3 hosts, 1,000 bytes"."""
     return ", ".join(_describe_setting(key, value) for key, value in settings.items())
 
 

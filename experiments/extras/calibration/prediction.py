@@ -35,19 +35,19 @@ _BACKEND = {"backend": "simulation"}
 
 
 class Peak(NamedTuple):
-    """The predicted peak of a point, and its limit, such as "uplink of the leader"."""
+    """The predicted peak of a point, and its bottleneck, such as "uplink of the leader"."""
 
     throughput_rps: float
     limit: str
 
     @classmethod
     def of(cls, run: Run) -> "Peak":
-        """Return the throughput and the limit of a run."""
+        """Return the throughput and the bottleneck of a run."""
         return cls(float(run["throughput_rps"]), bottleneck_name(run))
 
 
 def config_with(settings: Settings) -> RunConfig:
-    """Return a simulated run with these settings, and with those that their names imply."""
+    """Return a simulation's config with these settings and the ones that their names imply."""
     return next(parse({"name": SIMULATIONS, "base": {**_BACKEND, **settings}}).points())
 
 

@@ -1,6 +1,4 @@
-"""Fits the costs of one system to its runs: chooses the points, and notes what they leave open.
-
-A cost is *open* if the runs do not determine it.
+"""Fits the costs of one system to its runs: chooses the points, and notes undetermined costs.
 
 `fit_runs` combines the modules `measured`, which reads the runs, `fit` and `disk`.
 """
@@ -52,11 +50,11 @@ class Model(NamedTuple):
         batch_bytes = point.row.get("batch_bytes_mean", math.nan)
         if point.row["protocol"] != self.protocol or math.isnan(batch_bytes):
             return Observation(config_with(settings), point.usage)
-        # A protocol of ours stands in for itself, with the routes and the batches that it had.
+        # One of our protocols stands in for itself, with the routes and batches that it had.
         # Its crash model decides whether the leader sends its vote as a message of its own.
         own = {key: cell(point.row, key) for key in (*SHOWN_CHOICES, "crash_model")}
         config = config_with(settings | own)
-        # Batches hold whole requests. Half a request more rounds their size to the nearest.
+        # Batches hold whole requests. Adding half a request rounds to the nearest count.
         batch_bytes_max = math.ceil(batch_bytes + request_bytes_in_batch(config) / 2)
         as_measured = replace(config, **{batch_settings(config).size: batch_bytes_max})
         return Observation(as_measured, point.usage, has_batches=True)
@@ -81,7 +79,7 @@ class Fit(NamedTuple):
     """The points from which the costs were computed."""
     costs: dict[str, Cost]
     notes: list[str]
-    """What the runs leave open."""
+    """What the runs leave undetermined."""
 
 
 def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out: Overrides) -> Fit:
@@ -120,7 +118,7 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
 
 
 def _without_shapes_of(held_out: pd.DataFrame, points: Sequence[Measured]) -> list[Measured]:
-    """Return the points that differ from all that are held out in a setting of `SHAPE`."""
+    """Return the points whose `SHAPE` matches no held-out point."""
     shapes = set(held_out[list(SHAPE)].itertuples(index=False, name=None))
     return [point for point in points if tuple(cell(point.row, key) for key in SHAPE) not in shapes]
 
@@ -129,8 +127,8 @@ def _choose_stand_in(system: str, like: str | None) -> str:
     """Return the protocol that stands in for a system; its cost must be known."""
     possible = [name for name, protocol in PROTOCOLS.built_in().items() if protocol.cost]
     if like is None:
-        if real := SYSTEMS.known().get(system):  # Results never make us import a user's file.
-            return real.resembles
+        if external := SYSTEMS.known().get(system):  # Results never make us import a user's file.
+            return external.resembles
         return system if system in possible else DEFAULT_STAND_IN
     if like not in possible:
         raise ArgumentError("like", like, one_of(like, possible))
@@ -157,7 +155,7 @@ def _notes(
     fitted: Sequence[Measured],
     left_out: Sequence[Measured],
 ) -> Iterator[str]:
-    """Yield what the runs leave open, and which runs would settle it."""
+    """Yield what the runs leave undetermined, and which runs would settle it."""
     if left_out:
         note = f"{len(left_out)} of the points did not reach a peak, and are left out."
         if not all(point.row["tuned"] for point in left_out):

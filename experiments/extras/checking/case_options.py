@@ -1,7 +1,7 @@
 """Validates the options that select a test case, and writes a case as a command or as a link.
 
-A `Case` is determined by a protocol, a number of replicas, a kind of faults (its scenario) and a
-seed. Users name a case in the options of `paxoscope check`, or in a link to the playground.
+A `Case` is determined by a protocol, a replica count, a scenario and a seed. Users name a case in
+the options of `paxoscope check`, or in a link to the playground.
 """
 
 import shlex
@@ -25,7 +25,7 @@ REPLICAS_MAX = 15
 
 
 def parse_without(text: str) -> frozenset[int]:
-    """Parse comma-separated numbers of faults to skip. Raises InputError."""
+    """Parse the comma-separated numbers of the faults to skip. Raises InputError."""
     try:
         return frozenset(int(number) for number in text.split(",") if number)
     except ValueError as error:
@@ -54,7 +54,7 @@ def check_protocols(protocols: Iterable[str]) -> None:
 
 
 def playable() -> list[str]:
-    """Return the replicated protocols that are known already.
+    """Return the replicated protocols that are already registered.
 
     A link may name only these, because opening a link must not import any code.
     """
@@ -69,7 +69,7 @@ def check_playable(protocol: str) -> None:
 
 
 def check_names(protocols: Iterable[str], replicas: Iterable[int], scenario: str) -> None:
-    """Raise InputError for an unknown protocol or scenario, or an invalid number of replicas."""
+    """Raise InputError for an unknown protocol or scenario, or an invalid replica count."""
     check_protocols(protocols)
     check_replicas(replicas, REPLICAS_MAX)
     if scenario not in SCENARIOS:
@@ -77,7 +77,7 @@ def check_names(protocols: Iterable[str], replicas: Iterable[int], scenario: str
 
 
 def check_replicas(replicas: Iterable[int], most: int) -> None:
-    """Raise InputError for a number of replicas that is even, below 3 or above `most`."""
+    """Raise InputError for a replica count that is even, below 3 or above `most`."""
     for number in replicas:
         if not 3 <= number <= most or number % 2 == 0:
             raise ArgumentError("replicas", number, f"must be odd, from 3 to {most}")
@@ -160,7 +160,7 @@ def replay_command(case: Case) -> str:
 
 
 def playground_command(protocol: str) -> str:
-    """Return the command that serves the links to cases of a protocol."""
+    """Return the command that serves the playground for links to a protocol's cases."""
     if protocol in PROTOCOLS.built_in():
         return "paxoscope playground"
     return f"paxoscope playground --protocol {protocol}"

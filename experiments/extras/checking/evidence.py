@@ -1,7 +1,7 @@
 """Explains a failing test case in a few lines: the proof of its worst violation, and its causes.
 
 A proof is a list of `Fact`s, which are the timed events that break a rule. The trace has every
-event of the simulated run. From it come the crashes, and the message or timer behind each fact.
+event of the simulated run. It supplies the crashes, and the message or timer behind each fact.
 """
 
 from collections.abc import Iterator, Sequence

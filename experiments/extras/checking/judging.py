@@ -1,9 +1,9 @@
-"""Judges whether a history of registers, from a file in Jepsen's format, is linearizable.
+"""Judges whether a register history in Jepsen's format is linearizable.
 
 The verdict can depend on how two kinds of events are interpreted, and then has a remark about that:
 
-- A read of nil. Knossos, Jepsen's checker, ignores every such read, and so accepts a register that
-  has lost its only write. Here such a read counts, unless no register can ever be nil.
+- A read of nil. Knossos, Jepsen's checker, ignores every nil read, and so accepts a register that
+  has lost its only write. Here a nil read counts, unless no register can ever be nil.
 - A *bare failure*: a compare-and-set that fails without an error. As in Knossos, it is ignored by
   default. With `failed_cas="observed"`, it shows that the register lacked the expected value.
 
@@ -127,7 +127,7 @@ def _nil_reads(history: RegisterHistory) -> NDArray[np.bool_]:
 def _ignored_reads(history: RegisterHistory) -> NDArray[np.bool_]:
     """Return which operations are reads of nil that do not count, because no register can be nil.
 
-    In such a history, nil means that the client has learned nothing.
+    In that case, nil means that the client has learned nothing.
     """
     nil = history.wording.no_value
     if nil == INITIAL or nil in history.operations.written:

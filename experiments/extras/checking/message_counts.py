@@ -11,7 +11,7 @@ the leader's vote is part of its proposal. So the two are compared by this rule:
 Messages between a coordinator and the replica of its host are not counted. `accept_to` says who
 gets the votes.
 
-`count_all` counts a single request in an idle system. `under_load` measures the average cost of a
+`count_all` counts a single request in an idle system. `under_load` measures the average cost per
 request with many clients, where batching shares messages among requests.
 """
 
@@ -57,7 +57,7 @@ _NO_HEARTBEATS = {"heartbeat_interval_ms": 60_000.0, "suspect_timeout_ms": 600_0
 
 PROFILE = "ethernet-100mbit"
 CLIENTS = (1, 10, 100, 1000, 8000)
-"""The hosts and the loads with which `under_load` measures."""
+"""The client counts at which `under_load` measures, on hosts with `PROFILE`."""
 
 
 class MessageCount(NamedTuple):
@@ -84,7 +84,7 @@ class MessageCount(NamedTuple):
 
 
 def count_all(protocols: Sequence[str], replicas: Sequence[int]) -> list[MessageCount]:
-    """Count the messages of each protocol with each number of replicas.
+    """Count the messages of each protocol at each replica count.
 
     A protocol is counted with each `accept_to` that it has a formula for, or else with all.
     Raise InputError for invalid input, and RunFailed if a protocol fails.
@@ -98,7 +98,7 @@ def count_all(protocols: Sequence[str], replicas: Sequence[int]) -> list[Message
             for accept_to in PROTOCOLS.find(protocol).formulas or get_args(AcceptTo)
             for number in dict.fromkeys(replicas)
         ]
-    except Exception as error:  # A protocol of the user's may raise anything.
+    except Exception as error:  # A user's protocol may raise anything.
         raise RunFailed(describe_failure(error)) from error
 
 
@@ -154,7 +154,7 @@ def one_request(
 
 
 def _delivery_row(event: Event) -> tuple[float, float, str, str, str]:
-    """Return the row of `one_request` for a delivery. Those of earlier rounds are sent before 0."""
+    """Return the `one_request` row for a delivery. Earlier rounds have send times below 0."""
     assert event.sender is not None
     assert event.address is not None
     received_s = event.time_s - ROUNDS * ROUND_S
@@ -189,7 +189,7 @@ _SETTINGS = {
 
 
 def under_load(protocols: Sequence[str]) -> pd.DataFrame:
-    """Return the cost of a request for each protocol and number of clients, with 3 replicas.
+    """Return the cost per request for each protocol and client count, with 3 replicas.
 
     Columns: protocol, clients, throughput_rps; then, per answered request, the
     messages, frames and bytes that hosts and clients send over the network, and the messages and

@@ -1,7 +1,7 @@
 """Makes failing test cases smaller, so that people understand them.
 
 Minimizing first skips faults and then reduces the number of requests, as long as the worst
-violation stays, or a worse one appears. So a violation of safety never shrinks to a mere stall.
+violation stays, or a worse one appears. So a safety violation never shrinks to a mere stall.
 """
 
 from actors.checker.scenarios import Case, Outcome, run_case
@@ -20,7 +20,7 @@ def minimize(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
 def _skip_faults(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
     """Skip all faults if the case still fails then, or else each fault that it does not need."""
     faults = range(len(outcome.faults))
-    # Messages are also lost and late without any fault.
+    # Messages are lost and delayed even without a fault.
     without_faults = case._replace(skipped_faults=frozenset(faults))
     new_outcome = run_case(without_faults)
     if _is_as_bad(new_outcome, outcome):
@@ -35,7 +35,7 @@ def _skip_faults(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
 
 def _reduce_requests(case: Case, outcome: Outcome) -> tuple[Case, Outcome]:
     """Return the first case that fails as badly, trying 1 request and doubling up to half."""
-    halvings_max = case.requests.bit_length() - 1  # So many leave a single request.
+    halvings_max = case.requests.bit_length() - 1  # This many leave a single request.
     for halvings in range(halvings_max, 0, -1):
         smaller = case._replace(requests=case.requests // 2**halvings)
         new_outcome = run_case(smaller)

@@ -1,8 +1,8 @@
 """Deterministic simulation testing: runs the cases of many seeds, and collects their failures.
 
-A case is given by a seed, a protocol, a number of replicas (its size) and a scenario. With the
-scenario "all", consecutive seeds cycle through `SCENARIOS_IN_TURN`. The last seed of each such
-*rotation* also runs the specialized scenarios of its protocol, the *extra* ones.
+A case is given by a seed, a protocol, a replica count (its size) and a scenario. With the scenario
+"all", consecutive seeds cycle through `SCENARIOS_IN_TURN`. The last seed of each such *rotation*
+also runs the specialized scenarios of its protocol, the *extra* ones.
 """
 
 import itertools
@@ -94,10 +94,10 @@ def check_seeds(
 ) -> None:
     """Run the cases of these seeds, and stop early when `FAILURES_MAX` of them have failed.
 
-    Empty `protocols` stand for all shipped ones. The cases run on this machine, or on the Ray
-    cluster at `address`. The results are added to `into` as they arrive, so an interruption loses
-    none. Raise InputError for invalid input, RunFailed if the cluster is unavailable, and
-    WorkerLost if the same task is lost repeatedly.
+    Empty `protocols` means all built-in ones. The cases run on this machine, or on the Ray cluster
+    at `address`. The results are added to `into` as they arrive, so an interruption loses none.
+    Raise InputError for invalid input, RunFailed if the cluster is unavailable, and WorkerLost if
+    the same task is lost repeatedly.
     """
     protocols = protocols or replicated_protocols()
     check_names(protocols, replicas, scenario)
@@ -115,7 +115,7 @@ def check_seeds(
 
 
 def _bundle(all_cases: Iterator[Case]) -> Iterator[list[Case]]:
-    """Yield the cases in lists of `CASES_PER_TASK`, each of which is one task of a worker."""
+    """Yield the cases in lists of `CASES_PER_TASK`, one list per worker task."""
     while bundle := list(itertools.islice(all_cases, CASES_PER_TASK)):
         yield bundle
 
@@ -130,7 +130,7 @@ def _count_cases(
     usual = len(protocols) * _count_seeds(seeds)
     extra_per_rotation = sum(len(extra_scenarios(protocol)) for protocol in protocols)
     extra = _count_rotation_ends(seeds, scenario) * extra_per_rotation
-    sizes = replicas or sizes_in_turn(seeds[0], protocols[0])  # Their number never varies.
+    sizes = replicas or sizes_in_turn(seeds[0], protocols[0])  # Every seed has equally many.
     return len(sizes) * (usual + extra)
 
 
@@ -203,7 +203,7 @@ def run_cases(bundle: Sequence[Case]) -> CheckResult:
 
 
 def describe_coverage(coverage: Mapping[str, int]) -> list[str]:
-    """Return a line with the events that the cases have reached, and one with those they missed."""
+    """Return one line with the events that the cases reached, and one with the missed events."""
     nouns = {
         "requests": ("answered request", "answered requests"),
         **_EXPECTED,

@@ -13,7 +13,7 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 TRIES = 3
-"""How often to start a task whose worker process or Ray node is lost."""
+"""The most attempts at a task whose worker process or Ray node is lost."""
 
 
 def results_of(work: Callable[[T], R], items: Iterable[T], address: str | None) -> Iterator[R]:

@@ -1,4 +1,4 @@
-"""Paxos without its rule of the highest ballot, so that a lesson can show the harm.
+"""Paxos without the highest-ballot rule, so that a lesson can show what goes wrong.
 
 A correct leader proposes, in each instance, the reported value with the highest ballot. The bug is
 a subclass, and not one of the checker's mutants, because a mutant patches classes that other

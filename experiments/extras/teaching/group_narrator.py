@@ -35,7 +35,7 @@ class Entry(NamedTuple):
 
 
 def narrate_groups(play: Mapping[str, Any], quorums: Quorums) -> dict[str, Any]:
-    """Return the `story` and the `updates` of a play. `quorums` are those of one group."""
+    """Return the `story` and the `updates` of a play. `quorums` apply to each group."""
     narrator = _GroupNarrator(play, quorums)
     faults: dict[float, list[Sequence[str]]] = defaultdict(list)
     for time_ms, event, target, detail in play["faults"]:
@@ -60,7 +60,7 @@ def narrate_groups(play: Mapping[str, Any], quorums: Quorums) -> dict[str, Any]:
         elif text != shown:
             updates.append((time_ms, text))
         shown = text
-    if play["safety"]:  # The verdict on safety is empty if only the start was played.
+    if play["safety"]:  # The safety verdict is empty if only the start was played.
         updates = [(time_ms, text) for time_ms, text in updates if time_ms < end_ms]
         story = [(time_ms, text) for time_ms, text in story if time_ms < end_ms]
         story.append((end_ms, narrator.conclusion()))
@@ -203,7 +203,7 @@ def _describe_first_reordering(play: Mapping[str, Any]) -> Iterator[Moment]:
 def _opposite_pair(
     entry: Entry, one_ms: Mapping[Entry, float], other_ms: Mapping[Entry, float]
 ) -> tuple[Entry, Entry] | None:
-    """Return `entry` and another in the order of one host, if the other host has the opposite.
+    """Return `entry` and another in one host's order, if the other host applied them reversed.
 
     The mappings say when each of the two hosts has applied each entry.
     """
@@ -218,7 +218,7 @@ def _opposite_pair(
 
 
 def _describe_load(play: Mapping[str, Any]) -> str:
-    """Return how evenly the uplinks of the hosts were used."""
+    """Return how evenly the hosts' uplinks were used."""
     sent = sent_bytes(play["messages"])
     if not sent:
         return sentences.RAFT["sent_nothing"]

@@ -1,4 +1,4 @@
-"""Makes the values and messages of a play fit for readers.
+"""Makes the values and messages of a play readable.
 
 `Naming` calls the values A, B, C and so on, and numbers instances and views as the play shows them.
 `Contents` collects the fields of the messages in two tables, which the browser receives as JSON:
@@ -26,7 +26,7 @@ FIELD_LENGTH_MAX = 80
 _INSTANCES = {"instance", "first", "last", "undecided", "executed", "end", "next", "awaited"}
 _INSTANCES |= {"prev_log_index", "last_log_index", "match_index", "conflict_index"}
 _INSTANCES |= {"leader_commit", "commit_index"}
-"""The fields of messages that hold the number of an instance."""
+"""The message fields that hold an instance number."""
 
 _FOR_CLIENTS = {"requests", "replies"}
 """Fields that are shown by their size, unless the log has exactly these bytes as a value."""
@@ -73,7 +73,7 @@ class Naming:
         return value in self._letters
 
     def state(self, state: ReplicaState) -> ReplicaState:
-        """Return a replica's state with the numbers of instances and names of values of the play.
+        """Return a replica's state with the play's instance numbers and value names.
 
         Of the instances before the play, only the last one stays, because Raft compares its term.
         Its value gets no name.
@@ -98,7 +98,7 @@ _EMPTY_BATCH = EMPTY.encode()
 
 
 def _to_letters(number: int) -> str:
-    """Return the name of a spreadsheet's column: A for 1, Z for 26, AA for 27."""
+    """Return a spreadsheet column name: A for 1, Z for 26, AA for 27."""
     name = ""
     while number:
         number, letter = divmod(number - 1, len(ascii_uppercase))
@@ -118,7 +118,7 @@ class Contents:
         self._last_place = 0
 
     def add(self, message: Message) -> int:
-        """Add the fields of a message, unless an equal one has them. Return its place in `rows`."""
+        """Add a message's fields, unless an equal message has them. Return its index in `rows`."""
         if message is self._last_message:  # A broadcast is the same message many times.
             return self._last_place
         fields = dict(self._fields(message))
@@ -134,7 +134,7 @@ class Contents:
         return self._last_place
 
     def _fields(self, message: Message) -> Iterator[tuple[str, int | str]]:
-        """Yield the name and the shown value of each field, also of a proposal that is wrapped."""
+        """Yield the name and shown value of each field, including a wrapped proposal's fields."""
         naming = self._naming
         for name in message.__struct_fields__:
             field = getattr(message, name)
@@ -157,7 +157,7 @@ class Contents:
             yield "entry_term", term_of(message.value)
 
     def _format_field(self, field: object, *, is_entry: bool) -> str:
-        """Return a field in words. If it `is_entry`, its bytes are Raft's: a term and a value."""
+        """Format a field. If it `is_entry`, its bytes are a Raft entry: a term and a value."""
         naming = self._naming
         match field:
             case bytes():
@@ -181,7 +181,7 @@ class Contents:
 
 def _docstring_summary(kind: type[Message]) -> str | None:
     if kind.__module__ == Message.__module__:
-        return None  # The playground's JavaScript describes these in the words of the papers.
+        return None  # The playground's JavaScript describes these in the terms of the papers.
     paragraph = inspect.cleandoc(kind.__doc__ or "").partition("\n\n")[0]
     return " ".join(paragraph.replace("`", "").split())
 

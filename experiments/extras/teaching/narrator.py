@@ -63,7 +63,7 @@ def narrate(
             updates.append((time_ms, text))
         shown = text
     # A whole play without faults ends with a caption about which hosts have carried the load.
-    is_whole = bool(play["safety"])  # The verdict on safety is empty if only the start was played.
+    is_whole = bool(play["safety"])  # The safety verdict is empty if only the start was played.
     if is_whole and not scene.has_faults:
         end_ms = play["duration_ms"]
         updates = [(time_ms, text) for time_ms, text in updates if time_ms < end_ms]
@@ -87,7 +87,7 @@ class Event(NamedTuple):
 
 
 _ORDER = ("faults", "arrivals", "states", "timers", "sends", "refusals", "replies")
-"""The kinds of events, in the order in which those of the same time are applied."""
+"""The kinds of events, in the order in which simultaneous events are applied."""
 
 EFFECTS = {"view", "recovered"}
 """Events that a play lists among its faults, although they are only the effects of faults."""

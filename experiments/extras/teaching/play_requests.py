@@ -1,4 +1,4 @@
-"""Answers the requests of the playground, as JSON: on a server, or where a browser runs Python.
+"""Answers the playground's requests as JSON, on a server or in a browser that runs Python.
 
 A `query` is the query string of the playground's address, and describes a *script*: the hosts,
 load and faults to play. A reader may also edit the `source` of an exercise, and have it played or
@@ -27,7 +27,7 @@ FILES = {exercise.name: exercise for exercise in (*EXERCISES, TUTORIAL)}
 """The protocols that readers may edit, by name. The tutorial is last: it solves exercise 1."""
 
 PRINTED_MAX = 50_000
-"""How many characters readers see of what a protocol prints."""
+"""The most characters of a protocol's output that readers see."""
 
 
 def answer_plays(query: str) -> str:
@@ -39,7 +39,7 @@ def answer_plays(query: str) -> str:
 
 
 def answer_edited(query: str, name: str, source: str) -> str:
-    """Return the `plays` of a script after loading an edited protocol, and what that has printed.
+    """Return the `plays` of a script after loading an edited protocol, and what it printed.
 
     An error is returned with its line.
     """
@@ -118,7 +118,7 @@ def _as_lesson(
 
     The timeline opens at `moment_ms`, if that is given.
     """
-    # Rounded as the times of the play are. A fraction less would show the state before.
+    # Round like the play's times. A slightly earlier time would show the previous state.
     opening_time = {} if moment_ms is None else {"time": round(moment_ms, 3)}
     where = "The timeline is at the violation. " if opening_time else ""
     faults = [f"{at_ms / 1e3:g} {' '.join(words).strip()}" for at_ms, *words in played["faults"]]

@@ -55,13 +55,13 @@ _ELECTION_S = 0.105
 """Time before the load in which the first leader is elected; the load begins between heartbeats."""
 
 _SETTLE_S = 1.0
-"""Time after the play in which all replicas must execute the same."""
+"""Time after the play in which all replicas must converge."""
 
 _REPAIR_DELAY_S = 0.01
-"""Time after the play's end at which the injector of faults repairs them all."""
+"""Time after the play's end at which the fault injector repairs all faults."""
 
 _CATCH_UP_ROUNDS = 10
-"""On a slow network, replicas also get the time of so many rounds of requests to catch up."""
+"""On a slow network, replicas also get this many rounds of requests to catch up."""
 
 _AT_ONCE_MS = BEFORE_MS
 """The `verdict_ms` of a verdict that is shown from the start: the time of the initial state."""
@@ -85,7 +85,7 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     groups: Annotated[int, Meta(ge=0)] = 1
     """1 for a single log, or 0 for one Raft group per host."""
     group_replicas: Annotated[int, Meta(ge=0)] = 0
-    """The number of hosts of each group; 0 = all."""
+    """The number of hosts per group; 0 = all."""
     clients: Annotated[int, Meta(ge=1, le=48)] = 3
     request_bytes: Annotated[int, Meta(ge=1, le=4000)] = 1000
     network_mbit_s: Annotated[float, Meta(ge=0, le=10_000)] = 0.0
@@ -102,7 +102,7 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     """Whether a message to a lagging host carries one entry, instead of up to 64 KiB."""
     duration_ms: Annotated[float, Meta(ge=1, le=500)] = 60.0
     first_ms: Annotated[float, Meta(ge=0)] = 0.0
-    """Return only so much of the play, without a verdict, because that is faster; 0 = all."""
+    """Return only the first ms of the play, without a verdict, which is faster; 0 = all."""
     faults: Annotated[str, Meta(max_length=4000)] = ""
     """In the language of docs/reference/faults.md. Times are in seconds since the load began."""
     lose: Annotated[str, Meta(max_length=4000)] = ""
@@ -141,7 +141,7 @@ def _check_groups(script: Script) -> None:
 
 
 def offered() -> list[str]:
-    """Return the protocols that a script may name. The flawed one of a lesson is among them."""
+    """Return the protocols that a script may name, including a lesson's flawed one."""
     name = careless_paxos.PROTOCOL.name
     if name not in playable():
         PROTOCOLS.load(name, f"from {careless_paxos.__name__} import PROTOCOL")
@@ -211,7 +211,7 @@ def _start_hosts(
 ) -> System:
     """Return a system whose first leader is elected. Raises InputError if the protocol fails."""
     world = HostSimulator(config, recording)
-    world.sync_max_s = 0.0  # Delays of disks would hide those of messages.
+    world.sync_max_s = 0.0  # Disk delays would hide message delays.
     try:
         return _elect(config, world, script)
     except Exception as error:
@@ -291,7 +291,7 @@ def _parse_requests(script: Script) -> Iterator[tuple[float, int]]:
 
 
 def _split_list(text: str) -> list[str]:
-    """Return the items of a setting that separates them by commas, without empty ones."""
+    """Return the non-empty items of a comma-separated setting."""
     return [item.strip() for item in text.split(",") if item.strip()]
 
 
@@ -383,7 +383,7 @@ def _describe_protocol_error(error: Exception, protocol: str) -> str:
 def _verdict(system: System) -> str:
     """Return "ok" if all replicas agree and every request is answered, or what is wrong."""
     verdict, *_ = system.verdict().split("; ")  # The first violation causes the others.
-    if verdict != "ok" or system.settle(0.0):  # Without time, this only asks if it has settled.
+    if verdict != "ok" or system.settle(0.0):  # With a timeout of 0, this only checks.
         return verdict
     unanswered = sum(clients.outstanding for clients in system.clients)
     executed = ", ".join(str(replica.executor.batches) for replica in system.replicas.values())
@@ -418,7 +418,7 @@ def _repair_and_settle(system: System, script: Script) -> None:
 
 
 def _round_ms(script: Script) -> float:
-    """Return how long the network of a leader takes to send a request of each client to all."""
+    """Return how long a leader's uplink takes to send one request per client to all hosts."""
     if not script.network_mbit_s:
         return 0.0
     sent_bytes = script.clients * script.request_bytes * (script.hosts - 1)
@@ -456,7 +456,7 @@ def _make_config(protocol: str, script: Script) -> WorkloadConfig:
 class _InstantDisks(WorkloadConfig, frozen=True):
     """Settings for hosts whose syncs take no time, so that a leader votes before it proposes.
 
-    Links name messages by their numbers, which a further `Accept` of the leader would shift.
+    Links name messages by number, and an extra `Accept` from the leader would shift the numbers.
     """
 
     is_proposal_a_vote = True
@@ -468,7 +468,7 @@ class _SmallRepairs(_InstantDisks, frozen=True):
     Figure 8 of Raft needs an old entry to arrive without the later ones.
     """
 
-    response_bytes_max = TERM_BYTES  # Every entry has at least so many bytes.
+    response_bytes_max = TERM_BYTES  # Every entry has at least this many bytes.
 
 
 def _message_delays_s(protocol: str, script: Script) -> dict[int, float]:
@@ -521,10 +521,10 @@ def _make_schedule(config: WorkloadConfig, script: Script) -> FaultSchedule:
 
 
 _Fault = tuple[float, str, str, str]
-"""A fault as a play has it: the time in ms, the event, its target, and a detail."""
+"""A fault as a play records it: the time in ms, the event, its target, and a detail."""
 
 _WAITING_S = 0.2
-"""How much of an endless wait is shown."""
+"""How much of a stall is shown."""
 
 _FAULTS = {
     "crash": "kill",

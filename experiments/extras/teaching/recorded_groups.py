@@ -1,7 +1,7 @@
 """Records a simulation with several Raft groups, and turns it into a play for the playground.
 
-A play of groups has the keys that `recorded_play` describes, but those about a single log
-(`states`, `timers`, `owners`) are empty. Instead, it has:
+A play of groups has the keys that `recorded_play` describes, but the single-log keys (`states`,
+`timers`, `owners`) are empty. Instead, it has:
 
 - groups: the hosts of each group, by its number
 - members: time, host, group, and the `Member` that the host is in this group, or None once the host
@@ -38,7 +38,7 @@ Role = Literal["leader", "candidate", "follower"]
 
 
 class Member(NamedTuple):
-    """What a host is in one group."""
+    """A host's state in one group."""
 
     role: Role
     term: View
@@ -47,11 +47,11 @@ class Member(NamedTuple):
 
 
 MemberRow = tuple[float, ReplicaId, int, Member | None]
-"""A time in ms, a host, a group, and what the host is in this group from then on."""
+"""A time in ms, a host, a group, and the host's state in this group from then on."""
 
 
 class GroupRecording(Recording):
-    """A recording whose `states` are those of the replicas of all groups, by host."""
+    """A recording whose `states` cover the replicas of all groups, by host."""
 
     def __init__(
         self, config: WorkloadConfig, late_s: Mapping[int, float], *, messages_max: int
@@ -136,7 +136,7 @@ def _name_groups(recording: GroupRecording, start: Position) -> list[Naming]:
 def _member_rows(
     recording: GroupRecording, start: Position, end: Position, namings: Sequence[Naming]
 ) -> list[MemberRow]:
-    """Return what each host is in each of its groups at the start, and each change of that."""
+    """Return each host's initial state in each of its groups, and every change to it."""
     changes: list[MemberRow] = []
     latest: dict[tuple[ReplicaId, int], Member | None] = {}
     initial: dict[tuple[ReplicaId, int], Member | None] = {}
@@ -164,7 +164,7 @@ def _as_member(state: ReplicaState, naming: Naming) -> Member:
 
 
 def _refused(recording: GroupRecording) -> Iterator[tuple[int, float]]:
-    """Yield the number and the time of arrival of each request that its receiver has rejected."""
+    """Yield the number and arrival time of each request that its receiver has rejected."""
     for group, hosts in enumerate(recording.hosts_by_group):
         records: dict[int, MessageRecord] = {}
         for number, record in enumerate(recording.messages):
@@ -178,7 +178,7 @@ def _refused(recording: GroupRecording) -> Iterator[tuple[int, float]]:
 
 
 def _unwrap(wrapped: InGroup[Message], hosts: Sequence[ReplicaId]) -> Message:
-    """Return the message of a group, with hosts where it names members of the group."""
+    """Return a group's message, with its member numbers translated to hosts."""
     message = wrapped.message
     if isinstance(message, AppendEntries):
         return msgspec.structs.replace(message, leader_id=hosts[message.leader_id])

@@ -50,7 +50,7 @@ BEFORE_MS = -1.0
 CLIENTS = "clients"
 
 TIMER_STEP_S = 0.003
-"""A play keeps about one restart of an election timer in this time. Leaders cause many more."""
+"""A play keeps about one election timer restart per interval. Leaders cause many more."""
 
 _OWNERS_MAX = 5000
 """The most instances whose owners a play lists."""
@@ -92,7 +92,7 @@ def cut_out(
     # `shift` is subtracted from the number of each instance.
     shift = max(0, first_instance - 1) if renumbers else 0
     naming = Naming(first_instance, shift, recording)
-    # Values get their letters in the order in which they are named: first those of the states.
+    # Values get their letters in the order in which they are named, so name the states first.
     states: list[tuple[float, ReplicaId, ReplicaState | None]] = [
         (BEFORE_MS, host, naming.state(state)) for host, state in initial_states.items()
     ]
@@ -187,7 +187,7 @@ def _timer_changes(recording: Recording, start_s: float, end_s: float) -> list[T
 
 
 def _can_skip(before: TimerChange, change: TimerChange, after: TimerChange) -> bool:
-    """Return whether a change only postpones a running timer, between two that are close."""
+    """Return whether a change only postpones a running timer, and its neighbours are close."""
     if before.expires_s is None or change.expires_s is None or after.expires_s is None:
         return False
     are_close = after.time_s < before.time_s + TIMER_STEP_S
@@ -211,7 +211,7 @@ def message_row(
 
 
 def _short_name(address: NodeId) -> str:
-    """Return a short name of a node, because senders and receivers fill a third of a play."""
+    """Return a node's short name, because senders and receivers fill a third of a play."""
     return CLIENTS if address.role == "client_actor" else f"{address.role[0]}{address.number}"
 
 
@@ -219,7 +219,7 @@ def _short_name(address: NodeId) -> str:
 
 
 def refused_in_raft(records: Sequence[MessageRecord]) -> Iterator[tuple[int, float]]:
-    """Yield the number and the time of arrival of each request that its receiver has rejected.
+    """Yield the number and arrival time of each request that its receiver has rejected.
 
     A rejection is matched with the latest request that had arrived before it was sent. A refused
     `PreVote` gets no answer, so it counts as rejected if no `PreVoteOk` exists for it.
@@ -229,7 +229,7 @@ def refused_in_raft(records: Sequence[MessageRecord]) -> Iterator[tuple[int, flo
         for record in records
         if isinstance(record.message, PreVoteOk)
     }
-    # The time of arrival and the number of each request that is not yet matched with a rejection.
+    # The arrival time and number of each request that is not yet matched with a rejection.
     # The key is its sender, its receiver, and its `prev_log_index` (None for a RequestVote).
     open_requests: dict[tuple[Any, ...], list[tuple[float, int]]] = defaultdict(list)
     for number, record in enumerate(records):
@@ -258,7 +258,7 @@ def refused_in_raft(records: Sequence[MessageRecord]) -> Iterator[tuple[int, flo
 
 
 def _refused_in_paxos(recording: Recording) -> Iterator[tuple[int, float]]:
-    """Yield the number and the time of arrival of each `Prepare` or `Propose` that is stale.
+    """Yield the number and arrival time of each stale `Prepare` or `Propose`.
 
     Paxos sends no rejections. So a message counts as rejected if its receiver was in a higher
     ballot when it arrived, and has not voted for it afterwards.

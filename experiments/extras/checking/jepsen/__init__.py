@@ -1,1 +1,1 @@
-"""Reads the histories of Jepsen: their notations, their events and their operations."""
+"""Reads Jepsen histories: their notations, events and operations."""

@@ -4,10 +4,10 @@ Jepsen, a tool that tests databases, stores its histories in EDN. They quote exc
 objects, which are often not valid EDN. So this reader insists only on matching brackets and quotes.
 A word that it does not know is a `Symbol`.
 
-Elements are equal only if they are in EDN, so 1, 1.0 and 1M differ, as do a `#uuid` and its string.
+Equality follows EDN, so 1, 1.0 and 1M differ, as do a `#uuid` and its string.
 
-No library is used, because they refuse such words. The Python package `edn-format` also needs
-100 MB of memory for each megabyte of text.
+No library is used, because they reject unknown words. The Python package `edn-format` also needs
+100 MB of memory per megabyte of text.
 """
 
 import json
@@ -21,7 +21,7 @@ from msgspec import Struct
 from experiments.errors import brief
 
 DEPTH_MAX = 100
-"""The bound on nested collections. Python compares and hashes them recursively."""
+"""The maximum nesting depth of collections. Python compares and hashes them recursively."""
 
 TOO_DEEP = f"must nest at most {DEPTH_MAX} collections"
 
@@ -47,7 +47,7 @@ FALSE = Symbol("false")
 
 
 class Float(Struct, frozen=True):
-    """A number such as `1.0`. Python's own would equal the integer 1."""
+    """A number such as `1.0`. A Python float would equal the integer 1."""
 
     number: float
 
@@ -83,7 +83,7 @@ class LineError(ValueError):
 def read_items(text: str) -> Iterator[tuple[int, Element]]:
     """Yield the elements of a text, each with the number of its first line. Raise LineError.
 
-    Vectors and lists at the top are replaced by their items, so that they are never held whole.
+    Top-level vectors and lists are replaced by their items, so that they are never held whole.
     """
     for line, element, _ in _read(text, unwraps=True):
         yield line, element
@@ -97,7 +97,7 @@ def read_first(text: str) -> tuple[Element, str]:
 
 
 def from_python(value: object, depth: int = 0) -> Element:
-    """Return the element for a value such as JSON has. Raise ValueError."""
+    """Return the element for a JSON-like value. Raise ValueError."""
     if isinstance(value, bool):
         return TRUE if value else FALSE
     if isinstance(value, float):
@@ -188,17 +188,17 @@ class _Tag(Struct, frozen=True):
 def _read(  # noqa: PLR0912 # One for each kind of token.
     text: str, *, unwraps: bool
 ) -> Iterator[tuple[int, Element, int]]:
-    """Yield each element at the top, with its first line and the offset of its end.
+    """Yield each top-level element, with its first line and its end offset.
 
-    If it `unwraps`, the brackets of vectors and lists at the top are ignored. This loop runs for
+    If it `unwraps`, the brackets of top-level vectors and lists are ignored. This loop runs for
     every token of a file, so its state is in local variables.
     """
     # A stack of the open collections: each opening bracket, and the next three variables before it.
     open_collections: list[tuple[str, list[Element], int, str]] = []
     items: list[Element] = []  # The items of the innermost open collection so far.
     discards = 0  # How many of the next elements are dropped, one for each `#_`.
-    tag = ""  # That of the next element.
-    line = 1  # The line and the offset at which the current element at the top begins.
+    tag = ""  # The tag of the next element.
+    line = 1  # The line and the offset at which the current top-level element begins.
     start = 0
     for match in _TOKEN.finditer(text):
         token = match[0]

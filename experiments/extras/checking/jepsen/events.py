@@ -8,8 +8,8 @@ The forms above are EDN (Clojure's notation for data), JSON, and the lines of Je
 A client, or `process`, invokes an operation, which then completes as `ok`, as `fail`, or as `info`
 if its outcome is unknown. The *nemesis* is the process that injects faults.
 
-Events are in the order of real time. Fields that an `Event` lacks are ignored. A file has one test:
-the next begins with new registers, so that both together would have false violations.
+Events are in real-time order. Fields that an `Event` lacks are ignored. A file must hold one test:
+the next begins with new registers, so both together would show false violations.
 """
 
 import json
@@ -26,11 +26,11 @@ from experiments.extras.checking.jepsen.edn import Element, LineError
 from experiments.suite.toml_text import decode, without_colours
 
 BYTES_MAX = 50_000_000
-"""The largest size of a file. With more, the check may need more than a gigabyte of memory."""
+"""The maximum file size. A larger file may need more than a gigabyte of memory to check."""
 
 
 class Event(Struct, frozen=True):
-    """The invocation or the completion of an operation of a client."""
+    """The invocation or completion of a client's operation."""
 
     line: int
     process: int
@@ -53,7 +53,7 @@ class Event(Struct, frozen=True):
 
 
 class EventFile(NamedTuple):
-    """The events of the clients in a file, without those of the nemesis."""
+    """The clients' events in a file, without the nemesis."""
 
     events: list[Event]
     is_json: bool
@@ -95,7 +95,7 @@ _Record = tuple[int, _Fields]
 """The first line of an event, and its fields."""
 
 _START_PARTS = 10
-"""The start of a history is the first of so many equal parts of its time."""
+"""The start of a history is the first `1 / _START_PARTS` of its duration."""
 
 _TYPES = ("invoke", "ok", "fail", "info")
 _FUNCTIONS = ("read", "write", "cas")
@@ -145,7 +145,7 @@ def _second_test(line: int) -> LineError:
 
 
 def _is_of_nemesis(fields: _Fields) -> bool:
-    """Return whether an event is of the nemesis, or is an `info` of another named process.
+    """Return whether an event is the nemesis's, or an `info` from another named process.
 
     Clients have numbers, not names.
     """
@@ -194,7 +194,7 @@ def _is_set(flag: object) -> bool:
 # --- Forms --------------------------------------------------------------------------------------
 
 _HEAD_CHARACTERS = 1 << 20
-"""The first event, which shows the form of a file, must begin within so many characters."""
+"""The first event, which shows the form of a file, must begin within this many characters."""
 
 _JSON_START = re.compile(r'[\s\[]*\{\s*"[^"]*"\s*:\s*(?:["\d\[{-]|null|true|false)')
 """Brackets, and then an object up to the first character of its first value."""
@@ -265,7 +265,7 @@ def _json_fields(record: object) -> _Fields:
 
 
 def _log_records(text: str) -> Iterator[_Record]:
-    """Yield the events of clients among the lines of a log.
+    """Yield the client events in a log.
 
     Any text after the value is the error that the operation has reported.
 

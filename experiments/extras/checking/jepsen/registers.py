@@ -1,8 +1,8 @@
 """Turns the events of a Jepsen history into a table of operations on registers.
 
-The events mean what they do to Knossos, Jepsen's checker of linearizability. An operation is a
-read, a write or a compare-and-set (`cas`). One that ends in `:ok` took effect, with the value of
-its completion. One that ends in `:fail` had no effect. One that ends in `:info`, or never ends, may
+Events mean the same as in Knossos, Jepsen's linearizability checker. An operation is a read, a
+write or a compare-and-set (`cas`). One that ends in `:ok` took effect, with the value of its
+completion. One that ends in `:fail` had no effect. One that ends in `:info`, or never ends, may
 take effect at any later time.
 
 A row of the table has the value that an operation has `written`, the value that it has `read`, and
@@ -11,7 +11,7 @@ and `NOTHING` stands for none. A *bare failure* is a `cas` that fails without st
 
 With keys, each value is a pair `[key value]`, or each event has a `:key`. The time of an event is
 its index in the file, because several events may share a line. The checker calls its times seconds,
-so names that end in `_s` hold such an index here.
+so names that end in `_s` hold an event index here.
 """
 
 import math
@@ -95,12 +95,12 @@ class RegisterHistory(NamedTuple):
     operations: Operations
     """The operations with what the file states about them, and no more."""
     bare_failures_s: Times
-    """For each compare-and-set that ends in `:fail` without a cause, when it ends. Else NaN."""
+    """The end time of each bare failure; NaN for other operations."""
     wording: FileWording
 
     def with_failures_observed(self) -> Operations:
         """Return the operations, assuming that each bare failure found an unexpected value."""
-        # Such a `cas` wrote nothing, and it excludes the value that it had expected to read.
+        # A bare failure wrote nothing, and excludes the value that it expected to read.
         stated = self.operations
         is_bare = np.isfinite(self.bare_failures_s)
         return stated._replace(
@@ -191,14 +191,14 @@ def _to_row(call: _Call, wording: FileWording, keyed: Event | None) -> tuple[flo
             bare_failure_s = completed_s
 
     register = wording.keys.number(key)
-    # The final reads, which follow the load, all count as those of one special client.
+    # The final reads, which follow the load, all belong to one special client.
     client = READER if completion.is_final else invocation.process
     host = NO_HOST if completion.node is None else wording.nodes.number(completion.node)
     return register, written, read, excluded, sent_s, replied_s, client, host, bare_failure_s
 
 
 def _has_cause(failure: Event) -> bool:
-    """Return whether a failure names an error. Early tests of Jepsen put it in the value."""
+    """Return whether a failure names an error. Early Jepsen tests put it in the value."""
     return failure.has_error or isinstance(failure.value, edn.Keyword | str)
 
 
@@ -223,8 +223,8 @@ def _key_and_value(
 ) -> tuple[Element, Element, Event]:
     """Return the key and the value of an operation, and the event that has this value.
 
-    The value is that of the completion if the operation is `:ok` and the completion states one.
-    Otherwise it is that of the invocation.
+    The value comes from the completion if the operation is `:ok` and the completion states one, and
+    otherwise from the invocation.
     """
 
     def split(event: Event) -> tuple[Element, Element]:
@@ -254,9 +254,9 @@ def _key_and_value(
 
 
 def _adds_version(asked: Element, completed: Element) -> bool:
-    """Return whether `[nil value]` has become `[version value]`, as in Jepsen's test of etcd.
+    """Return whether `[nil value]` has become `[version value]`, as in Jepsen's etcd test.
 
-    Such a history needs a model of its own. As one of plain registers, it has false violations.
+    That history needs its own model. Checked as plain registers, it shows false violations.
     """
     if not (_is_pair(asked) and _is_pair(completed)):
         return False
@@ -270,7 +270,7 @@ def _is_pair(value: Element) -> TypeGuard[tuple[Element, Element]]:
 
 
 def _require_pair(value: Element, event: Event, keyed: Event | None) -> tuple[Element, Element]:
-    """Return the value of an event, or a part of it. Raise LineError with the form of the whole."""
+    """Return `value` if it is a pair. Otherwise raise LineError with the expected form."""
     if _is_pair(value):
         return value
     if keyed is None:

@@ -26,10 +26,10 @@ from experiments.extras.teaching.captions.topic import WAIT_MS, Claim, Sent, Top
 from experiments.extras.teaching.captions.values import Values
 
 ATTEMPTS_NARRATED = 3
-"""For how many attempts of one election the playback pauses. Three show that candidates duel."""
+"""The number of attempts per election that pause the playback. Three show that candidates duel."""
 
 _NOTHING_ACCEPTED = "none"
-"""The field `accepted` of a promise that reports no value. A play records it as a text."""
+"""The field `accepted` of a promise that reports no value. A play records it as text."""
 
 _Objection = tuple[str, tuple[tuple[str, Any], ...]]
 """Why a host rejects a message: the key of a template, and the items of its fields."""
@@ -48,7 +48,7 @@ class Elections(Topic):
         self._promised: dict[tuple[ReplicaId, View], list[Sent]] = defaultdict(list)
         """The promises that have reached each candidate in each view."""
         self._refused: dict[tuple[ReplicaId, View], set[ReplicaId]] = defaultdict(set)
-        """The hosts that have refused each candidate of Raft in each term."""
+        """The hosts that have refused each Raft candidate in each term."""
         self._conflicts: set[tuple[float, ReplicaId, ReplicaId, Instance]] = set()
         """Each rejection of entries: its arrival, the leader, the follower, and the index."""
 
@@ -65,7 +65,7 @@ class Elections(Topic):
             yield from self._describe_step_down(host, before)
 
     def on_pre_vote(self, message: Sent) -> Iterator[Claim]:
-        """Describe that an election timer of Raft has expired."""
+        """Describe that a Raft election timer has expired."""
         scene = self.scene
         host = message.sender
         view = message.view
@@ -170,7 +170,7 @@ class Elections(Topic):
         scene = self.scene
         state = scene.states[host]
         promises = self._promised[host, state.view]
-        # The leader knows what it has accepted itself, and what the hosts that promised have.
+        # The leader knows its own accepted values, and the ones that the promises report.
         accepted = list(before.accepted)
         for other in {promise.sender for promise in promises} & scene.states.keys():
             accepted += scene.states[other].accepted
@@ -238,9 +238,9 @@ class Elections(Topic):
             yield from self._describe_defeat(host, view)
 
     def _is_new_refusal(self, message: Sent) -> bool:
-        """Return whether the receiver is up, and refuses such a message for the first time.
+        """Return whether the receiver is up, and this is its first refusal of the kind.
 
-        A refusal counts once in a view, but a mismatch of logs counts once for each index.
+        A refusal counts once per view, but a log mismatch counts once per index.
         """
         if message.receiver not in self.scene.states:
             return False
@@ -264,13 +264,13 @@ class Elections(Topic):
             holds = self._are_unchanged(hosts | {fields["other"]}, with_logs=True)
         else:
             holds = self._are_unchanged(hosts, with_logs=key == "mismatch")
-        # `_attempts` includes the current attempt. Of the last narrated one, the playback pauses
+        # `_attempts` includes the current attempt. In the last narrated one, the playback pauses
         # for the campaign, but not for its refusals.
         is_notable = key == "stale_proposal" or self._attempts < ATTEMPTS_NARRATED
         return Claim(self.say(key, hosts=hosts, **fields), holds, is_notable)
 
     def on_retries(self, messages: Sequence[Sent]) -> Iterator[Claim]:
-        """Describe that a leader of Raft answers rejections with earlier entries."""
+        """Describe that a Raft leader answers rejections with earlier entries."""
         scene = self.scene
         # The followers to which each leader resends from each index.
         followers_by_retry: dict[tuple[ReplicaId, Instance], set[ReplicaId]] = defaultdict(set)
@@ -286,7 +286,7 @@ class Elections(Topic):
             yield self.claim("backs_up", holds, host=host, hosts=hosts, instance=index)
 
     def _are_unchanged(self, hosts: set[ReplicaId], *, with_logs: bool) -> Callable[[], bool]:
-        """Return a test of whether hosts keep their views, and `with_logs` their last entries."""
+        """Return a test that hosts keep their views and, if `with_logs`, their last entries."""
         scene = self.scene
 
         def snapshot() -> object:
@@ -330,7 +330,7 @@ class Elections(Topic):
         candidate, voter, fields = message.sender, message.receiver, message.fields
         other_term, other_index = self.scene.last_entry(candidate)
         if (other_term, other_index) != (fields.get("last_log_term"), fields.get("last_log_index")):
-            return "", {}  # The request is late, so the picture shows another log of its candidate.
+            return "", {}  # The request is late: the picture shows a different candidate log.
         term, index = self.scene.last_entry(voter)
         if other_term < term:
             return "older_term", {"other": candidate, "other_view": other_term, "view": term}
@@ -340,7 +340,7 @@ class Elections(Topic):
         return "", {}
 
     def _describe_defeat(self, host: ReplicaId, view: View) -> Iterator[Claim]:
-        """Describe that too many have refused a candidate, or all candidates of a term."""
+        """Describe that too many hosts have refused a candidate, or all candidates of a term."""
         candidates = [other for other in self.scene.hosts if self.scene.campaigns(other, view)]
 
         def all_have_lost() -> bool:

@@ -1,7 +1,7 @@
 """Captions about faults: what has failed, or was repaired. It also applies them to the scene.
 
 A fault is three strings: its event, such as "kill", "cut" or "slow"; its target, such as "host-2";
-and a detail in words, such as "from host 1".
+and a detail text, such as "from host 1".
 """
 
 import re
@@ -16,7 +16,7 @@ class Faults(Topic):
     """Crashes, pauses, and links that are cut or slow."""
 
     def on_faults(self, faults: Sequence[Sequence[str]]) -> Iterator[Claim]:
-        """Describe faults that happen at the same time. Those with one event share a sentence."""
+        """Describe simultaneous faults. Faults with the same event share a sentence."""
         scene = self.scene
         for event, group in groupby(faults, key=lambda fault: fault[0]):
             same_event = list(group)

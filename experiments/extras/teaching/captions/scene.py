@@ -27,8 +27,8 @@ class Scene:
 
     `play` has the fields that `recorded_play` and `playground` describe.
 
-    Unless it `counts_votes`, only learned values count as chosen. The test cases of the checker
-    need that, because their crashes undo the votes that were not on disk yet.
+    Unless it `counts_votes`, only learned values count as chosen. The checker's test cases need
+    that, because their crashes undo the votes that were not on disk yet.
     """
 
     def __init__(self, play: Mapping[str, Any], quorums: Quorums, *, counts_votes: bool) -> None:
@@ -52,7 +52,7 @@ class Scene:
         self.timers: dict[ReplicaId, float | None] = {}
         """When each election timer expires."""
         self.votes: dict[tuple[ReplicaId, View], ReplicaId] = {}
-        """The candidate to which a host of Raft has given its vote of a term."""
+        """The candidate that each Raft host has voted for in each term."""
         self.clients_at: ReplicaId | None = None
         """The host to which clients have last sent a request."""
         self.chosen: dict[Instance, tuple[float, Cell]] = {}
@@ -146,7 +146,7 @@ class Scene:
         return [host for host in self.reaches(leader) if self.states[host].view <= view]
 
     def can_decide(self, hosts: Iterable[ReplicaId]) -> bool:
-        """Return whether these hosts are a quorum of phase 2."""
+        """Return whether these hosts are a phase 2 quorum."""
         return self.quorums.can_decide(bits(hosts))
 
     def can_elect(self) -> bool:

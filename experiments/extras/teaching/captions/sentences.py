@@ -1,4 +1,4 @@
-"""The templates of the playground's captions, in the words of *Paxos Made Simple* and of Raft.
+"""The templates of the playground's captions, in the terms of *Paxos Made Simple* and of Raft.
 
 The narrator picks a template from `PAXOS` or `RAFT` by its key, and `write` fills in the fields.
 `GROUPS` has the templates for a play with several Raft groups. `[one|many]` picks the singular or
@@ -174,20 +174,20 @@ GROUPS = {
 def write(template: str, fields: Mapping[str, Any]) -> str:
     """Return a sentence. The fields `hosts` and `others` are collections of hosts.
 
-    The field `groups` is a collection of the numbers of groups.
+    The field `groups` is a collection of group numbers.
     """
-    words = {name: "a no-op" if field == NO_OP_NAME else field for name, field in fields.items()}
-    words |= {name: named(fields[name]) for name in fields.keys() & {"hosts", "others"}}
+    texts = {name: "a no-op" if field == NO_OP_NAME else field for name, field in fields.items()}
+    texts |= {name: named(fields[name]) for name in fields.keys() & {"hosts", "others"}}
     if "groups" in fields:
-        words["groups"] = named(fields["groups"], "group")
+        texts["groups"] = named(fields["groups"], "group")
     is_plural = len(fields.get("hosts", fields.get("groups", ()))) > 1
     form = r"\g<many>" if is_plural else r"\g<one>"
-    text = re.sub(r"\[(?P<one>.*?)\|(?P<many>.*?)\]", form, template).format(**words)
+    text = re.sub(r"\[(?P<one>.*?)\|(?P<many>.*?)\]", form, template).format(**texts)
     return text[0].upper() + text[1:]
 
 
 def named(hosts: Collection[int], noun: str = "host") -> str:
-    """Return hosts in words, such as "hosts 1, 2 and 4"."""
+    """Format hosts, such as "hosts 1, 2 and 4"."""
     *all_but_last, last = map(str, sorted(hosts))
     if not all_but_last:
         return f"{noun} {last}"

@@ -39,7 +39,7 @@ class Sent(NamedTuple):
 
 
 class Topic:
-    """Makes claims about one subject, in the words of the protocol's paper."""
+    """Makes claims about one subject, in the terms of the protocol's paper."""
 
     def __init__(self, scene: Scene) -> None:
         self.scene = scene

@@ -19,7 +19,7 @@ class Values(Topic):
         self.resent: set[str] = set()
         """The values that clients have sent more than once."""
         self._gap: Instance | None = None
-        """In Mencius, the instance of a failed host that a caption has said all are waiting for."""
+        """In Mencius, the failed host's instance that a caption has reported as blocking."""
 
     def proposed(self, host: ReplicaId, opened: Mapping[Instance, Cell]) -> Iterator[Claim]:
         """Describe a leader's first new proposal. `opened` has its earlier open instances."""
@@ -162,7 +162,7 @@ class Values(Topic):
         return self.say("gap", instance=instance, host=owner, fault=fault)
 
     def _owner(self, instance: Instance) -> ReplicaId | None:
-        """Return the host whose turn an instance is, or None if hosts do not take turns."""
+        """Return the host that owns an instance, or None if hosts do not take turns."""
         owners = self.play["owners"]
         place = instance - self.play["first_instance"]
         return owners[place] if 0 <= place < len(owners) else None

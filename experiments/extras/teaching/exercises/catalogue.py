@@ -20,9 +20,9 @@ class Exercise(NamedTuple):
     scenarios: tuple[str, ...]
     """Kinds of faults in the test cases, which take turns. See `paxoscope check`."""
     hosts: tuple[int, ...] = (3, 5)
-    """Numbers of replicas in the test cases, which take turns."""
+    """Replica counts of the test cases, which take turns."""
     methods: tuple[str, ...] = ()
-    """The methods of Paxos of which a solution must define one; empty for primary-backup."""
+    """The Paxos methods of which a solution must define one; empty for primary-backup."""
     shares_load: bool = False
     """Whether no host may send every batch more than once."""
 

@@ -22,7 +22,7 @@ class Quorum(NamedTuple):
     leader: ReplicaId
     view: View
     instance: Instance | None
-    """The instance in which the members have voted in phase 2; None for a quorum of phase 1."""
+    """The instance in which the members have voted in phase 2; None for a phase 1 quorum."""
     members: frozenset[ReplicaId]
 
     def __str__(self) -> str:
@@ -91,7 +91,7 @@ def _observed_quorums(replay: Replay) -> Iterator[Quorum]:
         if before.is_leader and before.view == state.view:
             instances = range(before.first_undecided, state.first_undecided)
         else:
-            instances = [None]  # The replica has just been elected, by a quorum of phase 1.
+            instances = [None]  # The replica has just been elected, by a phase 1 quorum.
         for instance in instances:
             arrived = [answer for answer in answers[state.view, instance] if answer.at_s <= at_s]
             members = frozenset({host, *(answer.sender for answer in arrived)})

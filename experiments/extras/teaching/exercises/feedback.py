@@ -42,7 +42,7 @@ _EXPLANATIONS = (
     (r"agreement: position (\d+): (.*), (.*)", r"after \1 requests, \2, but \3"),
     (r"[\w ]+: (?:at [\d.]+ s, )?(.*)", r"\1"),
 )
-"""Pairs of a pattern for a problem and its wording for students. The first match counts."""
+"""Pairs of a problem pattern and its message for students. The first match counts."""
 
 
 class Feedback(NamedTuple):
@@ -72,7 +72,7 @@ def explain(exercise: Exercise, case: Case, outcome: Outcome, later: Iterable[Ca
 
 
 def _reword_for_students(problem: str) -> str:
-    """Return a violation that a checker reports in the terms of the exercises."""
+    """Restate a checker's violation in the terms of the exercises."""
     return next(
         re.sub(pattern, explanation, problem)
         for pattern, explanation in _EXPLANATIONS

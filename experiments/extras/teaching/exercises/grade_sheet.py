@@ -1,7 +1,7 @@
 """Writes the grades of a class as CSV, for a spreadsheet.
 
-Students choose the names of their files and the texts of their errors. Cells are escaped, so that a
-spreadsheet neither runs such a text as a formula nor converts it to a number or a date.
+Students control their file names and error messages. Cells are escaped, so that a spreadsheet
+neither runs that text as a formula nor converts it to a number or a date.
 """
 
 import csv
@@ -16,7 +16,7 @@ from experiments.terminal import visible
 COLUMNS = ("student", "id", "exercise", "points", "result", "reason", "file")
 
 _FORMULA_START = re.compile(r"(^|;)(?=[\s\"]*[=+\-@])")
-"""Where a formula may begin. Spreadsheets of many countries begin a new cell after a semicolon."""
+"""Where a formula may begin. In many locales, spreadsheets begin a new cell after a semicolon."""
 _LOOKS_LIKE_NUMBER = re.compile(r"(?![1-9]\d{0,10}$)[\d.][\d\s.,:/%eE+-]*")
 """What a spreadsheet would change into another number or a date, such as 007, 1e5 and 3-4.
 
@@ -25,7 +25,7 @@ Integers of up to 11 digits without a leading zero stay as they are, so they do 
 
 
 def as_csv(verdicts: Mapping[SubmittedFile, Verdict]) -> bytes:
-    """Return a row for each hand-in. The byte-order mark makes Excel read it as UTF-8."""
+    """Return a row for each submission. The byte-order mark makes Excel read it as UTF-8."""
     text = io.StringIO()
     writer = csv.writer(text, quoting=csv.QUOTE_NONNUMERIC)
     writer.writerow(COLUMNS)

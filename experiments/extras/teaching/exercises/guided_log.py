@@ -1,9 +1,9 @@
 """Multi-Paxos in which a student's code replaces, or *guides*, single steps.
 
 A student subclasses `exercises.paxos.Paxos` and defines some of the methods `is_quorum`,
-`start_view`, `on_promise`, `choose`, `on_propose` and `vote`. The classes here extend those of the
-JPaxos implementation. At each step they call the student's method if there is one, and otherwise do
-what JPaxos does. `GuidedLog` puts them together.
+`start_view`, `on_promise`, `choose`, `on_propose` and `vote`. The classes here extend the JPaxos
+implementation. At each step they call the student's method if there is one, and otherwise do what
+JPaxos does. `GuidedLog` puts them together.
 
 They do not stop a student's unsafe step, because the checkers of the test cases report it.
 """

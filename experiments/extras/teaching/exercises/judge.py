@@ -43,13 +43,13 @@ class Verdict(msgspec.Struct, frozen=True, kw_only=True):
     cases: int = 0
     """Number of test cases, including the one that has failed."""
     play: dict[str, str] = {}
-    """The settings of a link to the playground that show the failure; empty if there is none."""
+    """The settings of a playground link that shows the failure; empty if there is none."""
     moment_ms: float | None = None
     """The simulated time of the failure in that run, if it happens at a certain moment."""
 
 
 def judge(source: str, name: str = "") -> Verdict:
-    """Return the verdict on the text of a file. `find_exercise` says for which exercise it is.
+    """Return the verdict on a file's source. `find_exercise` identifies its exercise.
 
     The file's protocol stays registered under the exercise's name, so the playground can run it.
     """
@@ -61,7 +61,7 @@ def judge(source: str, name: str = "") -> Verdict:
 
 
 def judge_for(exercise: Exercise, source: str) -> Verdict:
-    """Return the verdict on the text of a file for an exercise."""
+    """Return the verdict on a file's source for an exercise."""
     cases = 0
     try:
         submission = load(exercise, source)

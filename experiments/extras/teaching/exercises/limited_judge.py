@@ -2,7 +2,7 @@
 
 A file that never ends, takes too much memory or crashes only fails itself. The limit is on CPU
 time, so the load of the machine does not change a verdict. The child sends its verdict through a
-pipe. If the child dies, or misses a generous deadline in real time, the parent fails the file.
+pipe. If the child dies, or misses a generous wall-clock deadline, the parent fails the file.
 """
 
 import mmap
@@ -35,16 +35,16 @@ RESERVE_BYTES = 16 << 20
 """Memory that a child sets aside, and frees to report that a file has exhausted the rest."""
 
 SLOWDOWN_MAX = 20
-"""The deadline in real time, as a multiple of the CPU limit. It allows for a busy machine."""
+"""The wall-clock deadline, as a multiple of the CPU limit. It allows for a busy machine."""
 
 
 class Limits(NamedTuple):
-    """What each file may take."""
+    """The resource limits per file."""
 
     seconds: int
     """CPU time."""
     memory_mb: int
-    """Memory beside that of Paxoscope itself."""
+    """Memory on top of what Paxoscope itself uses."""
 
 
 class _Job(NamedTuple):

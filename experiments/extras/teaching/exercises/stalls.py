@@ -5,8 +5,8 @@ other replicas and waits for their *answers*: a batch and its acknowledgements, 
 votes, or a `Prepare` and its promises. This module finds that exchange in the replay of the case,
 and says for each replica at which step it broke off.
 
-`stalled_batch` serves the primary-backup exercises, and `stalled_view` those on Paxos. A replica
-that is not in `replay.final` has crashed and not restarted.
+`stalled_batch` serves the primary-backup exercises, and `stalled_view` the Paxos exercises. A
+replica that is not in `replay.final` has crashed and not restarted.
 """
 
 from collections import Counter, defaultdict
@@ -22,7 +22,7 @@ _LEADER = 0
 """The leader in the exercises without elections."""
 
 _TIMER_STOPPED_AFTER_S = 1.0
-"""A timer that has not fired for so long at the end of a case has stopped."""
+"""A timer that has not fired for this long at the end of a case has stopped."""
 
 
 class _MissingAnswer(NamedTuple):
@@ -195,7 +195,7 @@ def _explain_view(
 ) -> Iterator[_FailedView]:
     """Yield what the leader of a view waits for, unless it has nothing to propose.
 
-    `changes` are the states of that leader in the view, and `messages` are those of the view.
+    `changes` are that leader's states in the view, and `messages` are the view's messages.
     """
     begun_s, host, _ = changes[0]
     view = changes[-1].state.view
@@ -224,7 +224,7 @@ def _explain_view(
     has_majority = 2 * len(answered) > replay.hosts
     if has_majority:
         text += f" Yet it has the {answers} of {named(answered, 'replica')}, which are a majority."
-        # The leader needs no more answers, so only those of crashed replicas are mentioned.
+        # The leader needs no more answers, so only crashed replicas are mentioned.
         missing_answers = [
             missing for missing in missing_answers if missing.host not in replay.final
         ]

@@ -154,7 +154,7 @@ def _check_methods(tree: ast.Module, methods: Collection[str]) -> None:
 def line_of(error: BaseException, exercise: Exercise | None) -> int | None:
     """Return the innermost line of the student's file in the traceback of an error.
 
-    An error without a line gets that of the error during whose handling it was raised.
+    If an error has no such line, use the error that was being handled when it was raised.
     """
     line = getattr(error, "lineno", None)
     trace = error.__traceback__

@@ -1,7 +1,7 @@
-"""Finds what students have handed in: in files, in folders, and in zip files, also nested ones.
+"""Finds students' submissions in files, folders and zip files, including nested ones.
 
-`collect` reads all files, infers from their paths which student each belongs to, and selects those
-to judge. Each selected `SubmittedFile` becomes a row in the table of grades.
+`collect` reads all files, infers from their paths which student each belongs to, and selects the
+ones to judge. Each selected `SubmittedFile` becomes a row in the grade sheet.
 
 Archives are read in memory and never extracted, so their paths cannot overwrite a file. What is
 wrong with one student's upload fails only that student. Nobody is left out silently: a student
@@ -27,7 +27,7 @@ from experiments.extras.teaching.exercises.catalogue import Exercise, find_exerc
 FILE_BYTES_MAX = 1 << 20
 """A solution has about 2 kB."""
 UPLOAD_BYTES_MAX = 50 << 20
-"""The limit of a student's own zip file, and of all that is unpacked from it."""
+"""The size limit of a student's own zip file, and of all that is unpacked from it."""
 
 # How learning platforms name a student's folder or file, as a part of its path. Above each
 # pattern is an example.
@@ -82,7 +82,7 @@ class SubmittedFile(NamedTuple):
 def collect(
     paths: Sequence[Path], exercise: Exercise | None = None
 ) -> tuple[list[SubmittedFile], list[str]]:
-    """Return the hand-ins (for `exercise`) in files, folders and zip files, and the skipped paths.
+    """Return the submissions (for `exercise`) in files, folders and zips, and the skipped paths.
 
     Raises InputError if a path does not exist or cannot be opened, or if there is nothing to judge.
     """
@@ -209,7 +209,7 @@ def _list_archive(path: str, archive: zipfile.ZipFile) -> Iterator[tuple[str, _O
         segments = tuple(segment for segment in name.split("/") if segment not in ("", ".", ".."))
         skipped = next((segment for segment in segments if not _may_be_student_work(segment)), None)
         if skipped:
-            # A skipped folder, such as venv, stands as one file for all that it contains.
+            # A skipped folder, such as venv, is listed once in place of its contents.
             up_to_skipped = segments[: segments.index(skipped) + 1]
             members.append(_ArchiveMember(up_to_skipped, is_folder=False, entry=entry))
         elif segments:
@@ -241,7 +241,7 @@ def _open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:
     if entry.flag_bits & _IS_ENCRYPTED:
         raise ValueError("it has a password")
     if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
-        # Python unpacks the others without a limit on their size.
+        # Python unpacks other formats without a size limit.
         raise ValueError("it is not compressed with deflate")
     return archive.open(entry)
 
@@ -281,7 +281,7 @@ def _describe_error(error: Exception) -> str:
 
 
 def _assign_students(files: Sequence[SubmittedFile]) -> Iterator[SubmittedFile]:
-    """Name the students by one layout for all files: that of a platform, or a folder for each."""
+    """Name the students by one layout for all files: a platform's, or one folder per student."""
     paths = [_normalize_path(os.path.abspath(file.path)) for file in files]
     solutions = [path for path, file in zip(paths, files, strict=True) if file.may_be_solution]
     students = _students_by_platform(paths, solutions) or _students_by_folder(paths, solutions)
@@ -298,7 +298,7 @@ def _students_by_platform(
     A platform fits if it names more students than there are folders with solutions that it misses.
     """
     # The common prefix of all paths names the course, so search after it first. If only one student
-    # has handed in, the prefix contains that student's name, so search the whole path next.
+    # has submitted, the prefix contains that student's name, so search the whole path next.
     shared_length = len(os.path.commonpath(paths or ["/"]))
     for platform, start in product(_PLATFORMS, (shared_length, 0)):
         matches = {path: match for path in paths if (match := platform.search(path, start))}
@@ -346,7 +346,7 @@ def _students_by_folder(
     """
     files = [path for path in paths if basename(path) != _EMPTY_FOLDER_MARKER]
     leaf_folders = _deepest_folders(solutions)
-    if len(leaf_folders) <= 1:  # The other files may show who else has handed in.
+    if len(leaf_folders) <= 1:  # The other files may show who else has submitted.
         leaf_folders = _deepest_folders(files) or {"/"}
     course = os.path.commonpath(list(leaf_folders))
     solutions_outside = [path for path in solutions if not path.startswith(f"{course}/")]
@@ -364,7 +364,7 @@ def _students_by_folder(
 
 
 def _deepest_folders(paths: Sequence[str]) -> set[str]:
-    """Return the folders of some files, without those that contain another of these folders."""
+    """Return the folders of some files, except any that contains another of these folders."""
     folders = {dirname(path) for path in paths}
     ancestors = {str(parent) for folder in folders for parent in PurePosixPath(folder).parents}
     return folders - ancestors
@@ -382,7 +382,7 @@ def _select_files_to_judge(
     solutions = [file for file in files if file.may_be_solution]
     has_student = bool(files[0].student)
     if has_student and not solutions:
-        return [files[0]]  # Its row says that no Python file was handed in.
+        return [files[0]]  # Its row says that no Python file was submitted.
     if exercise is None:
         return solutions
     if not has_student:
