@@ -15,7 +15,7 @@ GC_OBJECTS = 50_000
 def main() -> None:
     """Run the `paxoscope` command with the arguments in `sys.argv`, then exit."""
     search_current_folder_last()
-    import signal  # noqa: PLC0415 # Only now a user's file of this name is ignored.
+    import signal  # noqa: PLC0415 # A user's signal.py can no longer shadow it.
 
     for number in (signal.SIGINT, signal.SIGTERM):
         if signal.getsignal(number) != signal.SIG_IGN:

@@ -5,7 +5,7 @@ EXIT_FAILED = 1
 EXIT_USAGE = 2
 """The input is invalid, or the port of a server is in use."""
 EXIT_UNDECIDED = 3
-"""`judge` could not decide."""
+"""`judge` was inconclusive."""
 EXIT_INTERRUPTED = 130
 """Ctrl-C stopped the command."""
 EXIT_TERMINATED = 143
@@ -19,7 +19,7 @@ SUDO_PAXOSCOPE = 'sudo "$(which paxoscope)"'
 
 
 def brief(message: str) -> str:
-    """Return a message without its middle if it is long. Some errors quote a whole batch."""
+    """Elide the middle of a long message. Some errors quote a whole batch."""
     if len(message) <= _LINE_MAX:
         return message
     return f"{message[: _LINE_MAX // 2]} … {message[-_LINE_MAX // 2 :]}"

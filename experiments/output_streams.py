@@ -1,7 +1,7 @@
 """Writes to standard output and standard error without ever raising an error.
 
-A sign that the encoding lacks gets a stand-in. If writing fails, as into a closed pipe or onto a
-full disk, the command goes on, so that it still stores its results.
+Characters that the encoding lacks get substitutes. If writing fails, as into a closed pipe or onto
+a full disk, the command goes on, so that it still stores its results.
 """
 
 import os
@@ -35,7 +35,7 @@ _STAND_INS = {
 
 
 class TolerantStream:
-    """A text stream that passes on what it can to another one."""
+    """A text stream wrapper that survives encoding and write errors."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
@@ -43,7 +43,7 @@ class TolerantStream:
         """Why output was lost, if any was."""
 
     def write(self, text: str) -> int:
-        """Write a text, with stand-ins for the signs that the encoding lacks."""
+        """Write text, with substitutes for characters that the encoding lacks."""
         printable = text if text.isascii() else "".join(map(self._printable, text))
         with self._recording_failure():
             self._stream.write(printable)
@@ -58,7 +58,7 @@ class TolerantStream:
         return getattr(self._stream, name)
 
     def _printable(self, sign: str) -> str:
-        # This handler restores the bytes of a file name. All others would hide that a sign is lost.
+        # This handler restores the bytes of a file name. Others would hide a lost character.
         errors = "surrogateescape" if self._stream.errors == "surrogateescape" else "strict"
         try:
             sign.encode(self._stream.encoding, errors)
@@ -78,7 +78,7 @@ class TolerantStream:
 def tolerant_output() -> Iterator[None]:
     """Make both standard streams tolerant while a command runs, which ends with SystemExit.
 
-    If output was lost, say so, and let the command not report success. A reader that has closed its
+    If output was lost, say so and exit with an error. A reader that has closed its
     pipe, as `head` does, has lost nothing.
     """
     streams = sys.stdout, sys.stderr
@@ -103,7 +103,7 @@ def tolerant_output() -> Iterator[None]:
 
 
 def _stand_in(sign: str) -> str:
-    """Return ASCII for a sign: a similar sign, its letter without accents, or else its escape."""
+    """Return ASCII for a character: a lookalike, its unaccented letter, or else its escape."""
     if sign in _STAND_INS:
         return _STAND_INS[sign]
     without_accents = unicodedata.normalize("NFKD", sign).encode("ascii", "ignore")

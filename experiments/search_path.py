@@ -1,7 +1,7 @@
 """Keeps a user's files, such as `signal.py`, from being imported in place of other modules.
 
 Python searches the current folder first under `-m` and `-c`, and `multiprocessing` starts its
-processes with `-c`. This module runs before that is mended, so it imports only what Python has
+processes with `-c`. This module runs before that is fixed, so it imports only what Python has
 already loaded.
 """
 
@@ -31,7 +31,7 @@ def search_current_folder_last() -> None:
 
 @contextmanager
 def without_users_code() -> Iterator[None]:
-    """Keep the processes of `multiprocessing` that start in this block from importing users' code.
+    """Keep `multiprocessing` processes started in this block from importing users' code.
 
     They find the standard library and Paxoscope before modules of the same name in a user's folder.
     And they do not import the user's main program, which would start runs of its own.

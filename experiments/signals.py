@@ -111,7 +111,7 @@ def run_async(work: Coroutine[Any, Any, T]) -> T:
 
         cancel_function.set_result(cancel)
 
-        # The handler of Ctrl-C stays, because that of asyncio cancels the task already.
+        # The Ctrl-C handler stays, because asyncio's handler already cancels the task.
         with _handled_by(signal.getsignal(signal.SIGINT), cancel):
             try:
                 return await work

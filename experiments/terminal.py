@@ -51,7 +51,7 @@ class Terminal(Console):
 
     @property
     def file(self) -> IO[str]:
-        """The stream to print to. Its errors do not reach a program that has called Paxoscope."""
+        """The stream to print to. Its errors do not reach the calling program."""
         file = super().file
         return cast(IO[str], TolerantStream(file)) if isinstance(file, TextIOWrapper) else file
 

@@ -12,7 +12,7 @@ _NEGLIGIBLE_SHARE = 0.001
 """Stalls that take less of the time delay too few requests to reach even the 99.9th percentile."""
 
 _REAL_DISK_BYTES_PER_S = 500e6
-"""The write rate that is assumed of a real disk: a SATA SSD."""
+"""The assumed write rate of a real disk: a SATA SSD."""
 
 
 def compaction_cycle_s(config: RunConfig, rate_rps: float) -> float:

@@ -44,7 +44,7 @@ def unavailability_s(config: RunConfig, replies: Floats, latency: pd.DataFrame) 
 
 
 def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
-    """Return in how many new views a replica has led in the window. Lost elections do not count."""
+    """Return the number of new views with a leader in the window. Lost elections do not count."""
     if not {"view", "leads"} <= set(counters.columns) or counters["view"].isna().all():
         return math.nan
     span = config.warmup_s, config.duration_s
@@ -55,7 +55,7 @@ def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFra
     sampled = len(in_window(new_views, *span))
     # Samples miss a leader that lasts less than a bin. Only runs with faults have events.
     recorded = (in_window(events, *span)["event"] == "view").sum()
-    # Only this count covers all groups. Real systems and users' own logs do not have it.
+    # Only this count covers all groups. External systems and users' own logs lack it.
     won = in_window(counters, *span).reindex(columns=["views_won"]).sum().item()
     if config.group_count > 1 and "views_won" in counters:
         return float(max(recorded, won))  # A sample has the highest view of any group, led or not.
@@ -63,7 +63,7 @@ def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFra
 
 
 def is_election(events: pd.DataFrame) -> "pd.Series[bool]":
-    """Return in which events a replica became the leader, other than by a transfer."""
+    """Return which events made a replica the leader, other than by a transfer."""
     return (events["event"] == "view") & ~events["detail"].str.endswith(BY_TRANSFER)
 
 
@@ -85,9 +85,9 @@ def leaderless_s(events: pd.DataFrame) -> float:
 
 
 def disturbances_s(config: RunConfig, events: pd.DataFrame) -> Floats:
-    """Return the times in the window of its faults, and of the repairs after the first one.
+    """Return the times of faults, and of repairs after the first fault, since the window began.
 
-    A repair has a cost of its own, such as a catch-up, which is not that of the fault before it.
+    A repair has its own cost, such as a catch-up, which is not charged to the preceding fault.
     """
     times_s = events["time_s"] - config.warmup_s
     is_fault = events["event"].isin(FAULTS) & (times_s >= 0)
@@ -98,9 +98,9 @@ def disturbances_s(config: RunConfig, events: pd.DataFrame) -> Floats:
 def repair_cost_s(config: RunConfig, replies: Floats, events: pd.DataFrame) -> float:
     """Return the longest time for which a repair has lowered the throughput; nan without one.
 
-    The throughput counts as lowered if it is below both its level before the first fault and that
-    just before the repair. So the end of an outage has no cost. Nor has a repair that is followed
-    by an election, which is a cause of its own.
+    The throughput counts as lowered if it is below its level both before the first fault and just
+    before the repair. So the end of an outage has no cost. Nor has a repair that is followed by an
+    election, which is a cause of its own.
     """
     times_s = disturbances_s(config, events)
     since_start_s = events["time_s"] - config.warmup_s
@@ -182,7 +182,7 @@ def _bins(times_s: Floats) -> NDArray[np.int64]:
 def _tolerated_deficit(before_faults: Floats, arrival_rate_rps: float) -> float:
     """Return by how many replies per bin a second may be below the mean of `before_faults`.
 
-    That is what `RECOVERED_SHARE` allows or, if it is more, what noise explains. Noise explains at
+    That is the larger of what `RECOVERED_SHARE` allows and what noise explains. Noise explains at
     most half of the mean.
     """
     usual = before_faults.mean()
@@ -210,7 +210,7 @@ def retry_wait_s(
 
     - No leader was replaced, or the end of the run cut the wait short.
     - There are several groups, each with its own leader.
-    - The clients do not record their retransmissions, as those of real systems.
+    - The clients do not record their retransmissions, as with external systems.
     """
     is_cut_short = metrics["unanswered"] > 0 or metrics["unrecovered"] > 0
     if math.isnan(metrics["leaderless_s"]) or is_cut_short or config.group_count > 1:
@@ -219,7 +219,7 @@ def retry_wait_s(
     if retries.empty:
         return math.nan
     if 0 < retries["longest_retry_at_s"].max() < config.warmup_s:
-        return math.nan  # A longer wait in the warm-up hides that of the failover.
+        return math.nan  # A longer wait in the warm-up hides the failover's wait.
     events = tables["events"]
     elections_s = events.loc[is_election(events), "time_s"]
     longest_s = 0.0

@@ -11,11 +11,11 @@ from experiments.suite.run_config import RunConfig
 
 
 def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.DataFrame) -> float:
-    """Return by which share the slowest replica fell short; nan if that is not measured.
+    """Return the slowest replica's shortfall as a share; nan if that is not measured.
 
     `hosts` is the `usage_by_role` of the run.
     """
-    if "written_bytes" in counters:  # Only the clients of a real system count these.
+    if "written_bytes" in counters:  # Only an external system's clients count these.
         samples = in_window(counters, config.warmup_s, config.duration_s)
         return _by_traffic(config, hosts, float(samples["written_bytes"].sum()))
     has_own_nodes = "own_node" in counters and counters["own_node"].min() > 0
@@ -52,7 +52,7 @@ def _by_acknowledgements(config: RunConfig, replicas: pd.DataFrame) -> float:
 
 
 def _by_execution(config: RunConfig, replicas: pd.DataFrame) -> float:
-    """Return how many fewer batches the slowest replica executed, beyond those under way."""
+    """Return how many fewer batches the slowest replica executed, beyond those in flight."""
     span = config.warmup_s, config.duration_s
     sums = sums_in_window(replicas, *span, by="host", columns=["batches_executed"])
     executed = sums["batches_executed"]
@@ -67,7 +67,7 @@ def _batches_under_way(config: RunConfig) -> float:
 
 
 def _by_traffic(config: RunConfig, hosts: pd.DataFrame, written_bytes: float) -> float:
-    """Return how much less the slowest follower of a real system received than it needed.
+    """Return how much less an external system's slowest follower received than it needed.
 
     It needs the written values, and as much as the fastest follower. nan if even that one received
     hardly any: the system may compress values, or not replicate them.

@@ -1,4 +1,4 @@
-"""Measures how many groups each host leads, and what it costs if they end up unevenly.
+"""Measures how many groups each host leads, and what an imbalance costs.
 
 After faults, one host may lead more groups than the others, and become the bottleneck.
 """

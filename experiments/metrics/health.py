@@ -5,8 +5,7 @@ proves nothing, since requests may be rare or slow. So each kind of gap needs ev
 errors, a missing leader, or a fault. The service was down if such a gap lasted until the end of the
 window, or if long gaps filled most of it.
 
-`columns` and `outage` compute columns of a run from its tables. `trouble` later puts these columns
-into words.
+`columns` and `outage` compute columns of a run from its tables. `trouble` later describes them.
 """
 
 import math
@@ -35,7 +34,7 @@ LAST_GAP_S_MIN = 1.0
 """A shorter gap at the end of the window may be a single retry."""
 
 ELECTIONS_MAX = 3
-"""A gap of up to so many timeouts is a failover, unless it ends the window and fills half of it."""
+"""A gap within this many timeouts is a failover, unless it ends the window and fills half of it."""
 
 _KINDS = {"write": ["write", "load"], "read": ["read", "missed read"]}
 """The kinds of requests, with their names in the table `operations`."""
@@ -49,12 +48,12 @@ class Gap(NamedTuple):
     """The length of the gap from the first evidence of trouble on."""
     is_last: bool
     """Whether it lasted until the window ended."""
-    words: str
+    description: str
     """What happened instead, such as "writes failed"."""
 
 
 def columns(config: RunConfig, tables: Tables) -> dict[str, float]:
-    """Return the longest waits of reads and of writes, and whether the run never recovered."""
+    """Return the read and write downtimes, and whether the run never recovered."""
     waits_s = {}
     operations = tables.get("operations")
     for kind, names in _KINDS.items():
@@ -78,9 +77,9 @@ def outage(config: RunConfig, tables: Tables, frequent_error: str = "") -> str:
         return ""
     span = f"{gap.length_s:.1f} s of {config.duration_s:g} s"
     if gap.is_last:
-        observed = f"{gap.words} in the last {span}, so {NEVER_RECOVERED}"
+        observed = f"{gap.description} in the last {span}, so {NEVER_RECOVERED}"
     else:
-        observed = f"{gap.words} for {span}"
+        observed = f"{gap.description} for {span}"
     error = f"the most frequent error was {frequent_error}" if frequent_error else ""
     return "; ".join(filter(None, (observed, timeout_conflict(config), error)))
 
@@ -106,7 +105,7 @@ def _outage_gaps(config: RunConfig, tables: Tables) -> Iterator[Gap]:
 
 
 def _error_gaps(config: RunConfig, tables: Tables, kind: str) -> Iterator[Gap]:
-    """Yield the gaps in which at least half of the reads or writes of a real system had errors."""
+    """Yield the gaps in which at least half of an external system's reads or writes failed."""
     counters = tables["counters"]
     if f"{kind}_errors" not in counters:
         return
@@ -142,7 +141,7 @@ def _is_leaderless(config: RunConfig, counters: pd.DataFrame) -> NDArray[np.bool
 
 
 def _find_gaps(
-    is_missing: NDArray[np.bool_], words: str, evidence: NDArray[np.bool_] | None = None
+    is_missing: NDArray[np.bool_], description: str, evidence: NDArray[np.bool_] | None = None
 ) -> Iterator[Gap]:
     """Yield each stretch of consecutive bins that `is_missing` marks, if it has any evidence.
 
@@ -157,7 +156,7 @@ def _find_gaps(
         if len(evidence_offsets):
             length_s = round((end - start) * BIN_S, 6)
             proven_s = round((end - start - evidence_offsets.item(0)) * BIN_S, 6)
-            yield Gap(length_s, proven_s, end == len(is_missing), words)
+            yield Gap(length_s, proven_s, end == len(is_missing), description)
 
 
 def _sum_by_bin(config: RunConfig, table: pd.DataFrame, column: str) -> NDArray[np.float64]:

@@ -29,7 +29,7 @@ class _Operation(NamedTuple):
     excluded: int
     """A value that the key did not have. This and the two above are `NOTHING` if there is none."""
     sent_s: float
-    """Minus infinity if another clock has timed the operation, so that its times are unknown."""
+    """Minus infinity if the operation was timed by another clock, so its times are unknown."""
     replied_s: float
     """nan if the operation has failed, and infinity if the time of a reply is unknown."""
     client: int
@@ -87,7 +87,7 @@ def _is_answered(operation: _Operation) -> bool:
 
 
 def _format_fields(operation: _Operation) -> tuple[str, str]:
-    """Return the fields of the invocation and of the completion, but for process and time."""
+    """Return the invocation's and the completion's fields, except process and time."""
     function, invoked_value, completed_value = _function_and_values(operation)
     if math.isnan(operation.replied_s):
         outcome, notes = "fail", [":error :refused"]
@@ -109,7 +109,7 @@ def _format_fields(operation: _Operation) -> tuple[str, str]:
 
 
 def _function_and_values(operation: _Operation) -> tuple[str, str, str]:
-    """Return the function of an operation, the value of its invocation and that of its end."""
+    """Return an operation's function, its invocation value and its completion value."""
     if operation.is_mismatch:  # The value that it would have written is not known.
         pair = f"[{_format_value(operation.excluded)} {_format_value(operation.excluded)}]"
         return "cas", pair, pair

@@ -134,7 +134,7 @@ def _usage(samples: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Data
 
 
 def _without_deposed_leaders(samples: pd.DataFrame) -> pd.DataFrame:
-    """Return the samples of hosts, in which a real system is led only in its highest view so far.
+    """Return host samples in which an external system has a leader only in its highest view.
 
     The Java systems never report that a host has stepped down. The samples of protocols, which
     alone have the gauge `recovering`, stay as they are: the views of groups cannot be compared.

@@ -1,4 +1,4 @@
-"""Computes latency percentiles from the histograms of runs: in all, over time and by region.
+"""Computes latency percentiles from the histograms of runs: overall, over time and by region.
 
 Histograms are merged first, so no percentile is an average of others.
 

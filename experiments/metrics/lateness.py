@@ -1,7 +1,7 @@
 """Measures how late the actors of a run were, to see whether the machine has kept up.
 
 Each actor takes a sample of its counters every `BIN_S` seconds, a row of the table `counters`. Two
-pairs of counters show lateness, each as a total delay and the number of delayed things:
+pairs of counters show lateness, each as a total delay and a count:
 
 - `sampled_late_s` and `samples`: the timer that takes these samples.
 - `late_s` and `handed_over`: the deliveries by the modelled network and CPU of a host.
@@ -17,7 +17,7 @@ def lateness_ms(
 ) -> dict[str, float]:
     """Return the mean lateness of each actor in the window, in ms of the run's time.
 
-    It is the larger of the lateness of its timers and that of its modelled network and CPU. Actors
+    It is the larger of two: timer lateness, and modelled network and CPU lateness. Actors
     that a fault has paused are omitted, since they are late on any machine.
     """
     samples = _samples_due_in_window(config, counters, events)
@@ -30,19 +30,19 @@ def lateness_ms(
 
 
 def stall_s(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
-    """Return for how long all actors stood still in the window, as if their machine was paused.
+    """Return how long all actors stalled in the window, as if their machine was paused.
 
-    Actors that a fault has paused are omitted, and those that did not run until the end.
+    Actors that a fault has paused, or that did not run until the end, are omitted.
     """
     samples = _samples_due_in_window(config, counters, events)
     end_s = config.warmup_s + config.duration_s
     ran_to_end = counters.groupby("actor")["time_s"].max() >= end_s
-    # An actor stood still from when a sample was due until it was taken.
+    # An actor stalled from when a sample was due until it was taken.
     due_s = (samples["time_s"] - samples["sampled_late_s"]).clip(lower=config.warmup_s)
     taken_s = samples["time_s"].clip(upper=end_s)
     longest_stall_s = (taken_s - due_s).groupby(samples["actor"]).max()
     longest_stall_s = longest_stall_s[ran_to_end.reindex(longest_stall_s.index)]
-    # A pause of the machine stalls every actor, so it is no longer than the shortest of these.
+    # A pause of the machine stalls every actor, so it lasts at most the shortest stall.
     return float(longest_stall_s.clip(lower=0.0).min())
 
 

@@ -1,8 +1,8 @@
 """Measures how busy the Ray nodes of a run were: their CPU quotas, their machines and their links.
 
 The input is the table `counters`. An actor with a `HostMeter` has sampled its whole node there:
-each replica, and a client actor on each node without hosts. Simulated runs, and those of earlier
-releases, have no such samples.
+each replica, and a client actor on each node without hosts. Simulated runs and earlier releases
+have no node samples.
 """
 
 import math
@@ -40,7 +40,7 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `quota_share`: the utilization of the CPU quota, by all processes of the node.
     - `throttled_share`, `throttled_s`: the share of the periods in which the quota was used up, and
       the time for which processes then waited.
-    - `ray_cores`: what other processes than the actors of the host used of the quota.
+    - `ray_cores`: the quota used by processes other than the host's actors.
     - `machine_share`: the utilization of all cores of the machine.
     - `core_wait_share`: the share of the time in which the actor was ready, but had no core.
     - `link_share`: the utilization of the stated rate of the link, in the busier direction.
@@ -70,7 +70,7 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     own_quota = (nodes["own_node"] > 0) & ~(nodes["has_clients"] > 0) & ~shares_group
     return nodes.assign(
         own_quota=own_quota.astype(float),
-        # A group that does not count its CPU time has used at least the periods that it used up.
+        # A cgroup that does not count CPU time has used at least its throttled periods.
         quota_share=np.fmax(used_cores / nodes["quota_cores"], throttled_share),
         throttled_share=throttled_share,
         throttled_s=sums["throttled_s"].where(has_quota),
@@ -89,9 +89,9 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     """Return the columns of a run about the nodes of its hosts: the weakest, or the busiest."""
     nodes = usage_by_node(config, counters)
     hosts = nodes[nodes.index >= 0]
-    # What Ray takes matters where the quota is tightest.
+    # Ray's overhead matters where the quota is tightest.
     busiest_first = hosts.sort_values("quota_share", ascending=False)
-    # The settings say what a host lacks that they slow down.
+    # The settings already record a deliberate slowdown, so report the full limits.
     is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
     limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {

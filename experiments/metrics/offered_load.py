@@ -52,7 +52,7 @@ def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
     in_flight_at_first = column("in_flight_first_third")
     growth = column("in_flight_last_third") - in_flight_at_first
     window_s = np.where(np.isnan(column("window_s")), column("duration_s"), column("window_s"))
-    # The arrivals in the window are a Poisson count, whose deviation is the root of its mean.
+    # Arrivals in the window are a Poisson count, with standard deviation sqrt(mean).
     noise = NOISE_SIGMAS * np.sqrt(rate * window_s)
     signs = {
         RATE_MISSED: ~answers_offered_rate(throughput, rate, window_s),

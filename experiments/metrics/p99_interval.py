@@ -15,7 +15,7 @@ from experiments.metrics.student_t import student_t_975
 from experiments.suite.run_config import BIN_S
 
 P99_INTERVAL_SHARE_MAX = 0.1
-"""A p99 with a wider interval is shown with it, and a random simulation runs on."""
+"""A p99 with a wider interval is shown with it, and a random simulation keeps running."""
 
 BLOCKS = 5
 """More blocks would be shorter than the busy periods of a queue near saturation."""
@@ -48,8 +48,8 @@ def p99_interval_s(
 
     A run has seen the latencies below its p99, so the lower end is one of its own percentiles. But
     it may have missed the long busy periods above, and then its blocks agree on too low a p99. So
-    the upper end also gives the tail's length, p99 - median, the relative error of the share of the
-    slowest 10%. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
+    the upper end also stretches the tail, p99 - median, by the relative error of the slowest 10%'s
+    share. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
     """
     blocks = _independent_blocks(latencies, window, cycle_s)
     if len(blocks) < 2:
@@ -80,7 +80,7 @@ def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = mat
 def changes_without_a_third(
     latencies: Latencies, window: range, percent: float
 ) -> tuple[float, float]:
-    """Return the largest relative changes of the throughput and a percentile without any third.
+    """Return the largest relative changes in throughput and a percentile if one third is omitted.
 
     Two bins count as two halves. Both changes are nan if one part has all replies.
     """

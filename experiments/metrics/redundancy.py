@@ -24,7 +24,7 @@ from experiments.metrics.measurement_window import Floats
 from experiments.suite.run_config import BIN_S, RunConfig
 
 LIVE_WITHIN_S = 0.5
-"""A replica is live at the end if its last sample is no older. Those of a busy host come late."""
+"""A replica is live at the end if its last sample is no older. A busy host's samples are late."""
 
 
 class Redundancy(NamedTuple):
@@ -49,7 +49,7 @@ class _Progress(NamedTuple):
 def redundancy(config: RunConfig, tables: Tables) -> Redundancy:
     """Return how the replicas have caught up after the faults of a run.
 
-    Nothing is measured without faults, for real systems, or if hosts are in different groups.
+    Nothing is measured without faults, for external systems, or if hosts are in different groups.
     """
     counters, events = tables["counters"], tables["events"]
     end_s = config.warmup_s + config.duration_s + BIN_S / 100

@@ -139,7 +139,7 @@ def _actor_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
 
 
 def _fault_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
-    """Return how long clients waited, how leaders changed, and when the run had recovered."""
+    """Return the downtime, the leader changes and the recovery time."""
     events = tables["events"]
     replies = replies_by_bin(tables["timeline"], config.warmup_s, config.duration_s)
     health_columns = health.columns(config, tables)
@@ -158,7 +158,7 @@ def _fault_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
 
 
 def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -> dict[str, float]:
-    """Return what the leader's host used and the others on average, also for each request."""
+    """Return the usage of the leader's host and the mean of the others, also per request."""
     hosts = usage_by_role(counters, config.warmup_s, config.duration_s)
     return {
         "follower_lag_share": follower_lag_share(config, counters, hosts),
@@ -225,7 +225,7 @@ def _phase_metrics(phases: pd.DataFrame | None) -> dict[str, float]:
 
 
 def _rename_percentiles(kind: str, latencies_ms: Mapping[str, float]) -> dict[str, float]:
-    """Return `PERCENTILES` by the columns of another kind of latency, such as `read_ms_p50`."""
+    """Rename `PERCENTILES` for another kind of latency, such as `read_ms_p50`."""
     return {column.replace("latency", kind): ms for column, ms in latencies_ms.items()}
 
 
@@ -244,7 +244,7 @@ def _in_flight_metrics(config: RunConfig, timeline: pd.DataFrame) -> dict[str, f
 
 
 def _window_full_share(config: RunConfig, counters: pd.DataFrame) -> float:
-    """Return the share of the samples in which a leader had as many open instances as it may.
+    """Return the share of samples in which a leader had the maximum number of open instances.
 
     That maximum is the setting `window`, which has nothing to do with the measurement window.
     """

@@ -1,8 +1,7 @@
 """The result of one run, and how its measurements become tables.
 
 `to_tables` turns what the actors of a run have measured into a `RunResult`. Its tables count time
-in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram. `is_valid_run`,
-`is_undecided` and `failure_reason` judge a run by its stored row.
+in *bins* of `BIN_S` seconds, and latencies in the *buckets* of a histogram.
 """
 
 import math
@@ -58,17 +57,17 @@ class RunResult(NamedTuple):
     started_at: str = ""
     """When the run began, in UTC and ISO 8601."""
     wall_s: float = 0.0
-    """How long the run took in all, in real time."""
+    """The run's total wall-clock time."""
     window_start_s: float = math.nan
     """When the measurement window began, in seconds under load; nan for `warmup_s`."""
     window_s: float = math.nan
     """How long the measurement window was; nan for `duration_s`."""
     limited_by: str = ""
-    """The limit of the run, if further runs have tested the suspects. Otherwise it is empty."""
+    """The run's bottleneck if pilots have tested the suspects, else empty."""
     undecided: str = ""
-    """Why the check of linearizability could not decide."""
+    """Why the linearizability check was inconclusive."""
     frequent_error: str = ""
-    """The error that the clients of a real system had most often."""
+    """The most frequent error of an external system's clients."""
     evidence: Mapping[str, bytes] = {}
     """The files that an unsafe run keeps, by their names."""
     clock_error_ms: float = math.nan

@@ -58,7 +58,7 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
     sums = sums_in_window(clients, warmup_s, duration_s, by="host", columns=columns)
     all_answers = _by_host(sums.sum())
     answers = all_answers.reindex(waiting.index, fill_value=0.0)
-    if len(waiting):  # In some protocols, hosts that nobody has asked reply for the leader.
+    if len(waiting):  # In some protocols, hosts without clients reply for the leader.
         answers.iloc[int(waiting.argmax())] += all_answers.sum() - answers.sum()
     throughput_rps = answers / duration_s
     latency_s = (waiting / throughput_rps).clip(upper=warmup_s + duration_s)
@@ -67,6 +67,6 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
 
 
 def _by_host(by_column: "pd.Series[float]") -> "pd.Series[float]":
-    """Return values by the host whose number ends the name of their column."""
+    """Return values indexed by the host number that ends their column name."""
     hosts = [int(str(column).rpartition(".")[2]) for column in by_column.index]
     return by_column.set_axis(pd.Index(hosts, int)).sort_index()

@@ -27,7 +27,7 @@ from experiments.suite.randomness import is_random
 from experiments.suite.run_config import BIN_S, WINDOW_ERROR_MAX, RunConfig
 
 CHANGE_SHARE_MAX = 0.02
-"""How much the throughput, the median and the p99 may change without any third of the window."""
+"""How much the throughput, median and p99 may change if a third of the window is omitted."""
 
 INTERVAL_SHARE_MAX = 2 * P99_INTERVAL_SHARE_MAX
 """The widest p99 interval. A random simulation needs half, because its thirds may agree by luck."""
@@ -64,7 +64,7 @@ class Needs(NamedTuple):
 
     @classmethod
     def of(cls, config: RunConfig) -> Self:
-        """Return the needs of a run."""
+        """Return the requirements for a run's window."""
         # 1,000 requests have ten above the p99. A random mix of 4,000 is accurate to 3%.
         needs = cls(1000 if config.service == "null" else 4000, max(0, open_batches(config)[0]))
         if config.backend != "simulation":  # Real machines drift, which only repeats average out.
@@ -144,7 +144,7 @@ class StoppingRule:
         )
         if length_s < shortest_s or max(median_change, p99_change) > needs.change_share:
             return False
-        # Running on is futile if the time left can neither halve the interval nor meet the need.
+        # Continuing is futile if the time left can neither halve the interval nor meet the need.
         cycle_s = compaction_cycle_s(self._config, rate_rps)
         share = p99_interval_share(latencies, judged(window), cycle_s)
         share_at_limit = share * math.sqrt(len(window) / bins_max)

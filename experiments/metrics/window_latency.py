@@ -1,7 +1,7 @@
 """Latency percentiles of a measurement window, including the requests that still wait at its end.
 
 Replies alone would hide a stall that lasts until the end of the window. So requests that arrived
-before the end count with the latency that they had in the end. In a steady run they are few, and
+before the end count with their eventual latency. In a steady run they are few, and
 are left out where they would lower a percentile.
 
 The end of the load cuts waits short: faults are repaired, and queued requests are never sent. A

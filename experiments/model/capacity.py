@@ -58,7 +58,7 @@ SAMPLED_KEYS = 200_000
 GROUP_BYTES = 3
 """The bytes that the envelope `InGroup`, which names a group, adds to a message."""
 READ_SPREADS = 11
-"""How many shares of the local reads are tried for the leader, from none to an even one."""
+"""How many values of the leader's share of local reads are tried, from 0 to an even share."""
 RECORD_BYTES = 20
 """What the journal stores for a batch beside its requests: the vote, and later the decision."""
 
@@ -72,7 +72,7 @@ class Capacity(NamedTuple):
 
     @property
     def bottleneck(self) -> str:
-        """The limit as the column `bottleneck` stores it, which names links by their settings."""
+        """The value of the column `bottleneck`, which names links by their settings."""
         resource = _STORED_RESOURCES.get(self.limit.cause, self.limit.cause)
         host = "the follower" if self.limit.place is Place.FOLLOWER else self.limit.where
         return f"{resource} of {host}"
@@ -90,7 +90,7 @@ _STORED_RESOURCES = {Cause.UPLINK: "egress", Cause.DOWNLINK: "ingress"}
 
 @contextmanager
 def _reporting_user_errors(*, is_built_in: bool) -> Iterator[None]:
-    """Turn an error in a user's code into an InputError. In shipped code it is a bug, and stays."""
+    """Turn an error in a user's code into an InputError. A bug in built-in code propagates."""
     try:
         yield
     except Exception as error:
@@ -140,7 +140,7 @@ def capacity(config: WorkloadConfig) -> Capacity:
 def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     """Yield what each slow host allows if no replica falls behind, and what all allow together.
 
-    The clients of a slow host send less, so at best the others do all that any host could do.
+    The clients of a slow host send less, so at best the other hosts take over all movable work.
     """
     slow_hosts = config.host_speeds()
     speeds = [slow_hosts.get(host, FULL_SPEEDS) for host in range(config.replicas)]
@@ -159,8 +159,8 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
                 # A host receives each request, whether from its own client or from another host.
                 usage = by_host if resource is Cause.DOWNLINK else own_work
                 rates_rps = _rates_rps(config, UsagePerRequest(*usage[host].tolist()))
-                limit = Bottleneck(resource, Place.SLOW_HOST, host=host)
-                yield Capacity(share * rates_rps[resource], limit)
+                bottleneck = Bottleneck(resource, Place.SLOW_HOST, host=host)
+                yield Capacity(share * rates_rps[resource], bottleneck)
         if min(shares) < 1:
             yield Capacity(sum(shares) * total[resource], Bottleneck(resource, Place.EVERY_HOST))
 
@@ -243,7 +243,7 @@ def usage_per_host(
 
 
 def busiest_cpu_s(config: WorkloadConfig) -> float:
-    """Return the CPU time that a request takes at the host that spends most."""
+    """Return the CPU time per request at the busiest host."""
     return max(usage.cpu_s for usage in usage_per_host(config).values())
 
 
@@ -252,7 +252,7 @@ def _usage_of_one_log(
 ) -> UsageByHost:
     """Return the cost of a request at each replica of one log. The leader comes first.
 
-    Unless it `serves_clients`, each replica leaves to the others whatever any of them could do.
+    Without `serves_clients`, a replica's cost omits the work that another could take over.
     """
     with _reporting_service_errors(config):
         sample = sample_requests(workload_settings(config))
@@ -283,7 +283,7 @@ def _usage_of_one_log(
 def _read_shares(config: WorkloadConfig) -> Iterator[list[float]]:
     """Yield the ways in which the hosts may share the local reads. The leader comes first.
 
-    If any replica reads, the closed-loop clients of a busy leader fall behind those of the others.
+    If any replica reads, a busy leader's closed-loop clients fall behind the other clients.
     So the leader serves at most an even share. The queries for the read index are not counted.
     """
     followers = config.replicas - 1
@@ -302,7 +302,7 @@ def _lowest_rate_rps(config: WorkloadConfig, by_host: UsageByHost) -> float:
 def _usage_with_groups(
     config: WorkloadConfig, *, between_hosts: bool, serves_clients: bool = True
 ) -> UsageByHost:
-    """Return the cost of a request at each host that is up. Each group has its share of them."""
+    """Return the cost of a request at each host that is up. Groups share the requests."""
     groups = groups_of(config)
     group_config = groups[0].member_config()  # The settings of one group, as if it ran alone.
     group_config = replace(
@@ -533,9 +533,9 @@ def journal_bytes_per_request(config: RunConfig) -> float:
 def open_batches(config: RunConfig) -> tuple[int, int]:
     """Return about how many requests fit into a batch, and how many batches may be open at once.
 
-    The number of requests is -1 for a real system, and if the protocol orders nothing.
+    The number of requests is -1 for an external system, and if the protocol orders nothing.
     """
-    if config.protocol in SYSTEMS.known():  # The batches of a real system are not known.
+    if config.protocol in SYSTEMS.known():  # An external system's batches are unknown.
         return -1, 1
     protocol = PROTOCOLS.built_in().get(config.protocol)
     if config.backend == "null_actor" or (protocol and not protocol.is_replicated):

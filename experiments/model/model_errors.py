@@ -1,4 +1,4 @@
-"""Compares what the simulator's model predicts with measurements of real systems.
+"""Compares what the simulator's model predicts with measurements of external systems.
 
 A `ValidationPoint` holds both peak throughputs of one configuration, a `Latency` both values of one
 statistic of the latency, and a `CpuTime` both costs of a request. Their *role* says whether the
@@ -6,7 +6,7 @@ model was fitted to them, because only other values test the model. A calibratio
 a user's system. The `Validation` stores all three for several sources of measurements, a `Study`
 for each, and the `FaultCost`s, to which nothing is fitted.
 
-How far the model errs depends on the `Situation`, so errors are summed up for each one. Peaks of
+The model's error depends on the `Situation`, so errors are summarized per situation. Peaks of
 different `Origin` are never pooled.
 """
 
@@ -26,7 +26,7 @@ from experiments.schema.bottleneck import Bottleneck, Cause
 VALIDATION_FILE = "validation.json"
 
 BUILT_IN_FILE = Path(__file__).with_name(VALIDATION_FILE)
-"""The results of the validation, as they come with Paxoscope."""
+"""The built-in validation results."""
 
 FITTED = "fitted"
 """The role of a point that the model was fitted to."""
@@ -50,7 +50,7 @@ CLOSE_SHARE = 0.15
 """The error up to which the model counts as right."""
 
 CLOSE_P99_SHARE = 0.3
-"""Replaces `CLOSE_SHARE` for the 99th percentile of the latency, and for the longest wait."""
+"""Replaces `CLOSE_SHARE` for the 99th percentile of the latency, and for the downtime."""
 
 
 class Origin(Enum):
@@ -63,7 +63,7 @@ class Origin(Enum):
 
 
 class Situation(Enum):
-    """What limits the peak of a real system, or what dominates its latency."""
+    """An external system's bottleneck at its peak, or what dominates its latency."""
 
     LINK = "link"
     SMALL_REQUESTS = "small requests"
@@ -78,7 +78,7 @@ class Situation(Enum):
     DISTANCE = "distance"
     DISK = "disk"
     LAN = "LAN"
-    # The results of earlier releases only say what limits the model.
+    # The results of earlier releases only name the model's bottleneck.
     LINK_OF_MODEL = "link of the model"
     CPU_OF_MODEL = "CPU of the model"
 
@@ -129,7 +129,7 @@ class Statistic(Enum):
 
 
 class FaultMeasure(Enum):
-    """What is compared of a run with a fault."""
+    """A measure that is compared for a run with a fault."""
 
     BEFORE = "throughput before the fault"
     DURING = "throughput during the fault"
@@ -149,22 +149,22 @@ class FaultMeasure(Enum):
 
 
 class ValidationPoint(msgspec.Struct, frozen=True):
-    """The peak of the model and, unless its `role` is `PREDICTED`, that of the real system."""
+    """The modelled peak and, unless its `role` is `PREDICTED`, the measured peak."""
 
     name: str
     role: str
     model_rps: float
     limit: str
-    """What limits the model, such as "uplink of the leader"."""
+    """The model's bottleneck, such as "uplink of the leader"."""
     measured_rps: float | None = None
     cause: str = ""
     """Why the model misses the point, as far as known."""
     situation: Situation | None = None
-    """What limited the real system. Calibrations and earlier releases do not store it."""
+    """The measured bottleneck. Calibrations and earlier releases do not store it."""
 
     @property
     def error(self) -> float:
-        """By which share of the measured peak the model is too high."""
+        """The relative error of the peak; positive if the model is too high."""
         assert self.measured_rps, f"{self.name} was not measured"
         return self.model_rps / self.measured_rps - 1
 
@@ -180,7 +180,7 @@ class ValidationPoint(msgspec.Struct, frozen=True):
 
 
 class Latency(msgspec.Struct, frozen=True):
-    """One statistic of the latency under one load, in the model and in the real system."""
+    """One latency statistic under one load, modelled and measured."""
 
     name: str
     role: str
@@ -193,7 +193,7 @@ class Latency(msgspec.Struct, frozen=True):
 
     @property
     def error(self) -> float:
-        """By which share of the measured latency the model is too high."""
+        """The relative error of the latency; positive if the model is too high."""
         return self.model_ms / self.measured_ms - 1
 
     @property
@@ -204,7 +204,7 @@ class Latency(msgspec.Struct, frozen=True):
 
 
 class CpuTime(msgspec.Struct, frozen=True):
-    """The CPU time that a request costs one host, in the model and in the real system."""
+    """The CPU time per request at one host, modelled and measured."""
 
     name: str
     role: str
@@ -213,7 +213,7 @@ class CpuTime(msgspec.Struct, frozen=True):
 
     @property
     def error(self) -> float:
-        """By which share of the measured time the model is too high."""
+        """The relative error of the CPU time; positive if the model is too high."""
         return self.model_us / self.measured_us - 1
 
     @property
@@ -234,7 +234,7 @@ class FaultCost(msgspec.Struct, frozen=True):
 
     @property
     def error(self) -> float:
-        """By which share of the measured value the model is too high."""
+        """The relative error of the value; positive if the model is too high."""
         return self.model / self.measured - 1
 
     @property
@@ -262,11 +262,11 @@ class Study(msgspec.Struct, frozen=True):
 
 
 class Errors(NamedTuple):
-    """How far the model errs at some values that test it. There is at least one."""
+    """The model's errors over one or more values that test it."""
 
     values: int
     hits: int
-    """How many of the values are no miss."""
+    """How many of the values are within tolerance."""
     lowest: float
     highest: float
 
@@ -312,7 +312,7 @@ class Validation(msgspec.Struct, frozen=True):
 
     @property
     def details(self) -> list[str]:
-        """The errors of the peaks and the mean latencies in each situation, and those of faults."""
+        """The errors of the peaks and mean latencies in each situation, and of fault costs."""
         lines = []
         for origin in self.origins:
             lines.append(f"Peak throughput error, {origin.value}:")
@@ -380,8 +380,8 @@ def _span_lines(by_situation: dict[Situation, Errors]) -> list[str]:
 
 @cache
 def built_in_validation() -> Validation:
-    """Return the scorecard that comes with Paxoscope, from which all stated errors are taken.
+    """Return the built-in scorecard, from which all stated errors are taken.
 
-    It is what `paxoscope reproduce validation` computes. `make scorecard` stores it anew.
+    It is what `paxoscope reproduce validation` computes. `make scorecard` regenerates it.
     """
     return msgspec.json.decode(BUILT_IN_FILE.read_bytes(), type=Validation)

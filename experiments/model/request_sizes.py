@@ -1,4 +1,4 @@
-"""Learns how large the requests of a workload and their replies are, by executing a sample.
+"""Estimates a workload's request and reply sizes by executing a sample.
 
 The sizes depend on the state of the service: a read of a missing key has a short reply. So the
 sample is taken once the service has some state.

@@ -1,8 +1,8 @@
-"""What keeps a run from a higher throughput, as a value: a cause and a place.
+"""A run's bottleneck as a value: a cause and a place.
 
-The table of runs stores a limit as text, in the columns `limited_by` and `busiest_resource`. Only
-this module reads and writes these texts. `limit_detection` finds the limit of a run, and
-`limit_words` describes it.
+The table of runs stores a bottleneck as text, in the columns `limited_by` and `busiest_resource`.
+Only this module reads and writes these texts. `experiments.metrics.bottlenecks` detects a run's
+bottleneck, and `bottleneck_names` describes it.
 
 `Bottleneck.of` is the one rule for what a peak is: a resource of the hosts limited the throughput,
 and other settings would not get clearly more out of that resource. `Bottleneck.bound` is the one
@@ -23,10 +23,10 @@ SATURATED_SHARE = 0.9
 """Utilization from which a modelled resource, or a CPU quota, is saturated."""
 
 PEAK_SHARE = 0.9
-"""Share of the computed capacity that a peak reaches. What is missing then counts as a tie."""
+"""Share of the computed capacity that a peak reaches. A smaller shortfall is a tie."""
 
 FOLLOWER_LAG_SHARE_MAX = 0.05
-"""By how much the progress of followers may differ in a window: some of it is under way."""
+"""How much the followers' progress may differ in a window, since some work is in flight."""
 
 LINK_LAG_SHARE_MAX = 1 - PEAK_SHARE
 """The same for equal hosts behind a saturated link, which TCP shares unevenly.
@@ -48,9 +48,9 @@ class CauseKind(Enum):
     RESOURCE = auto()
     """A resource of the hosts was saturated. Only such a run can have reached its peak."""
     SETTING = auto()
-    """A setting held the run back. A search for the peak removes such a limit."""
+    """A setting held the run back. A peak search removes this bottleneck."""
     HARNESS = auto()
-    """What ran the experiment was saturated, such as the clients, and not the system under test."""
+    """The test harness, such as the clients, was saturated, and not the system under test."""
     OTHER = auto()
     """The run was not meant to reach a peak, or its throughput says nothing about the peak."""
 
@@ -105,7 +105,7 @@ class Cause(StrEnum):
 
 
 class Doubt(Enum):
-    """What may have been saturated in a run whose limit is undetermined."""
+    """What may have been saturated in a run whose bottleneck is undetermined."""
 
     LINK = auto()
     """The hosts' send queues could not be read, or data waited for a link that is not known."""
@@ -114,23 +114,23 @@ class Doubt(Enum):
     DISK = auto()
     """A real disk was busy all the time. With group commit, it may still have taken more."""
     EXTERNAL_SYSTEM = auto()
-    """The threads, the queues and the disk of a real system cannot be seen."""
+    """The threads, the queues and the disk of an external system cannot be seen."""
     FEW_BATCHES = auto()
     """The run has so few batches that one more would have saturated its busiest resource."""
 
 
 class Place(StrEnum):
-    """The hosts whose resource is the limit."""
+    """The hosts whose resource is the bottleneck."""
 
     LEADER = "the leader"
     FOLLOWER = "a follower"
     BUSIEST_HOST = "the busiest host"
     """One host of a protocol that has no single leader."""
     SLOW_HOST = "a slow host"
-    """A host that has less than the others. A limit names it by its number."""
+    """A host that has less than the others. A bottleneck names it by number."""
     EVERY_HOST = "every host"
     NOWHERE = ""
-    """The limit is no resource of a host."""
+    """The bottleneck is not a host resource."""
 
 
 RESOURCES = tuple(cause for cause in Cause if cause.kind is CauseKind.RESOURCE)
@@ -144,7 +144,7 @@ _PLACES = {place.value: place for place in Place}
 _PLACES["the follower"] = Place.FOLLOWER  # The advice of release 0.3.0 stores this.
 
 UNTUNED = ", untuned"
-"""Ends the stored name of a limit that `is_untuned`."""
+"""Ends the stored name of a bottleneck that `is_untuned`."""
 
 
 class Bottleneck(NamedTuple):
@@ -164,7 +164,7 @@ class Bottleneck(NamedTuple):
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Bottleneck":
-        """Return the limit of a run or a point."""
+        """Return the bottleneck of a run or a point."""
         cause = cause_of(row)
         if cause.kind is CauseKind.RESOURCE:
             return busiest_resource(row)._replace(
@@ -178,7 +178,7 @@ class Bottleneck(NamedTuple):
 
     @classmethod
     def named(cls, name: str) -> "Bottleneck":
-        """Return the limit that is stored under a `name`. Any other text is an unknown limit."""
+        """Return the bottleneck stored under a `name`. Any other text is an unknown bottleneck."""
         tuned_name = name.removesuffix(UNTUNED)
         if of_host := re.fullmatch(r"(.+?)(?: of|,) host (\d{1,9})", tuned_name, re.ASCII):
             cause, place, host = of_host[1], Place.SLOW_HOST, int(of_host[2])
@@ -199,7 +199,7 @@ class Bottleneck(NamedTuple):
 
     @property
     def where(self) -> str:
-        """The place in words, such as "the leader" or "host 2"."""
+        """The place as text, such as "the leader" or "host 2"."""
         return self.place.value if self.host is None else f"host {self.host}"
 
     @property
@@ -209,10 +209,10 @@ class Bottleneck(NamedTuple):
 
     @property
     def bound(self) -> Bound:
-        """How the sustainable peak relates to a throughput with this limit.
+        """How the sustainable peak relates to a throughput with this bottleneck.
 
-        Leaving a replica behind saves work, so it inflates throughput. Every other limit, except a
-        well-used resource, holds throughput below the peak.
+        Leaving a replica behind saves work, so it inflates throughput. Every other bottleneck,
+        except a well-used resource, holds throughput below the peak.
         """
         if self.cause is Cause.LAGGING_FOLLOWER or self.has_lag:
             return "at most"
@@ -222,7 +222,7 @@ class Bottleneck(NamedTuple):
 
     @property
     def is_peak(self) -> bool:
-        """Whether a throughput with this limit is the highest that the hosts allow."""
+        """Whether a throughput with this bottleneck is the highest that the hosts allow."""
         return self.bound == "exact"
 
 
@@ -260,14 +260,14 @@ def is_peak(row: RunOrPoint) -> bool:
 
 
 def is_unsustainable(row: RunOrPoint) -> bool:
-    """Return whether a throughput is only an upper bound. A live sample has no limit yet."""
+    """Return whether a throughput is only an upper bound. A live sample has no bottleneck yet."""
     return "busiest_resource" in row and Bottleneck.of(row).bound == "at most"
 
 
 def measures_latency(row: RunOrPoint) -> bool:
     """Return whether the load of a run or a point is meant to stay below the peak.
 
-    Such loads are an offered rate, clients in regions, and at most one client for each host.
+    That holds for an offered rate, clients in regions, or at most one client per host.
     """
     cause = cause_of(row)
     if cause is Cause.OFFERED_RATE:

@@ -1,4 +1,4 @@
-"""Puts into words what limited the throughput of a run, for tables and for sentences.
+"""Names and describes a run's bottleneck, for tables and for sentences.
 
 Wherever a run is accepted, so is a point.
 """
@@ -21,16 +21,16 @@ LOAD_CAUSES = Cause.CLIENTS, Cause.OFFERED_RATE
 
 
 def bottleneck_name(row: RunOrPoint) -> str:
-    """Return the stored name of a run's or a point's limit, such as "uplink of the leader"."""
+    """Return the stored name of a row's bottleneck, such as "uplink of the leader"."""
     return Bottleneck.of(row).name
 
 
 def describe_bottleneck(row: RunOrPoint) -> str:
-    """Return the limit of a run or a point, to follow "was limited by"; "" if it is unknown."""
+    """Return a run's or a point's bottleneck, to follow "was limited by"; "" if it is unknown."""
     bottleneck = Bottleneck.of(row)
     match bottleneck.cause:
         case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
-            words = _describe_resource(bottleneck)
+            description = _describe_resource(bottleneck)
         case (
             Cause.WINDOW
             | Cause.DISSEMINATION_WINDOW
@@ -39,28 +39,28 @@ def describe_bottleneck(row: RunOrPoint) -> str:
             | Cause.BACKPRESSURE
         ):
             setting = bottleneck.cause.value
-            words = f"{setting} = {cell(row, setting):,.10g}"
+            description = f"{setting} = {cell(row, setting):,.10g}"
         case Cause.BATCH_SIZE:
-            words = "the batch size"
+            description = "the batch size"
         case Cause.CLIENTS:
-            words = f"the client count ({row['clients']:,})"
+            description = f"the client count ({row['clients']:,})"
         case Cause.OFFERED_RATE:
-            words = _describe_offered_rate(row)
+            description = _describe_offered_rate(row)
         case Cause.CLIENT_ACTOR:
-            words = "a client actor's CPU"
+            description = "a client actor's CPU"
         case Cause.MACHINE:
-            words = f"the cores of {'a' if row.get('nodes', 1) > 1 else 'this'} machine"
+            description = f"the cores of {'a' if row.get('nodes', 1) > 1 else 'this'} machine"
         case Cause.CLIENT_LINK:
-            words = "the clients' link"
+            description = "the clients' link"
         case Cause.UNDETERMINED:
-            words = "an undetermined bottleneck"
+            description = "an undetermined bottleneck"
         case Cause.LAGGING_FOLLOWER:
-            words = f"a quorum that left {bottleneck.where or Place.FOLLOWER} behind"
+            description = f"a quorum that left {bottleneck.where or Place.FOLLOWER} behind"
         case Cause.UNKNOWN:
-            words = ""
+            description = ""
         case _:
             assert_never(bottleneck.cause)
-    return words
+    return description
 
 
 def _describe_resource(bottleneck: Bottleneck) -> str:
@@ -76,14 +76,14 @@ def _waste(bottleneck: Bottleneck) -> str:
 
 def _describe_offered_rate(row: RunOrPoint) -> str:
     rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
-    # So close to saturation, a short run cannot tell which of the two is the limit.
+    # So close to saturation, a short run cannot tell which of the two is the bottleneck.
     if row.get("busiest_share", 0.0) >= SATURATED_SHARE:
         return f"{rate} or the nearly saturated {busiest_resource(row).name}"
     return rate
 
 
 def describe_doubt(doubt: Doubt) -> str:
-    """Return a clause that says why the limit of a run is undetermined."""
+    """Return a clause that says why a run's bottleneck is undetermined."""
     match doubt:
         case Doubt.LINK:
             return "the hosts' send queues do not rule out a saturated link"
@@ -100,7 +100,7 @@ def describe_doubt(doubt: Doubt) -> str:
 
 
 def short_name(bottleneck: Bottleneck) -> str:
-    """Return a limit for a narrow table, such as "leader's uplink" or "all downlinks"."""
+    """Return a bottleneck for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if bottleneck.is_untuned:
         return f"{short_name(bottleneck.once_tuned)} ({_waste(bottleneck)})"
     if bottleneck.cause in LOAD_CAUSES:

@@ -149,7 +149,7 @@ _ALL_MEASURES = (
 )  # fmt: skip
 
 MEASURES: Mapping[str, Measure] = {measure.column: measure for measure in _ALL_MEASURES}
-"""The columns that a point has the median and the interval of."""
+"""The columns for which a point has a median and an interval."""
 
 THROUGHPUT: Final = "throughput_rps"
 MEAN_LATENCY: Final = "latency_ms_mean"
@@ -162,10 +162,10 @@ USUAL = (THROUGHPUT, "latency_ms_p50", "latency_ms_p99")
 """The measures that every summary has."""
 
 DOWNTIMES = ("read_unavailability_s", "write_unavailability_s")
-"""The longest wait of each kind of request, if the workload distinguishes them."""
+"""The downtime of each kind of request, if the workload distinguishes them."""
 
 DOWNTIME_PARTS = ("leaderless_s", "retry_wait_s")
-"""The parts of the longest wait in a failover: that of the protocol, and that of the client."""
+"""The parts of the downtime in a failover: the protocol's and the client's."""
 
 AFTER_FAULTS = (*DOWNTIME_PARTS, DOWNTIME, "recovery_s", "catch_up_s")
 """The measures that only runs with faults show."""
@@ -193,7 +193,7 @@ def has_own_latencies(table: pd.DataFrame) -> bool:
 
 
 def has_own_waits(run: Any) -> Any:
-    """Return whether the longest waits of reads and of writes differ clearly.
+    """Return whether the read and write downtimes differ clearly.
 
     They must differ by more than a tenth of their sum, plus 0.1 s. `run` is a single run, or a
     table of runs, for which the result has a value in each row.

@@ -1,4 +1,4 @@
-"""Classifies the runs of a search for peaks.
+"""Classifies the runs of a peak search.
 
 A search (`--peak`) varies the clients and other settings until it finds the highest throughput of a
 protocol. The column `tuned` lists the settings that it has chosen, separated by spaces, and
@@ -52,7 +52,7 @@ def as_asked(table: pd.DataFrame) -> pd.DataFrame:
 
 
 def _normalize_tuned(tuned: list[str]) -> str:
-    """Return a text for some tuned settings that is the same whichever release has listed them."""
+    """Return a normal form of the tuned settings that is the same for all releases."""
     alphabetical = sorted(key for key in tuned if key not in DELAYS)
     return " ".join(sorted(alphabetical, key=clients_first))
 
@@ -88,7 +88,7 @@ def has_peaks(table: pd.DataFrame) -> bool:
 
 
 def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs or points without those that only lead up to a peak."""
+    """Return runs or points without the lower loads that lead up to a peak."""
     return table[table["peak_role"] != BELOW] if "peak_role" in table else table
 
 

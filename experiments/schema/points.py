@@ -24,7 +24,7 @@ FOLDER = "folder"
 """The column that names each row's result folder, in tables that may span several."""
 
 CHOSEN = -1
-"""Stands in place of a number that the planner or a search has chosen. For a text, `AUTO` does."""
+"""The placeholder for a number that the planner or a search has chosen. Texts use `AUTO`."""
 
 
 def varying(rows: pd.DataFrame, keys: Iterable[str]) -> list[str]:

@@ -182,7 +182,7 @@ class Point(RunOrPoint):
     observed_ms_p50: float
     observed_ms_p99: float
     name: NotRequired[str]
-    """What sentences call this point, if that is not the name of its protocol."""
+    """What sentences call this point, if not by its protocol's name."""
 
 
 def records_of(table: "pd.DataFrame") -> list[Any]:

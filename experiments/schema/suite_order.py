@@ -1,4 +1,4 @@
-"""Keeps with a table what its suite lists, and in which order: its axes, cases and other texts.
+"""Attaches a suite's order of axes, cases and other text values to its table.
 
 Runs are shuffled, so their rows do not have that order. A table carries it in `DataFrame.attrs`,
 which pandas passes on to selections of the table. Texts that are not listed there come last.

@@ -19,7 +19,7 @@ def is_valid_run(run: Run | None) -> bool:
 
 
 def is_undecided(run: Run) -> bool:
-    """Return whether the check of linearizability has left the safety of a valid run open.
+    """Return whether the linearizability check of a valid run was inconclusive.
 
     For a protocol and a service without keys, it is enough that the replicas agree.
     """

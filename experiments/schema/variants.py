@@ -41,7 +41,7 @@ class Variant(NamedTuple):
 
     @property
     def groups_text(self) -> str:
-        """The groups in words, such as "5 groups of 3"; empty for a single one."""
+        """The groups as text, such as "5 groups of 3"; empty for a single one."""
         size = f" of {self.group_replicas}" if self.group_replicas else ""
         if self.groups == 1:
             return ""

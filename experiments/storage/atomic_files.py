@@ -77,7 +77,7 @@ def replace_files(contents: Mapping[Path, bytes], folder: Path, *, is_synced: bo
 
 @contextmanager
 def errors_name(path: Path) -> Iterator[None]:
-    """Let an OSError of the block name this path, and not a temporary file or nothing."""
+    """Make an OSError in the block name this path, instead of a temporary file or none."""
     try:
         yield
     except OSError as error:

@@ -38,7 +38,7 @@ _REPEAT_SCRIPT = Path(__file__).with_name("repeat.sh")
 PAPER = "paper"
 """The folder with the files for a paper, beside the results."""
 _UNFINISHED_SWEEP = "a sweep is running or was killed; repeat"
-"""Begins an error message, which goes on with the command to repeat. A sweep executes a suite."""
+"""Begins an error message, which goes on with the command to repeat."""
 
 
 def write(folder: Path, out: Path | None = None) -> Path:
@@ -81,7 +81,7 @@ def _result_folder_files(folder: Path) -> Files:
 
 
 def _reproduction_files(folder: Path) -> Files:
-    """Return the files of a reproduction: those of each suite, and the report on all of them."""
+    """Return the files of a reproduction: each suite's files, and the overall report."""
     for name in _TOP_LEVEL_FILES:
         if not (folder / name).is_file():
             remedy = "bundle a result folder, or what `paxoscope reproduce` made"
@@ -135,7 +135,7 @@ def _metadata_files(readme: str, versions: Mapping[str, object]) -> Files:
     """Return the files that describe an archive and the software that made it.
 
     This requirements.txt has the exact version of every installed package. The script that repeats
-    the runs installs only those of source/requirements.txt, but in these versions.
+    the runs installs only the packages in source/requirements.txt, at these versions.
     """
     packages = [
         f"{name}=={version}\n" for name, version in environment.installed_versions().items()
@@ -152,7 +152,7 @@ def _relative_name(path: Path, folder: Path) -> str:
 
 
 def _recorded_environment(runs: pd.DataFrame) -> dict[str, list[str | float]]:
-    """Return the values that the runs of a suite recorded of their environment."""
+    """Return the environment values that a suite's runs recorded."""
     all_columns = map(str, runs.columns)
     columns = [
         key for key in all_columns if key in _ENVIRONMENT_COLUMNS or key.endswith("_version")

@@ -20,7 +20,7 @@ from experiments.storage.table_files import (
 )
 
 _VERSIONS_WITH_ONE_LEADER = r"0\.([0-6]\.|7\.0$)"
-"""These charged a whole window to the host that led longest."""
+"""These versions charged a whole window to the host that led longest."""
 
 
 def with_derived_costs(runs: pd.DataFrame, folder: Path) -> pd.DataFrame:

@@ -26,11 +26,11 @@ _PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
 """Packages that affect the speed of a run."""
 _SOURCE_FOLDERS = ("actors", "experiments", "dashboards", "paxoscope")
 ROOT = Path(__file__).parents[2]
-"""The folder of the packages of this code."""
+"""The folder that holds Paxoscope's packages."""
 
 
 def describe() -> dict[str, str | int]:
-    """Return versions, machine and commit, one entry a column of the result table."""
+    """Return versions, machine and commit, one entry per column of the table of runs."""
     return {
         "paxoscope_version": __version__,
         **{f"{name}_version": metadata.version(name) for name in _PACKAGES},

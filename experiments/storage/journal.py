@@ -5,8 +5,8 @@ appends each row to `runs.journal`. The sweep also holds a lock on this file, an
 once all rows are merged.
 
 An entry is a header with the size and the checksum of a row, and then the row as MessagePack. The
-checksum starts from that of the table which the rows extend. So once a merge has replaced the
-table, leftover entries fail their checksums and are ignored.
+checksum is seeded with the checksum of the table that the rows extend. So once a merge has replaced
+the table, leftover entries fail their checksums and are ignored.
 """
 
 import errno
@@ -69,7 +69,7 @@ class Journal:
 
     def __enter__(self) -> Self:
         with ExitStack() as opening, errors_name(self._folder):
-            # Earlier releases lock only the folder. Such a lock works on one machine only.
+            # Earlier releases lock only the folder. A folder lock works on one machine only.
             self._open_and_lock(opening, self._folder, os.O_RDONLY)
             # On NFS, other machines see the lock of a file that is open for writing.
             flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW

@@ -53,7 +53,7 @@ def misplaced_ids(placed: pd.DataFrame) -> set[str]:
 
 
 def superseded_ids(old: pd.DataFrame, new: pd.DataFrame) -> set[str]:
-    """Return the ids of the valid `old` runs that `new` has repeated with a better placement."""
+    """Return the ids of the valid `old` runs that `new` has retried with a better placement."""
     if old.empty:
         return set()
     better = placed_runs(new)

@@ -27,7 +27,7 @@ _loaded: dict[str, Presentation] = {}
 
 @cache
 def built_in_protocols() -> dict[str, Protocol]:
-    """Return the shipped protocols by name, in the order of their `rank`."""
+    """Return the built-in protocols by name, in the order of their `rank`."""
     return dict(sorted(PROTOCOLS.built_in().items(), key=lambda item: item[1].rank))
 
 
@@ -44,7 +44,7 @@ def protocol_name(protocol: str) -> str:
 
 
 def presented_protocols() -> list[str]:
-    """Return the names of all protocols and real systems that `find` knows."""
+    """Return the names of all protocols and external systems that `find_presentation` knows."""
     return [*_built_in_presentations(), *own()]
 
 
@@ -66,7 +66,7 @@ def own() -> dict[str, Presentation]:
 
 
 def comparisons() -> list[str]:
-    """Return the sets of protocols that the shipped ones suggest comparing, each as "a,b,c".
+    """Return the sets of protocols that built-in protocols suggest comparing, each as "a,b,c".
 
     They are sorted by the rank of their baseline, and then the smallest set comes first.
     """
@@ -113,7 +113,7 @@ def _read_stored(folder: Path) -> dict[str, Presentation]:
 
 @cache
 def _built_in_presentations() -> dict[str, Presentation]:
-    """Return the presentations of the shipped protocols and real systems, by name."""
+    """Return the presentations of the built-in protocols and external systems, by name."""
     systems = {name: as_protocol(system) for name, system in SYSTEMS.built_in().items()}
     return {
         name: presentation_of(protocol)
@@ -131,7 +131,7 @@ def _imported_user_protocols() -> dict[str, Protocol]:
 
 
 def _without_inherited(presentation: Presentation) -> Presentation:
-    """Return a presentation without what a user's protocol has copied from a shipped one."""
+    """Return a presentation without what a user's protocol has copied from a built-in one."""
     fields = msgspec.structs.asdict(presentation)
     for original in _built_in_presentations().values():
         if original.label and original.label == presentation.label:

@@ -1,6 +1,6 @@
 """The progress of a command: a file in its folder that exists while its sweeps run.
 
-A command has one such file, also if it runs several suites into folders below its own.
+A command has one progress file, even if it runs several suites into folders below its own.
 `experiments.runner.progress.monitor` writes it about twice a second. The dashboard reads it, also
 on another machine that sees the same files.
 
@@ -61,7 +61,7 @@ class CurrentRun(Struct, frozen=True, kw_only=True):
     events: tuple[EventRow, ...] = ()
     """The latest faults and their consequences, in order, as in the table of events."""
     repeat_reason: str = ""
-    """Why the run was started again, or was added to the repeats that the suite asks for."""
+    """Why the run was retried, or was added to the repeats that the suite asks for."""
 
     @property
     def is_live(self) -> bool:
@@ -80,7 +80,7 @@ class Progress(Struct, frozen=True, kw_only=True):
     suite: str
     """The name of the suite that is running."""
     name: str = ""
-    """The name of the command, if it is not that of its suite."""
+    """The name of the command, if it differs from the suite's name."""
     sweep_folder: str = "."
     """The result folder of the suite that is running, relative to the folder of this file."""
     runs: int

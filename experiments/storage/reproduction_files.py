@@ -28,9 +28,9 @@ Verdict = Literal[
 ]  # fmt: skip
 """The verdict on a claim.
 
-Undecided: the runs give only a bound or an interval, which allows either answer. Fitted and
-assumed: the model was made to have this result, so it is no evidence. Not testable: the real hosts
-of a measurement lack something that the claim needs.
+Undecided (inconclusive): the runs give only a bound or an interval, which allows either answer.
+Fitted and assumed: the model was made to have this result, so it is no evidence. Not testable: the
+real hosts of a measurement lack something that the claim needs.
 """
 
 VERDICT_COLOURS: Mapping[Verdict, str] = {
@@ -47,7 +47,7 @@ VERDICT_COLOURS: Mapping[Verdict, str] = {
 
 
 class Score(TypedDict):
-    """A row of the scorecard. Those of release 0.3.0 and earlier have no caveat and no evidence."""
+    """A row of the scorecard. Up to release 0.3.0, rows have no caveat and no evidence."""
 
     id: str
     claim: str

@@ -237,7 +237,7 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     This concerns the regions, the options of the protocol, and the path of a trace. The column
     `own_digests` identifies the contents of a user's own files. If they were changed between runs,
     `own_files` becomes their version, such as "version 1 of 2". For the latest version it is empty,
-    so that these runs can be compared with those of shipped protocols.
+    so that these runs can be compared with runs of built-in protocols.
     """
     regions = {text: _normal_regions(text) for text in table["regions"].unique()}
     table = table.assign(
@@ -453,7 +453,7 @@ class StoredRuns:
         return {run["run_id"]: run for run in runs_in(self.table())}
 
     def well_placed_rows(self) -> dict[str, Run]:
-        """Return the `rows` without those that are misplaced among all runs of the folder."""
+        """Return the `rows` without the folder's misplaced runs."""
         table = self.table()
         misplaced = set() if table.empty else misplaced_ids(placed_runs(table))
         return {run["run_id"]: run for run in runs_in(table) if run["run_id"] not in misplaced}
@@ -463,7 +463,7 @@ class StoredRuns:
         return self._column("outcome")
 
     def node_counts(self) -> dict[str, int]:
-        """Return on how many Ray nodes the hosts of each run were, by run_id."""
+        """Return the number of Ray nodes that each run's hosts used, by run_id."""
         return self._column("nodes")
 
     def _column(self, key: str) -> dict[str, Any]:
@@ -475,7 +475,7 @@ class StoredRuns:
         return dict(zip(run_ids, values, strict=True)) | recent
 
     def damaged(self, run_ids: Iterable[str]) -> dict[str, Path]:
-        """Return for each of these runs that has a damaged or missing table the path of one.
+        """Return the path of one damaged or missing table per affected run, by run_id.
 
         A job on a Ray cluster that continues a sweep has only the rows of earlier runs, and none of
         their tables. These runs count as intact.

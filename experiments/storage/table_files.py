@@ -1,8 +1,8 @@
-"""Tables in Parquet files whose damage is noticed.
+"""Tables in Parquet files, with checksums that detect damage.
 
-Parquet's own checksums leave out the headers of pages and the footer. So each file has a *seal*: a
-checksum of all its other bytes, before the footer, where other readers skip it. It shows that the
-file is whole. Its digest, which is kept elsewhere, shows that it is the right one.
+Parquet's own checksums leave out page headers and the footer. So each file has a checksum of all
+its other bytes, before the footer, where other readers skip it. This checksum shows that the file
+is whole. Its digest, which is kept elsewhere, shows that it is the right one.
 
 Tables are read and converted in the calling thread only. A thread of Arrow may release its last
 buffer after the call has returned. If that buffer is Python's and the interpreter is exiting, the
@@ -26,7 +26,7 @@ from experiments.storage.atomic_files import is_inside
 _MARK = b"paxoscope-crc32:"
 _CRC_BYTES = 4
 _CHECKSUM_BLOCK_BYTES = len(_MARK) + _CRC_BYTES
-"""A seal is `_MARK` and then the CRC-32 of the file without the seal."""
+"""The checksum block is `_MARK` and then the CRC-32 of the rest of the file."""
 
 
 _TABLES_OF_ALL_RELEASES = ("timeline", "latency", "service", "counters", "events")
@@ -49,7 +49,7 @@ def to_pandas(table: pa.Table) -> pd.DataFrame:
 
 
 def encode(table: pa.Table) -> bytes:
-    """Return a table as a Parquet file with a seal."""
+    """Return a table as a Parquet file with a checksum."""
     sink = pa.BufferOutputStream()
     pq.write_table(table, sink)
     content: bytes = sink.getvalue().to_pybytes()
@@ -85,7 +85,7 @@ def read_file(path: Path, folder: Path, expected: str = "") -> bytes:
 
 
 def parse(path: Path, content: bytes, columns: Sequence[str] | None = None) -> pa.Table:
-    """Return the table in a Parquet file, or those of its columns that exist."""
+    """Return the table in a Parquet file, or only the given `columns` that exist."""
     with reading(path):
         with pq.ParquetFile(pa.BufferReader(content), pre_buffer=False) as file:
             table = file.read(columns, use_threads=False).replace_schema_metadata()
@@ -104,13 +104,13 @@ def reading(path: Path) -> Iterator[None]:
 
 
 def _has_valid_checksum(content: bytes) -> bool:
-    """Return whether a file agrees with its seal. Files of other programs have none, and pass."""
+    """Return whether a file matches its checksum. Other programs' files have none, and pass."""
     pages, mark, rest = content.rpartition(_MARK)
     if mark:
         checksum, footer = rest[:_CRC_BYTES], rest[_CRC_BYTES:]
         return _crc32(pages + footer) == checksum
-    # Either the file never had a seal, or the mark itself is damaged. Only in the second case is
-    # there a gap of the size of a seal between the last page and the footer.
+    # Either the file never had a checksum, or the mark is damaged. Only in the second case is
+    # there a gap the size of a checksum block between the last page and the footer.
     metadata: Any = pq.read_metadata(pa.BufferReader(content))
     if not metadata.num_row_groups or not metadata.num_columns:
         return True

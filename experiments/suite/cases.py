@@ -22,7 +22,7 @@ Cases = Mapping[str, Mapping[str, Any]]
 
 
 def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], Cases]:
-    """Return the new name of each case, and by these names the settings that are not overridden.
+    """Return each case's new name, and its settings that are not overridden, by new name.
 
     `values` has the new value of each overridden setting, or a list of them. A case keeps its name
     if that still describes it. Otherwise it gets a name that lists its settings. If it now equals
@@ -54,7 +54,7 @@ def _without_overridden(case: Mapping[str, Any], values: Mapping[str, Any]) -> d
 
 
 def _name_still_fits(name: str, cases: Cases, values: Mapping[str, Any]) -> bool:
-    """Return whether the overrides leave all that the name of a case describes as it is."""
+    """Return whether a case's name still describes it after the overrides."""
     if _changed_implied_keys(name, cases, values):
         return False
     overridden = [key for key in _described_keys(name, cases) if key in values]
@@ -131,7 +131,7 @@ def _give_equal_results(case: Mapping[str, Any], other: Mapping[str, Any]) -> bo
 
 
 def _without_dilation(case: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings of a case but `dilation`, which only changes how long runs take."""
+    """Return a case's settings except `dilation`, which only changes how long runs take."""
     return {key: value for key, value in case.items() if key != "dilation"}
 
 

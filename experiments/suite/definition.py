@@ -57,7 +57,7 @@ PERCENTILE_COLUMNS = {
     "p99": "latency_ms_p99",
     "p99.9": "latency_ms_p999",
 }
-"""The column of each percentile of the latency, by its name."""
+"""The column of each latency percentile, by name."""
 
 
 def split_description(description: str) -> tuple[str, str]:
@@ -127,7 +127,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def runs_per_point(self) -> int:
-        """The number of runs that a point has at most."""
+        """The maximum number of runs per point."""
         return max(self.repeats, self.repeats_max) if self.precision else self.repeats
 
     @property
@@ -175,7 +175,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return replace(config, own_files=digest_own_files(config))
 
     def _is_planned(self, config: RunConfig) -> bool:
-        """Return whether the planner chooses what a point leaves open, and no search does."""
+        """Return whether the planner, rather than a search, chooses what a point leaves unset."""
         is_searched = self.peak and not config.faults
         return self.revision >= PLANNED_SINCE and not is_searched
 

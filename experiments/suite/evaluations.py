@@ -2,8 +2,8 @@
 
 `spaxos` repeats the evaluation of the S-Paxos paper (SRDS 2012) and adds what its critics asked
 for. `measured` repeats it on real hosts. `family` compares the protocols that offload the leader.
-Figures are drawn from the results of suites, and several may share a suite. `figures.toml`, beside
-this file, declares both, except the suites of real hosts, which depend on their hardware.
+Figures are drawn from the results of suites, and several may share a suite. `evaluations.toml`,
+beside this file, declares both, except the suites of real hosts, which depend on their hardware.
 """
 
 import tomllib
@@ -18,18 +18,18 @@ class Figure(NamedTuple):
     """A figure of the evaluation."""
 
     figure_id: str
-    """The name that selects the figure. It is that of its plot, unless figures share a plot."""
+    """The name that selects the figure. It equals `plot`, unless figures share a `plot`."""
     title: str
     caption: str
     """What was run for it, in a few sentences. It is fixed, so it never states a result."""
     suites: tuple[str, ...]
     """The suites that it is drawn from; none if it needs no runs."""
     plot: str = ""
-    """The name of its plot in `dashboards.figures.catalogue`."""
+    """The name of its entry in `dashboards.figures.catalogue`."""
     old_id: str = ""
-    """Its id in release 0.1.0, if that was another."""
+    """Its id in release 0.1.0, if different."""
     is_quick: bool = True
-    """Whether a quick reproduction has it without being asked."""
+    """Whether a quick reproduction includes it by default."""
 
     @property
     def is_of_real_hosts(self) -> bool:
@@ -51,7 +51,7 @@ class _Figures(dict[str, Figure]):
 
 
 def _parse_figure(figure_id: str, table: dict[str, Any]) -> Figure:
-    """Return the figure that a table of figures.toml declares. By default, its plot has its id."""
+    """Return the figure that a table of evaluations.toml declares. `plot` defaults to its id."""
     fields = {"plot": figure_id, **table, "suites": tuple(table["suites"])}
     return Figure(figure_id, **fields)
 

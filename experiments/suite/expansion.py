@@ -36,7 +36,7 @@ class RunSpec(NamedTuple):
     earlier_ids: tuple[str, ...] = ()
     """Other ids under which a stored run may stand for this one.
 
-    Such a run did not end early, and may also lack the digests of the user's files.
+    That run did not end early, and may also lack the digests of the user's files.
     """
     has_final_windows: bool = False
     """Whether its planned windows are already chosen, so that it needs no pilots."""
@@ -102,7 +102,7 @@ def describe_run(suite: Suite, run: RunSpec) -> str:
 def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False) -> str:
     """Return the settings that distinguish a point from the others of its suite.
 
-    `with_choices` adds those of `SHOWN_CHOICES` that a search for the peak has changed.
+    `with_choices` adds the `SHOWN_CHOICES` that a peak search has changed.
     """
     keys = list(suite.varying_settings or DEFAULT_POINT_KEYS)
     if point.tuned:  # It lists the settings that a search for the peak throughput may choose.

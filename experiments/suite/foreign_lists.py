@@ -6,7 +6,7 @@ _RANGE = re.compile(r"range\( *(?:(\d{1,18}) *, *)?(\d{1,18}) *(?:, *([1-9]\d{0,
 
 
 def as_sweep(text: str) -> tuple[str, list[str]]:
-    """Return how to write a text such as (1,2,4) or range(1,10), and its first and last values.
+    """Return our syntax for a text such as (1,2,4) or range(1,10), and its first and last values.
 
     All values of a list are returned, and none if the text is neither a list nor a range.
     """

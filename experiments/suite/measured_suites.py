@@ -7,7 +7,7 @@ UNLOADED = "real_unloaded"
 CRASHES = "real_crashes"
 
 NAMES = (REPLICAS, LINKS, CLIENTS, UNLOADED, CRASHES)
-"""In the order in which they run: that of the main claim first."""
+"""In execution order, with the main claim's suite first."""
 
 SUITES_OF_PEAKS = (REPLICAS, LINKS)
 """Figures present these as peaks, although they use a fixed load."""

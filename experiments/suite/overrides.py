@@ -46,7 +46,7 @@ def _read_setting(key: str, given: Any) -> Value | list[Value]:
 
 
 def _from_numpy(given: Any) -> Any:
-    """Return an array or a number of numpy or pandas as one of Python. Other values stay."""
+    """Convert a numpy or pandas array or number to a Python one. Other values stay."""
     return given.tolist() if hasattr(given, "tolist") else given
 
 
@@ -149,8 +149,8 @@ def _split_numbers(key: str, text: str) -> value_lists.Reading:
 
 
 def _parse_toml(key: str, text: str) -> Any:
-    """Return the value of a text in TOML if it suits the setting, or else the text."""
-    # `KINDS` lacks misspelt keys, and those of the suite as a whole, such as `repeats`. Their
+    """Return a text's TOML value if its type fits the setting, or else the text."""
+    # `KINDS` lacks misspelt keys, and top-level keys, such as `repeats`. Their
     # values stay text here, and are refused or converted when the suite is read.
     is_text = key not in KINDS or isinstance(KINDS[key], StrType)
     with suppress(ValueError, RecursionError):
@@ -162,7 +162,7 @@ def _parse_toml(key: str, text: str) -> Any:
 
 def _has_usable_type(toml_value: object, is_text: bool) -> bool:
     """Return whether to accept what TOML made of a value. Dates and tables are not accepted."""
-    if is_text:  # For a setting that takes text, 100 and true are words, not a number and a bool.
+    if is_text:  # For a setting that takes text, 100 and true are strings, not a number and a bool.
         return all(isinstance(item, str) for item in as_list(toml_value))
     return isinstance(toml_value, str | int | float | list)
 

@@ -1,9 +1,9 @@
 """Reads a suite from a TOML file, and checks it.
 
-The file has three tables of settings, which are the fields of `RunConfig`: `base` has those of all
-runs, `axes` has lists of values to combine, and `cases` has named sets of settings. Further keys
-at its top, such as `repeats`, apply to the whole suite. The user's overrides replace settings and
-such keys.
+The file has three tables of settings, which are the fields of `RunConfig`: `base` applies to all
+runs, `axes` has lists of values to combine, and `cases` has named sets of settings. Top-level keys,
+such as `repeats`, apply to the whole suite. The user's overrides replace settings and top-level
+keys.
 
 `parse` checks each value by itself. `load_suite` also checks every combination for *conflicts*
 between its settings, so that no error is found only after the first runs.
@@ -42,13 +42,13 @@ RUNS_MAX = 100_000
 
 
 def built_in_suites() -> dict[str, Path]:
-    """Return the path of each suite of this package, by name."""
+    """Return the path of each built-in suite, by name."""
     paths = Path(__file__).parent.with_name("suites").rglob("*.toml")
     return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
 
 
 def load_suite(path_or_name: str, overrides: Overrides | Sequence[str] = ()) -> Suite:
-    """Read a shipped suite by its name, or any suite by its path, and apply the overrides.
+    """Read a built-in suite by its name, or any suite by its path, and apply the overrides.
 
     The overrides may also be texts `key=value`. Raise InputError.
     """
@@ -102,7 +102,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
 
 
 def _toml_hint(error: Exception) -> str:
-    """Return the usual cause of an error of tomllib, whose errors differ only in their messages."""
+    """Return the usual cause of a tomllib error. These errors differ only in their messages."""
     if str(error).startswith("Invalid value"):
         return "; text needs quotes"
     if str(error).startswith(("Unclosed array", "Expected newline")):
@@ -203,7 +203,7 @@ def _first_conflicts(suite: Suite) -> dict[str, str]:
 
 
 def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> InputError:
-    """Return the error for the first conflict. It names a case without any, if there is one."""
+    """Return the error for the first conflict. It names a conflict-free case, if any."""
     first_message = next(iter(conflicts_by_case.values()))
     if valid_cases := suite.cases.keys() - conflicts_by_case.keys():
         case_option = shlex.quote(f"case={min(valid_cases)}")

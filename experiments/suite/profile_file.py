@@ -1,7 +1,7 @@
-"""Reads and writes files with a profile.
+"""Reads and writes profile files.
 
-The setting `profile` is either the name of a profile that comes with Paxoscope, or a file of the
-user's own, such as `paxoscope calibrate` writes. The file is TOML, with a `name` and the limits.
+The setting `profile` is either the name of a built-in profile, or a user's file, such as `paxoscope
+calibrate` writes. The file is TOML, with a `name` and the limits.
 
 `expand` replaces the path by the content, as in "mine: egress_mbit_s=10 network_delay_ms=0.1". So
 the content is part of the id of a run, and no other machine needs the file.

@@ -8,15 +8,15 @@ from experiments.suite.run_config import RunConfig, settings_with
 _DEFAULTS_WITHOUT_RANDOMNESS = {
     key: getattr(RunConfig(), key) for key in settings_with(Trait.RANDOM)
 }
-"""The settings that can make a run random, each with its default, with which it is not."""
+"""The settings that can make a run random, each with its deterministic default."""
 
 
 def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     """Return whether repeats with other seeds can have other results.
 
     The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
-    even an election that nobody wins may matter. Nothing is known about a protocol of the user's
-    own, so it counts as random.
+    even an election that nobody wins may matter. Nothing is known about a user's protocol, so it
+    counts as random.
     """
     protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None:

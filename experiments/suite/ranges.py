@@ -19,7 +19,7 @@ VALUES_MAX = 10_000
 _RANGE = re.compile(r"(?P<first>.+?)\.\.(?P<last>[^:.][^:]*)(?::\s*(?P<times>[x*])?(?P<step>.+))?")
 _FORMS = "must be a range such as 3..7, 3..11:2 or 1..1024:x4"
 _ROUNDING = 1e-9
-"""A value that exceeds the last one by at most so many steps does so by rounding."""
+"""The rounding tolerance at the end of a range, in steps."""
 
 
 def with_ranges_expanded(key: str, value: Any) -> Any:
@@ -83,7 +83,7 @@ def _step_in_unit_of_ends(match: re.Match[str], unit: str) -> str:
 
 
 def _refuse_ambiguous_step(match: re.Match[str], unit: str, span: float) -> None:
-    """Refuse a bare step that gives one value or thousands, but suits the unit of the ends."""
+    """Refuse a bare step that gives one value or thousands, but fits the unit of the ends."""
     if not (with_unit := _step_in_unit_of_ends(match, unit)):
         return
     as_read, as_meant = parse_number(match["step"], unit), parse_number(with_unit, unit)

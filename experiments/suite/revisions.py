@@ -16,8 +16,8 @@ Revision 2 added the setting `group_leaders`. After a fault, the leadership of a
 returns to its first host ("balanced", the default), or stays with the host that was elected
 ("sticky"). Before that revision, it always stayed.
 
-Revision 3 plans the windows that a suite does not set, which had been 2. And a simulation whose
-length is not set lasts until it is steady, instead of 7.3 seconds.
+Revision 3 plans the windows that a suite does not set, which had been 2. And a simulation without a
+set length runs until it converges, instead of for 7.3 seconds.
 
 Revision 4 derives defaults from other settings (`derived.py`): a modelled disk makes the log
 durable, and each region has clients. Windows and lengths that are not set are measured.
@@ -82,7 +82,7 @@ _HELPED = "elections=helped"
 _PUBLISHED = "elections=published"
 
 _NEWER_RAFT_MARK = "revision=1"
-"""Sets the id of a Raft run apart from those of revision 0.
+"""Distinguishes a Raft run's id from the ids of revision 0.
 
 It names the revision that changed the elections. It must not follow `REVISION`, because that would
 change the ids of stored runs.
@@ -92,7 +92,7 @@ change the ids of stored runs.
 def former_leaders(groups: int, faults: str) -> GroupLeaders:
     """Return the value of `group_leaders` that describes a run of revision 0 or 1.
 
-    All such runs behaved as "sticky". But the two values differ only if a run has several groups
+    All these runs behaved as "sticky". But the two values differ only if a run has several groups
     and a fault, so any other run gets today's default, "balanced", and equals a new run. The id of
     a run omits the setting if it has the returned value, so old ids stay valid.
     """

@@ -71,7 +71,7 @@ NAMES = ("case", *IMPLIED)
 """Settings that stand for several others, the most general first."""
 
 WINDOW_ERROR_MAX = 0.05
-"""A measurement may end early if leaving out any third changes its results by at most this."""
+"""A measurement may end early if omitting any third changes its results by at most this share."""
 
 ENVELOPE_BYTES = 4096
 """Space for headers in a frame, which holds the messages that leave together for one peer."""
@@ -186,7 +186,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
 
 
 SYSTEM_SETTINGS = Config.__struct_fields__
-"""The settings of hosts and protocols, as against those of the load and of the measurement."""
+"""The settings of hosts and protocols, as opposed to the load and the measurement."""
 
 SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
 """Settings that identify a run, but that no user chooses."""
@@ -269,7 +269,7 @@ def identity(config: RunConfig) -> dict[str, object]:
 def digest_own_files(config: RunConfig) -> str:
     """Return the value of `own_files`: a digest of each file of the user's that shapes a run.
 
-    The installed version of a real system counts as such a file.
+    An external system's installed version counts as one of these files.
     """
     registry = SYSTEMS if is_system(config.protocol) else PROTOCOLS
     digests = {

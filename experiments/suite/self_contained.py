@@ -1,6 +1,6 @@
 """Reads the values of settings that name no file, no program and no code of a user.
 
-Such a value is *self-contained*. Reading any other value may open a file, import a module or start
+These values are *self-contained*. Reading any other value may open a file, import a module or start
 a program, so values that come from a browser are read only by `read_self_contained`.
 
 What a value may name follows from the declared type of its setting. Numbers and fixed choices name
@@ -30,7 +30,7 @@ _CLOSED_TYPES = (FloatType, IntType, LiteralType)
 def read_self_contained(key: str, value: Value) -> Value:
     """Return the normal form of a value as `read_setting` does, if it is self-contained.
 
-    A shipped name must be spelled exactly, since another spelling may be that of a user's file.
+    A built-in name must be spelled exactly, since another spelling may name a user's file.
     Raise ValueError, which says what would be right without naming the setting or the value.
     """
     if not isinstance(KINDS[key], StrType):
@@ -59,7 +59,7 @@ def is_settable(key: str) -> bool:
 
 
 def built_in_names(key: str) -> Collection[str]:
-    """Return the names of what ships with Paxoscope and a setting can select, if anything."""
+    """Return the built-in names that a setting can select, if any."""
     if key == "protocol":
         protocols = sorted(PROTOCOLS.built_in().values(), key=lambda protocol: protocol.rank)
         return [*(protocol.name for protocol in protocols), *SYSTEMS.built_in()]
@@ -93,9 +93,9 @@ def _is_content_of_workload(text: str) -> bool:
 
 
 def _has_only_closed_options(text: str) -> bool:
-    """Return whether no option is a free text, nor a switch of a real system.
+    """Return whether no option is free text or a switch of an external system.
 
-    Such a switch may lift a safeguard, for example against listening on all interfaces.
+    A switch may lift a safeguard, for example against listening on all interfaces.
     """
     open_options: set[str] = set()
     for protocol in PROTOCOLS.built_in().values():

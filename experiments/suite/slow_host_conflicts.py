@@ -8,7 +8,7 @@ from actors.protocols.speeds import Resource, parse_slow_hosts
 
 
 def slow_host_conflicts(config: WorkloadConfig, faults: str) -> Iterator[tuple[str, str]]:
-    """Yield each setting that names a slow host in vain, and what it must be."""
+    """Yield each setting that names an impossible slow host, and what it must be."""
     for who, slowdown in parse_slow_hosts(config.slow_hosts):
         if isinstance(who, int) and who >= config.replicas:
             yield "slow_hosts", f"must name hosts from 0 to {config.replicas - 1}"

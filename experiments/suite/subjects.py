@@ -1,4 +1,4 @@
-"""Groups the shipped suites by their subject, for `paxoscope list` and the dashboard."""
+"""Groups the built-in suites by their subject, for `paxoscope list` and the dashboard."""
 
 import tomllib
 from functools import cache
@@ -10,13 +10,13 @@ from experiments.suite.parsing import built_in_suites
 
 
 class Subject(NamedTuple):
-    """What some shipped suites are about."""
+    """What some built-in suites are about."""
 
     title: str
     names: tuple[str, ...] = ()
     """The suites to try first, in this order. The short list of suites has only these."""
     folder: str = ""
-    """The folder of its further suites, below experiments/suites."""
+    """The folder of its other suites, below experiments/suites."""
 
     def has(self, path: Path) -> bool:
         """Return whether the suite in this file belongs to the subject."""
@@ -47,7 +47,7 @@ _OTHERS = Subject("Other suites")
 
 @cache
 def suites_by_subject() -> dict[str, dict[str, str]]:
-    """Return, by the title of each subject, the first line of each suite's description by name."""
+    """Return the first line of each suite's description, by subject title and suite name."""
     built_in = built_in_suites()
     first_names = [name for subject in SUBJECTS for name in subject.names]
     grouped: dict[str, dict[str, str]] = {subject.title: {} for subject in SUBJECTS}

@@ -1,7 +1,7 @@
-"""Finds the settings that a real system cannot have, and says what to use instead.
+"""Finds the settings that an external system cannot have, and says what to use instead.
 
-A real system is measured from outside. So its time, its hosts and its network cannot be modelled,
-as those of Paxoscope's own protocols are.
+An external system is measured from outside. So its time, hosts and network cannot be modelled, as
+they are for Paxoscope's own protocols.
 """
 
 from collections.abc import Iterator
@@ -20,17 +20,17 @@ _NOT_MODELLED_LIMITS = ("dilation", "cores_per_host")
 """The fields of `HostLimits` that are exempt from the rule against modelled limits.
 
 `dilation` has a message of its own. `cores_per_host` pins a host to real cores, which works for a
-real system, too.
+external system, too.
 """
 
 _INSTEAD_OF_FAULT = {"suspect": "pause the leader", "slow": "use cut or limit"}
-"""The faults that a real system cannot have, and what to do instead."""
+"""The faults that an external system cannot have, and what to do instead."""
 
 
 def system_conflicts(
     config: WorkloadConfig, backend: str, faults: str
 ) -> Iterator[tuple[str, str]]:
-    """Yield each setting that the real system of a run cannot have, and what it must be."""
+    """Yield each setting that a run's external system cannot have, and what it must be."""
     system = SYSTEMS.find(config.protocol)
     defaults = WorkloadConfig()
     reason = f"{config.protocol} is an external system"

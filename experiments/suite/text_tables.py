@@ -1,7 +1,7 @@
 """Splits a text into rows and cells, in each way in which it may be a table.
 
-Delimiters separate the cells of CSV and of Markdown. Spaces separate those of other tables, in
-which only the position of a cell shows that the one before it is empty.
+Delimiters separate CSV and Markdown cells. Other tables are whitespace-aligned, so only a cell's
+position shows that the previous cell is empty.
 """
 
 import csv
@@ -36,7 +36,7 @@ class Row(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The words of all cells."""
+        """The text of all cells."""
         return " ".join(self.cells)
 
     def is_right_of(self, body: Sequence[Self]) -> bool:
@@ -49,7 +49,7 @@ class Row(NamedTuple):
         return self._replace(cells=["", *self.cells], spans=spans)
 
     def below(self, header: Self) -> Self:
-        """Return this row with the empty cells that its spaces hide. Raise ValueError."""
+        """Pad a whitespace-aligned row to the header's columns. Raise ValueError."""
         if len(self.cells) >= len(header.cells):
             return self
         cells = [self.cells[0]]
@@ -87,7 +87,7 @@ def split_at_spaces(text: str, word: re.Pattern[str]) -> list[Row]:
 
 
 _RULE = re.compile(r"(?=.*(?:--|==|-:|:-|\|-))[\s|:+=-]+|\s*```.*")
-"""A line that only draws a table, or that is the fence of a block of Markdown."""
+"""A line that only draws a table, or a Markdown code fence."""
 _BOX_DRAWING = str.maketrans(
     {chr(code): "-" for code in range(0x2500, 0x2580)} | dict.fromkeys("\u2502\u2503\u2551", "|")
 )
@@ -103,7 +103,7 @@ def _lines(text: str) -> list[str]:
 
 
 def _without_margin(rows: list[Row]) -> list[Row]:
-    """Return rows without the empty cells with which most begin, as those of Markdown do."""
+    """Return rows without the leading empty cells that most have, as in Markdown."""
     indents = [_indent(row) for row in rows if len(row.cells) > 1]
     margin = median_low(indents or [0])
     return [row._replace(cells=row.cells[min(margin, _indent(row)) :]) for row in rows]

@@ -24,7 +24,7 @@ def decode(content: bytes, errors: str = "strict", save_as: str = "UTF-8") -> st
 
 
 def without_colours(text: str) -> str:
-    """Return a text that was saved from a terminal without the codes that coloured it."""
+    """Strip the colour codes from text that was saved from a terminal."""
     return re.sub(r"\x1b\[[0-9;]*m", "", text)
 
 

@@ -21,10 +21,10 @@ from actors.notation.spelling import format_number, parse_number, plain
 from experiments.suite.run_config import Value
 
 TEXT_SEPARATOR = "|"
-"""Separates texts in the form. Some, such as fault schedules, contain all the other signs."""
+"""Separates texts in the form. Some, such as fault schedules, contain all other separators."""
 
 QUOTED = "\"[^\"]*\"|'[^']*'"
-"""A regular expression of a text in quotes."""
+"""A regular expression for quoted text."""
 
 
 class Reading(NamedTuple):
@@ -79,7 +79,7 @@ def split_texts(text: str) -> list[str]:
 def split_names(text: str) -> list[str]:
     """Return the texts between the commas of a list in brackets, with any quotes that they have.
 
-    The comma of "1,000 bytes" is none of these. Nor is that of "1,500", if others have spaces.
+    The comma in "1,000 bytes" does not split. Nor does the one in "1,500", if others have spaces.
     """
     thousands = r"\d{3}" if ", " in text else r"0\d\d"
     name = rf"(?s)(\s*(?:{QUOTED})\s*|.*?)(?<!\d(?=,{thousands}\b)),"
@@ -104,7 +104,7 @@ def with_commas_restored(parts: Sequence[str], names: Collection[str]) -> list[s
 
 
 def _as_names(part: str, names: Collection[str]) -> list[str]:
-    """Return the `names` between the commas of a text that is none itself, or else the text."""
+    """Split a text that is not itself a name into comma-separated `names`, or else keep it."""
     if part not in names:
         for comma in re.finditer(",", part):
             first, rest = part[: comma.start()], _as_names(part[comma.end() :], names)
@@ -114,7 +114,7 @@ def _as_names(part: str, names: Collection[str]) -> list[str]:
 
 
 def join(values: Sequence[Value]) -> str:
-    """Return the text of the form that is split into these values."""
+    """Return the form text that splits into these values."""
     if any(isinstance(value, str) for value in values):
         return f" {TEXT_SEPARATOR} ".join(str(value) or "none" for value in values)
     return ", ".join(format_number(float(v)) if isinstance(v, float) else str(v) for v in values)
@@ -170,7 +170,7 @@ def _items(
 def _refuse_decimal_commas(
     words: Sequence[str], signs: Sequence[str], roles: Sequence[_Role], *, are_whole: bool
 ) -> None:
-    """Raise ValueError for a comma such as that of "0,5" or "1,5 kB", but not those of "1,2,5"."""
+    """Raise ValueError for a decimal comma, as in "0,5" or "1,5 kB", but not for "1,2,5"."""
     padded = ["", *signs, ""]
     for index, (before, after) in enumerate(pairwise(words)):
         is_lone_comma = [sign == "," for sign in padded[index : index + 3]] == [False, True, False]
@@ -207,7 +207,7 @@ def without_thousands(number: str) -> str:
 
 
 def _is_ordered(items: Sequence[str], unit: str) -> bool:
-    """Return whether numbers rise or fall, as those of most lists do. Other words do not count."""
+    """Return whether numbers rise or fall, as in most lists. Other words do not count."""
     numbers = [number for item in items if (number := _number(item, unit)) is not None]
     steps = list(pairwise(numbers))
     return all(one < other for one, other in steps) or all(one > other for one, other in steps)

@@ -1,6 +1,6 @@
-"""Translates a workload file of YCSB, the Yahoo! Cloud Serving Benchmark, into our settings.
+"""Translates a YCSB (Yahoo! Cloud Serving Benchmark) workload file into our settings.
 
-Such a file has *properties*, such as `readproportion=0.5`. Our key-value workload cannot honour all
+The file has *properties*, such as `readproportion=0.5`. Our key-value workload cannot honour all
 of them, and a warning lists the *deviations*.
 
 `expand` replaces the path in the setting `workload` by the translation, as in "mine: service=kv
@@ -40,7 +40,7 @@ _DEFAULTS = {
     "requestdistribution": "uniform",
     "recordcount": "1000",
 }
-"""The defaults of YCSB's core workload. That of `recordcount` is ours, since YCSB has none."""
+"""The defaults of YCSB's core workload. YCSB has none for `recordcount`, so that one is ours."""
 
 _KEY_DISTRIBUTIONS: Mapping[str, Settings] = {
     "uniform": {},

@@ -1,17 +1,17 @@
-"""Decides what limited the throughput of a run, from the columns of `limit_evidence`.
+"""Decides a run's bottleneck from the columns that `evidence` computes.
 
-The first of these causes that applies is the limit:
+The first of these causes that applies is the bottleneck:
 
 1. Saturated hosts left a follower ever further behind, so the throughput cannot last. But on equal
-   hosts a saturated link stays the limit: TCP shares it unevenly, and the lag is a separate fact.
+   hosts a saturated link stays the bottleneck: TCP shares it unevenly. Lag is a separate fact.
 2. Open-loop clients got the rate that they offered.
-3. A resource of a host was saturated. If small batches wasted it, the limit is their maximum size
-   or, if they were not full, the delay for which they wait.
-4. A client actor, the link of the clients, or a machine that actors share was saturated.
-5. Something that cannot be seen on real hosts may have been saturated: the limit is undetermined.
-   So it is below the computed capacity, if one more of few batches would have saturated a resource.
-6. The run reached the computed capacity, so its busiest resource is the limit. In a short run, the
-   utilization of a saturated resource can stay just below the threshold.
+3. A host resource was saturated. If small batches wasted it, the bottleneck is their maximum size
+   or, if they were not full, the batch delay.
+4. A client actor, the clients' link, or a machine that actors share was saturated.
+5. Something unobservable on real hosts may have been saturated: the bottleneck is undetermined.
+   Likewise below the computed capacity, if batches were few and one more would saturate a resource.
+6. The run reached the computed capacity, so its busiest resource is the bottleneck. In a short run,
+   the utilization of a saturated resource can stay just below the threshold.
 7. Full batches, or between regions any batches, waited for a window, or hosts applied backpressure.
 8. Every resource had room and nothing waited, so there were too few clients.
 
@@ -54,7 +54,7 @@ AT_CAPACITY_SHARE = 0.95
 """Share of the computed capacity from which no setting can raise the throughput much."""
 
 BUSY_SHARE_MIN = 0.8
-"""With idler hosts, the computed capacity does not describe the run, as when reads miss."""
+"""Below this utilization, the computed capacity does not describe the run, as when reads miss."""
 
 CONGESTED_SHARE_MIN = 0.6
 """If data waits for the network for this share of the time, a link may be saturated."""
@@ -84,11 +84,11 @@ _HARNESS = {
     Cause.CLIENT_LINK: "client_link_share",
     Cause.MACHINE: "machine_share",
 }
-"""What carries out a run, each with the column of its utilization."""
+"""The parts of the test harness, each with its utilization column."""
 
 
 def limited_by(run: Run) -> Cause:
-    """Return what limited a run. That is unknown if it has faults, or if it answered nothing."""
+    """Return a run's bottleneck cause; unknown if the run had faults or answered nothing."""
     if run["faults"] or not run["throughput_rps"] > 0:
         return Cause.UNKNOWN
     config = config_of(run)
@@ -106,7 +106,7 @@ def limited_by(run: Run) -> Cause:
 
 
 def _cause_without_saturation(run: Run, config: RunConfig) -> Cause:
-    """Return what limited a run in which no resource of a host was seen to be saturated."""
+    """Return what limited a run in which no host resource was visibly saturated."""
     for cause, column in _HARNESS.items():
         if column in run and cell(run, column) >= REAL_SATURATED_SHARE:
             return cause
@@ -133,7 +133,7 @@ def batch_share(run: Run, config: RunConfig) -> float:
 
 
 def doubt_about(run: Run) -> Doubt | None:
-    """Return why the limit of a run may be undetermined, if for any reason."""
+    """Return why a run's bottleneck may be undetermined, or None."""
     return Doubt.FEW_BATCHES if _lacks_one_batch(run) else _doubt_on_real_hosts(run)
 
 
@@ -170,7 +170,7 @@ def _doubt_on_real_hosts(run: Run) -> Doubt | None:
 
 def _saturated_share(run: Run, config: RunConfig) -> float:
     """Return the utilization from which the busiest resource of a run is saturated."""
-    # The usage of a CPU quota includes that of Ray and the kernel, so it needs no margin for them.
+    # CPU quota usage includes Ray and the kernel, so it needs no margin for them.
     is_under_quota = run.get("ray_cores", math.nan) >= 0 and run["throttled_share"] > 0
     is_quota = is_under_quota and busiest_resource(run).cause is Cause.CPU
     return SATURATED_SHARE if config.is_modelled or is_quota else REAL_SATURATED_SHARE
@@ -189,7 +189,7 @@ def _has_left_a_follower(run: Run) -> bool:
         _, window_s = measured_window(run)
         sustained_rps = run["throughput_rps"] - run["in_flight"] / window_s
         return sustained_rps > (1 + FOLLOWER_LAG_SHARE_MAX) * run["capacity_rps"]
-    # The lag of a real system is by traffic, and one of its hosts may have one more client.
+    # An external system's lag is estimated from traffic, and one host may have an extra client.
     one_client_share = 1 / run["clients"] if is_external(run) else 0.0
     return run.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX + one_client_share
 
@@ -214,7 +214,7 @@ def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:
         else:
             setting, cause = setting_names.size, Cause.BATCH_SIZE
         # `tuned` lists the settings that a search for the peak has chosen. If the user has fixed
-        # this one, the search has found the peak for such batches, so the resource is the limit.
+        # this one, the search has found the peak for its value, and the resource limits it.
         is_fixed_by_user = config.tuned and setting not in config.tuned.split()
         if not is_fixed_by_user:
             return cause
@@ -255,7 +255,7 @@ def suspects(run: Run) -> list[Cause]:
         return []
     setting_names = batch_settings(config_of(run))
     windows = [Cause.WINDOW, Cause(setting_names.window)]
-    # Pilots have tried the others before the run.
+    # Pilots have already tried the planned windows.
     set_windows = [window for window in windows if window not in run["planned"].split()]
     lacks_clients_on_busy_hosts = cause is Cause.CLIENTS and run["busiest_share"] > IDLE_SHARE
     waits_for_a_window = cause in WINDOWS and run["busiest_share"] > 0

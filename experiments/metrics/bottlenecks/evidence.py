@@ -1,6 +1,6 @@
 """Measures how busy the resources of a run were, and whether its requests waited to be proposed.
 
-These numbers are stored with the run. `limit_detection` decides from them what limited it.
+These numbers are stored with the run. `detection` decides its bottleneck from them.
 
 - `busiest_resource`, `busiest_share`: the most utilized link, CPU or disk, and its utilization.
 - `batch_loss_share`: the share of the capacity that was lost because batches were small.
@@ -198,7 +198,7 @@ def _shares_of_stated_limits(
     cpu_shares = [shares["cpu_cores"], quota_shares.reindex(usage.index)]
     if not is_external(
         run
-    ):  # Unlike a real system, an actor has one thread, and so at most one core.
+    ):  # Unlike an external system, an actor has one thread, so at most one core.
         cpu_shares.append(busiest_actor_cores)
     shares["cpu_cores"] = np.fmax.reduce(cpu_shares)
     return {RESOURCE_OF_USAGE[column].name: shares[column] for column in USAGE}
@@ -208,9 +208,9 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
     """Return the utilization of the hosts' links by their send queues, and `client_link_share`.
 
     A link is in use for about the share of the time in which data waits for it, whatever rate it
-    states. A queue does not show where on the way the slow link is. So the full one is assumed
-    to be that with the most traffic for its stated rate, or without any rates the most traffic.
-    An uplink is full only if its own host waits, and a downlink only if another node does.
+    states. A queue does not show which link on the path is slow. So the link with the most traffic,
+    relative to its stated rate if rates are known, is assumed to be full. An uplink is full only if
+    its own host waits, and a downlink only if another node does.
     """
     host_nodes, client_nodes = nodes[nodes["has_host"]], nodes[~nodes["has_host"]]
     traffic = usage[["network_mbit_s_out", "network_mbit_s_in"]]
@@ -243,12 +243,12 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
 
 
 def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> float:
-    """Return the highest utilization of a quota or a machine that is no resource of one host."""
+    """Return the highest utilization of a quota or a machine that belongs to no single host."""
     is_resource_of_host = nodes["has_quota_of_one_host"] & (not config.is_modelled)
     share = nodes.loc[~is_resource_of_host, "quota_share"].max()
     if run["nodes"] > 1:
         # Other programs may keep a machine busy, and yet give way to the actors. Whether they do
-        # cannot be seen for the processes of a real system.
+        # cannot be seen for an external system's processes.
         gives_way = (nodes["core_wait_share"] < CORE_WAIT_SHARE_MIN) & (not is_external(run))
         share = np.fmax(share, nodes.loc[~gives_way, "machine_share"].max())
     return float(np.minimum(share, 1.0))
@@ -309,7 +309,7 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
 def _slow_host_columns(
     utilizations: Utilizations, hosts: "pd.Index[int]", slow: Sequence[Bottleneck]
 ) -> dict[str, str]:
-    """Return `busiest_resource` if one of the `slow` ones is about as busy as any other.
+    """Return `busiest_resource` if a `slow` resource is about as busy as any other.
 
     Senders fill their own links with what a slow host leaves them, so these are not the cause.
     """

@@ -1,6 +1,6 @@
 """How much CPU and bandwidth each host of a run has, whether modelled or real.
 
-The limits of a modelled host are settings of the run. Those of a real host are recorded in the
+A modelled host's limits are settings of the run. A real host's are recorded in the
 columns `host_cores` and `link_mbit_s`.
 """
 
@@ -15,7 +15,7 @@ from experiments.schema.bottleneck import Cause
 from experiments.schema.rows import RunOrPoint, cell, is_external
 
 RAY_CORES = 0.05
-"""What Ray is assumed to take of a real host whose run has not measured that as `ray_cores`."""
+"""The cores that Ray is assumed to use on a real host, if the run did not measure `ray_cores`."""
 
 OF_THE_MODEL = (
     *CPU_COSTS, "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "disk_sync_ms", "disk_mb_s",
@@ -42,7 +42,7 @@ RESOURCE_OF_USAGE: Mapping[str, Resource] = {
 def capacities(row: RunOrPoint) -> dict[str, float]:
     """Return how much a host has of each of `RESOURCE_OF_USAGE`; inf if there is no limit.
 
-    A modelled limit counts before a real one.
+    A modelled limit takes precedence over a real one.
     """
     # `modelled_cores` limits only modelled CPU.
     models_cpu = any(cell(row, key) for key in CPU_COSTS)
@@ -57,7 +57,7 @@ def capacities(row: RunOrPoint) -> dict[str, float]:
 
 
 def _usable_cores(row: RunOrPoint) -> float:
-    """Return what Ray leaves of the cores of a real host."""
+    """Return a real host's cores, less Ray's overhead."""
     host_cores = row.get("host_cores", math.nan)
     if row.get("ray_cores", math.nan) < host_cores:
         return host_cores - row["ray_cores"]
@@ -88,10 +88,10 @@ def limits_of(row: RunOrPoint) -> dict[str, float]:
 
 
 def has_real_hosts(row: RunOrPoint) -> bool:
-    """Return whether the cores and the links of its Ray nodes limit the hosts of a run or a point.
+    """Return whether the hosts of a run or a point are limited by their Ray nodes' cores and links.
 
-    That holds for a real system, and for a protocol whose hosts are not modelled and have nodes or
-    cores of their own.
+    That holds for an external system, and for a protocol whose unmodelled hosts have their own
+    nodes or cores.
     """
     if is_external(row):
         return True
@@ -106,5 +106,5 @@ def _has_own_resources(row: RunOrPoint) -> bool:
 
 
 def are_real(table: pd.DataFrame) -> "pd.Series[bool]":
-    """Return which runs or points of a table are of a real system, such as etcd."""
+    """Return which runs or points of a table are of an external system, such as etcd."""
     return table.get("system_version", pd.Series("", table.index)) != ""

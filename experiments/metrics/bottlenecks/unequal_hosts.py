@@ -1,7 +1,7 @@
-"""What each single host of a run has, and which hosts have less than the others.
+"""Each host's resources in a run, and which hosts have less than the others.
 
-The settings say that of modelled hosts. Real ones have measured their own cores and links, so a
-host that something else than the setting `slow_hosts` has slowed down counts, too.
+Modelled hosts are described by the settings. Real hosts measure their own cores and links, so a
+host counts as slow even if `slow_hosts` did not cause it.
 """
 
 import pandas as pd
@@ -19,7 +19,7 @@ from experiments.suite.run_config import config_of
 
 
 def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the `capacities` of each host of a run, in a row that has its number.
+    """Return the `capacities` of each host of a run, indexed by host.
 
     A slow modelled CPU keeps its cores, and needs more time on them.
     """
@@ -32,7 +32,7 @@ def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
 
 
 def slow_resources(run: Run, counters: pd.DataFrame) -> list[Bottleneck]:
-    """Return each resource of a host that had less of it than other hosts throughout."""
+    """Return each host resource that was slower than on other hosts throughout the run."""
     config = config_of(run)
     speeds = config.host_speeds() if config.is_modelled else _measured_speeds(run, counters)
     return [
@@ -51,7 +51,7 @@ def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
 
 
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
-    """Return the speeds of real hosts beside the fastest. One that is nearly as fast has 1."""
+    """Return the speeds of real hosts relative to the fastest; 1 if nearly as fast."""
     limits = _measured_limits(run, counters)
     shares = limits / limits.max()
     shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)

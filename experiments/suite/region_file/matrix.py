@@ -108,7 +108,7 @@ def _regions_in_order(columns: list[str], body: Sequence[Row]) -> list[str]:
 
 
 def _refuse_shifted_rows(table: Table, columns: Sequence[str]) -> None:
-    """Raise ValueError if the rows lack their cell of the diagonal, so that later ones move left.
+    """Raise ValueError if the rows lack their diagonal cell, so that later cells shift left.
 
     Then the last column is empty, and the diagonal has times as long as those between regions.
     """

@@ -7,7 +7,7 @@ from experiments.errors import brief
 from experiments.suite.text_tables import Row
 
 TITLE_ROWS_MAX = 50
-"""A table must begin within so many rows."""
+"""A table must begin within this many rows."""
 
 UNITS = {
     **dict.fromkeys(("ns", "nsec", "nanoseconds"), "ns"),
@@ -41,7 +41,7 @@ _STATED_UNIT = re.compile(
     """,
     re.IGNORECASE | re.VERBOSE,
 )
-"""A unit that is said to be that of the times, as in "RTT/s" or "All values are in seconds".
+"""A unit stated for the times, as in "RTT/s" or "All values are in seconds".
 
 Only at the end is "us" a unit, because of "latency us to eu".
 """
@@ -56,7 +56,7 @@ _STATED_ONE_WAY = re.compile(r"(^[\W_]*|: |\bare )one[ _-]?way", re.IGNORECASE)
 def unit_of_table(headings: Sequence[str], footnotes: Sequence[str]) -> str:
     """Return the unit that the texts above and below a table name, by default ms. Raise ValueError.
 
-    The last heading is the nearest to the times, so its unit counts before any other. A footnote
+    The last heading is the nearest to the times, so its unit takes precedence. A footnote
     may be about anything, so it counts only if it speaks of the times.
     """
     unit = ""
@@ -94,7 +94,7 @@ def unit_in(title: str, default: str) -> str:
 
 
 def _is_place(match: re.Match[str]) -> bool:
-    """Return whether what looks like a unit is of a place, as in "Halifax (NS)" or "Site(s)"."""
+    """Return whether an apparent unit is part of a name, as in "Halifax (NS)" or "Site(s)"."""
     letters = match["unit"]
     if letters == "US":
         return "_" not in match[0]
