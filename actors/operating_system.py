@@ -30,7 +30,7 @@ DEVICES = Path("/sys")
 _SIBLINGS = "topology/thread_siblings_list"
 
 EQUAL_CAPACITY_SHARE = 0.9
-"""Cores of one kind differ in their highest clock rate, but have this share of the best one."""
+"""Cores of one kind reach at least this share of their best core's top clock rate."""
 
 SHORT_TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm")  # noqa: S108 - callers make a private one.
 """Folders for the files of Unix sockets, whose paths are limited to 108 bytes, or 104 on macOS.
@@ -83,7 +83,7 @@ def clock_id() -> str:
 
 
 def cpu_model() -> str:
-    """Return the name of the processor, or at least that of its architecture."""
+    """Return the processor's name, or at least its architecture."""
     for line in _read_or_empty("/proc/cpuinfo").splitlines():
         if line.startswith("model name"):
             return line.partition(":")[2].strip()
@@ -91,7 +91,7 @@ def cpu_model() -> str:
 
 
 def is_virtual_interface(name: str) -> bool:
-    """Return whether no network card is known to be behind an interface, as with that of a pod."""
+    """Return whether no network card is known to be behind an interface, as in a pod."""
 
     def has_card(folder: Path) -> bool:  # A bond or a VLAN has links to its lower interfaces.
         return (folder / "device").exists() or any(map(has_card, folder.glob("lower_*")))
@@ -115,7 +115,7 @@ def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:
     idle_s = times["idle"] + times.get("iowait", 0.0)
     if os.getenv(AWAKE_VARIABLE):
         idle_s += times.get("nice", 0.0) - times.get("guest_nice", 0.0)
-    # Linux counts the time of virtual machines twice: as that of guests, and of user processes.
+    # Linux counts virtual machines twice: as guest time and as user time.
     guests_s = times.get("guest", 0.0) + times.get("guest_nice", 0.0)
     return sum(times.values()) - idle_s - guests_s, idle_s
 
@@ -242,7 +242,7 @@ def physical_cores() -> list[set[int]]:
 
 
 def equal_cores() -> list[set[int]]:
-    """Return the most physical cores that are equally fast, each as the set of its allowed threads.
+    """Return the largest group of equally fast physical cores, each as its allowed threads.
 
     Laptops have fast and slow cores. Linux may report the same capacity for both, if only the fast
     ones have two threads.
@@ -283,7 +283,7 @@ def pin_thread(cores: Collection[int]) -> bool:
 
 
 def release_free_memory() -> None:
-    """Return the free memory of this process to the system, if the C library is that of GNU."""
+    """Return the free memory of this process to the system, if it uses glibc."""
     import ctypes  # noqa: PLC0415 - browsers lack it.
 
     with suppress(AttributeError):
@@ -335,7 +335,7 @@ def limit_memory(more_bytes: int) -> None:
 
     A timer checks the resident memory, and raises MemoryExceeded. Enough memory is left then for a
     traceback, which Python cannot build once allocations fail. Linux also refuses to allocate much
-    more, so that a single large allocation raises MemoryError. macOS has no such reliable limit.
+    more, so that a single large allocation raises MemoryError. macOS has no reliable equivalent.
     """
     import resource  # noqa: PLC0415 - browsers lack it.
 
@@ -363,7 +363,7 @@ def stop_memory_checks() -> None:
 
 
 def delaying_syncs(delay_ms: float) -> list[str]:
-    """Return the words before a command that delay each of its syncs. They need strace."""
+    """Return a command prefix that delays each of the command's syncs. It needs strace."""
     if not delay_ms:
         return []
     syncs = "fdatasync,fsync"

@@ -166,7 +166,7 @@ class CaseRun:
         self._healed_at_s = self._world.now
         if self._scenario.awaits_leader:
             yield from self._await_leader()
-            if self._nemesis.can_split_votes:  # Such an election may be long, so do not count it.
+            if self._nemesis.can_split_votes:  # Split votes may take long, so do not count this.
                 self._healed_at_s = self._world.now
 
     def _heal_all_but_lasting_cuts(self) -> None:
@@ -324,7 +324,7 @@ class CaseRun:
         return histories[0] if len(histories) == 1 else self._recorder.history()
 
     def _with_stall_proofs(self, problems: list[str]) -> list[str]:
-        """Return the problems. Those of liveness get a proof that shows where the run stalls."""
+        """Return the problems. Liveness problems get a proof that shows where the run stalls."""
         if "liveness" not in map(checker_of, problems):
             return problems
         histories = self._recorder.histories()
@@ -356,7 +356,7 @@ class CaseRun:
 
     @property
     def _crashes(self) -> int:
-        """The number of restarts, plus that of the hosts that are still down or recovering."""
+        """The number of restarts, plus the hosts that are still down or recovering."""
         return self._nemesis.restarts + len(self._hosts) - len(self._recovered)
 
     def _nodes(self) -> dict[NodeId, Node]:

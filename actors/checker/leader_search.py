@@ -7,7 +7,7 @@ from actors.protocols.types import ReplicaId
 from actors.simulation.system import System
 
 SPARE_TIMEOUTS = 4
-"""A search may take `client_timeout_ms` for each host, and so many more for ignored redirects."""
+"""A search may take `client_timeout_ms` per host, and this many more for ignored redirects."""
 
 
 class LeaderSearch:

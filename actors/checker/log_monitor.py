@@ -267,7 +267,7 @@ class PaxosMonitor(Monitor):
     def _observe_holders(self, watched: _Incarnation) -> None:
         """Record the lost copies that a replica counts, if it has just learned of a restart.
 
-        Such a copy leads to an unstable proposal only if it happens to complete a quorum.
+        A lost copy leads to an unstable proposal only if it happens to complete a quorum.
         """
         replica = watched.replica
         if not isinstance(replica, SPaxosReplica):

@@ -2,7 +2,7 @@
 
 The check of a replica or a coordinator has two parts. First, the sizes that a node reports (its
 gauges) must be within the configured limits of the log and the payloads. Then the attributes of the
-node are searched for any other collection that has grown. In the shipped protocols, every such
+node are searched for any other collection that has grown. In the built-in protocols, every such
 collection belongs to what is in progress, or has one entry per replica or client. So it is short
 once all requests are answered.
 

@@ -1,7 +1,7 @@
 """Mutants: deliberate bugs in the protocols that the checkers must find.
 
 A mutant is a faulty method that replaces the original while `patched` is active. Each one breaks a
-single rule of the protocol. Its name is that of the function, and its description the docstring.
+single rule of the protocol. The function gives its name, and the docstring its description.
 The package `mutants` declares them with the decorator `mutant`.
 
 `find_failing_seed` searches for a case in which the checkers notice the bug. It runs the cases that

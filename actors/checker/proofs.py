@@ -1,4 +1,4 @@
-"""Picks the few events of a history that prove a violation, and puts them into words.
+"""Picks the few events of a history that prove a violation, and describes them.
 
 A proof is a list of `Fact`s, each a time and a sentence, which a user reads below a violation. The
 checkers assemble proofs with the functions `facts_of_...`. `add_context` then adds the snapshots
@@ -124,7 +124,7 @@ def facts_of_wrong_step(steps: Sequence[LogStep], reason: str, replicas: int) ->
 
 
 def _instance_of(step: LogStep, reason: str) -> Instance | None:
-    """Return the instance that `reason` names, or else that of the step. A promise has none."""
+    """Return the instance that `reason` names, or else the step's instance. A promise has none."""
     if named := re.search(r"instance (\d+)", reason):
         return int(named[1])
     return getattr(step.record, "instance", None)

@@ -5,7 +5,7 @@ class, the specification of Paxos. This subclass also tracks the log of each rep
 entry. It checks election safety, log matching, leader completeness, and that no committed entry is
 dropped. Its methods update the state, and yield a description of each rule that a step breaks.
 
-The names are those of Paxos: a term is a view, and an index an instance. A *vote* is an entry that
+The names come from Paxos: a term is a view, and an index an instance. A *vote* is an entry that
 a replica stores while it is in the entry's view. Raft's votes are *election votes* here. A set of
 replicas is an int with one bit for each.
 

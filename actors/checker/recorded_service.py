@@ -36,7 +36,7 @@ class _ReplacedLog(NamedTuple):
 class RecordedService:
     """The service of one incarnation of a replica. It records tagged commands and executes them."""
 
-    has_canonical_snapshots = True  # The checker runs only the shipped services.
+    has_canonical_snapshots = True  # The checker runs only the built-in services.
 
     def __init__(
         self,
@@ -152,7 +152,7 @@ class RecordedService:
 
 
 class VaryingService(RecordedService):
-    """A service whose snapshots of one state differ in their order, like those of a pickled set."""
+    """A service whose snapshots of one state differ in their order, as with a pickled set."""
 
     has_canonical_snapshots = False
 

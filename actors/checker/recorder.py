@@ -160,7 +160,7 @@ class RecordedClients(ClientPool):
         self._recorder = recorder
 
     def hosts_of_last_requests(self) -> set[ReplicaId]:
-        """Return the hosts that `ask_again` reaches: those of the groups that were used last."""
+        """Return the hosts of the groups used last, which `ask_again` reaches."""
         groups = {*self._requests.groups[self._share].tolist()}
         return {host for number in groups for host in Group(number, self._config).hosts}
 

@@ -139,7 +139,7 @@ STEADY_LOAD = {
 }
 """Settings for faults that last for several timeouts on a `steady_network`.
 
-A timeout lasts for only about ten round trips there, so such a case still has few requests.
+A timeout lasts for only about ten round trips there, so the case still has few requests.
 """
 
 LONG_SNAPSHOTS = STEADY_LOAD | {

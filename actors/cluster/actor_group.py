@@ -93,11 +93,11 @@ class ActorGroup:
         return self._tasks.create_task(work_unless_removed())
 
     def with_role(self, *roles: Role) -> list[NodeId]:
-        """Return the addresses with these roles, those of paused actors included."""
+        """Return the addresses with these roles, including paused actors."""
         return [address for address in self.members if address.role in roles]
 
     def running(self, addresses: Iterable[NodeId]) -> list[NodeId]:
-        """Return those of the actors that have started and listen. They may be paused."""
+        """Return the given actors that have started and listen. They may be paused."""
         members = self.members
         return [
             address for address in addresses if address in members and members[address].endpoint
@@ -205,7 +205,7 @@ def wait_for_exit(calls: list[Any]) -> None:
 
 
 def failure_reason(error: RayError) -> str:
-    """Return the reason for an error of Ray in one line, without the advice that Ray appends."""
+    """Return the reason for a Ray error in one line, without the advice that Ray appends."""
     if isinstance(error, OutOfMemoryError):
         return "its machine ran out of memory"
     if isinstance(error, WorkerCrashedError) or "Worker unexpectedly exits" in str(error):

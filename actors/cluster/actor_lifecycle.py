@@ -140,7 +140,7 @@ class ActorLifecycle:
             await self.group.call_all(pools.keys() & in_it, "pin", hosts)
 
     async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
-        """Return the arguments of the constructor of an actor."""
+        """Return an actor's constructor arguments."""
         directory = None
         needs_directory = self._config.is_modelled or self._config.crash_model != "crash_stop"
         if needs_directory and address.role != "client_actor":
@@ -149,7 +149,7 @@ class ActorLifecycle:
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
         """Have restarted actors rejoin a run that began `ago_s` seconds ago."""
-        dilation = self._config.dilation  # Real seconds for each second of the run.
+        dilation = self._config.dilation  # Real seconds per second of the run.
         began_at = time.monotonic() - ago_s * dilation
         restarted = self._endpoints(addresses)
         endpoints = self._endpoints(self.group.members)
@@ -203,7 +203,7 @@ class ActorLifecycle:
         return [actor for actor, member in self.group.members.items() if member.ray_node == node]
 
     def can_restart(self, address: NodeId) -> bool:
-        """Return whether an actor is down, does not restart already, and its Ray node is up."""
+        """Return whether an actor is down and not already restarting, and its Ray node is up."""
         is_lost = self.placement.node_of_actor(address) in self._lost_nodes
         is_down = address not in self.group.members and address not in self._starting
         return is_down and not is_lost

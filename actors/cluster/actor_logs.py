@@ -25,5 +25,5 @@ def configure_logs(run_id: str, actor: NodeId) -> None:
 
 @cache  # Each call adds a handler.
 def _log_as_json() -> None:
-    # As an argument of `ray.init` it would also change the output of the command.
+    # Passing this to `ray.init` would also change the command's output.
     ray.LoggingConfig(encoding="JSON", log_level="INFO")._apply()

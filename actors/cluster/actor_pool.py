@@ -28,7 +28,7 @@ SPARE_MAX = 8
 """Actors that may stay idle on a node during a run. Each takes memory, and up to 1% of a core."""
 
 SPARE_CONCURRENCY = 1000
-"""Concurrent calls that an actor accepts beside those of connected peers. It is Ray's default."""
+"""Concurrent calls that an actor accepts on top of its peers' calls. It is Ray's default."""
 
 
 class ActorKind(NamedTuple):
@@ -41,7 +41,7 @@ class ActorKind(NamedTuple):
 
     @classmethod
     def of(cls, actor_class: Any, ray_node: str, peers: int) -> "ActorKind":
-        """Return the kind of an actor with so many peers. Their calls may never end."""
+        """Return the kind of an actor with `peers` peers, whose calls may never end."""
         # In steps, so that runs with different numbers of hosts can share actors.
         steps = 2 + CALLS_PER_PEER * peers // SPARE_CONCURRENCY
         return cls(actor_class, ray_node, steps * SPARE_CONCURRENCY)

@@ -27,7 +27,7 @@ PENDING_S_MAX = 600.0
 """How long to wait for nodes. A cloud takes minutes to start one and to install its packages."""
 
 SILENCE_S_MAX = 60.0
-"""After so long without a new report, the autoscaler is taken to have ended."""
+"""The autoscaler counts as dead after this long without a new report."""
 
 QUIET_ROUNDS = 3
 """How many reports of the autoscaler in a row must be *quiet*, that is, show no pending node.
@@ -47,7 +47,7 @@ HOLD_BUNDLE = {"memory": 1.0}
 """Keeps a node from counting as idle. A CPU share would crowd a host out of a 1-CPU node."""
 
 BACKOFF_FACTOR = 10
-"""A refused request is repeated after this multiple of its wait, which bounds the overhead."""
+"""A refused request is retried after this multiple of its wait, which bounds the overhead."""
 
 Request = tuple[NodeSelector, ...]
 """A distinct node for each selector."""
@@ -115,7 +115,7 @@ class NodeLease:
         return nodes
 
     def _backing_off(self, fit: Fit) -> set[Request]:
-        """Return the requests not to repeat yet. A run that would fail gets a second try."""
+        """Return the requests not to retry yet. A run that would fail gets a second try."""
         return {
             request
             for request, refusal in self._refusals.items()

@@ -56,7 +56,7 @@ from actors.runtime.tracing.raw_trace import RawTrace
 from actors.services.registry import SERVICES
 
 SETTLE_TIMEOUT_S = 10.0
-"""How long a replica that is behind after the load may execute nothing."""
+"""How long a lagging replica may stall after the load."""
 
 
 class Cluster:
@@ -185,7 +185,7 @@ class Cluster:
         await self._settle()
 
     async def measurements(self) -> RunMetrics:
-        """Return what was measured, and whether the replicas that are up have executed the same."""
+        """Return the measurements, and whether the live replicas executed the same requests."""
         await self._collect(list(self._group.members))
         await self._clocks.probe()
         safety, verdict = await self._verdicts()
@@ -212,7 +212,7 @@ class Cluster:
         )
 
     def _cpu_of_harness(self) -> CpuInterval:
-        """Return what the driver has used, with all processes of Ray beside it but the actors."""
+        """Return the CPU used by the driver and Ray's local processes, excluding the actors."""
         actors = {process for _, process in self._measured}
         ray_s = sum(
             used_s - self._cpu_of_ray_before_s.get(process, 0.0)
@@ -322,7 +322,7 @@ class Cluster:
     async def _settle(self) -> None:
         """Wait until all replicas have executed the same batches, so that they can be compared.
 
-        On a slow link, that may take as long as a fault has lasted. So only a standstill fails.
+        On a slow link, that may take as long as a fault has lasted. So only a stall fails.
         """
         behind = self._group.with_role("replica")
         summaries = await self._execution_summaries()
@@ -370,9 +370,9 @@ class Cluster:
     def _answered_per_client(
         self, summaries: Iterable[ExecutionSummary]
     ) -> tuple[NDArray[np.uint32], NDArray[np.uint32]]:
-        """Count for each client its answered requests, and those of them that bypassed the log.
+        """Count each client's answered requests, and how many of them bypassed the log.
 
-        A killed client actor cannot report these counts. Those of its clients are derived from what
+        A killed client actor cannot report its clients' counts. They are derived from what
         the replicas have executed, so they always pass the safety check.
         """
         completed, last_sequences, reads = np.zeros((3, self._config.clients), np.uint32)

@@ -64,7 +64,7 @@ class Demand(NamedTuple):
         return Fit.HOSTS_APART if self._unplaced_clients(for_clients) else Fit.ALL_APART
 
     def assign(self, nodes: Nodes) -> tuple[Nodes, Nodes]:
-        """Choose distinct nodes for the hosts, and others for the clients, as far as they last.
+        """Choose distinct nodes for the hosts, and others for the clients, while nodes remain.
 
         Among equal nodes, the earlier ones are chosen.
         """

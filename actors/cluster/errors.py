@@ -1,5 +1,5 @@
-"""What can go wrong with the actors of a run as a whole."""
+"""The error raised when a run's cluster fails."""
 
 
 class ClusterError(Exception):
-    """The cluster could not be started, or did not survive; says in one line why."""
+    """The cluster could not be started, or did not survive. The message is one line."""

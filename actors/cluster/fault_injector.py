@@ -99,7 +99,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
 
     @property
     def _real_time_left_s(self) -> float:
-        """The time until the load ends, by the clock of the machine."""
+        """The wall-clock time until the load ends."""
         return max(0.0, self._real_end_at - time.monotonic())
 
     async def _end(self) -> None:
@@ -166,7 +166,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         if is_paused:  # If it is killed while paused, its measurements cannot be collected then.
             await self.collect(self._nodes(target))
         has_changed = await self.lifecycle.set_paused(self._nodes(target), is_paused)
-        if not is_paused:  # It may handle the calls that have waited in any order.
+        if not is_paused:  # A resumed actor handles queued calls in any order.
             await self.slow_hosts.announce(self._nodes(target))
         return has_changed
 
@@ -177,7 +177,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         has_modelled_uplinks = self.config.egress_mbit_s > 0
         if has_modelled_uplinks and paused != self._announced_as_paused:
             self._announced_as_paused = paused
-            # Not the paused ones, which might handle several such calls in any order later.
+            # Not the paused ones, which might handle queued calls in any order later.
             awake = [actor for actor in hosts if actor not in paused]
             await self._call_running(awake, "set_paused_peers", paused)
 
@@ -232,7 +232,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         self._delays_ms = delays_ms
         hosts = self._actors.with_role("replica", "coordinator")
         is_running = await self._call_running(hosts, "set_link_delays", delays_ms)
-        await self.slow_hosts.announce(hosts)  # So that none waits for what a cut has lost.
+        await self.slow_hosts.announce(hosts)  # So that none waits for frames lost in a cut.
         return is_running
 
     async def _call_running(

@@ -1,4 +1,4 @@
-"""The hardware of a node, as both the placement of a run and the plan of a measurement see it."""
+"""The hardware of a node, as seen by both placement and planning."""
 
 import math
 from collections.abc import Collection, Mapping
@@ -22,7 +22,7 @@ class Node(NamedTuple):
     takes_hosts: bool = True
     takes_clients: bool = True
     unlike_core_ids: frozenset[int] = frozenset()
-    """Those of its cores that are faster or slower than most. Only clients get them."""
+    """The cores that are faster or slower than most. Only clients get them."""
 
     @property
     def cores(self) -> float:

@@ -96,7 +96,7 @@ class NodeActor(RunActor):
         raise NotImplementedError
 
     async def listen(self, ip: str | None = None) -> TransportAddress:
-        """Listen on a free port at `ip`, by default that of this Ray node; return the endpoint."""
+        """Listen on a free port at `ip`, by default this Ray node's IP; return the endpoint."""
         self._clock = Clock(self._config.dilation)
         self._noise = LinkNoise(
             self._config,
@@ -184,7 +184,7 @@ class NodeActor(RunActor):
             self._runner.set_speeds(speeds)
 
     async def set_paused_peers(self, paused: frozenset[NodeId]) -> None:
-        """Name the paused actors to the model of this host, if it has one."""
+        """Tell this host's model, if it has one, which actors are paused."""
         if isinstance(self._runner, LimitedNodeRunner):
             self._runner.set_paused_peers(paused)
 
@@ -236,7 +236,7 @@ class ReplicaActor(NodeActor):
         return view_led()
 
     async def wait_executed(self, batches: Mapping[int, int], timeout_s: float) -> bool:
-        """Wait until each group has executed so many batches; return whether all did in time."""
+        """Wait until each group has executed its `batches`; return whether all did in time."""
         replicas = replicas_by_group(self._node).items()
         return await self._runner.wait_for(
             lambda: all(replica.executor.batches >= batches[group] for group, replica in replicas),
@@ -248,7 +248,7 @@ class ReplicaActor(NodeActor):
         return execution_summaries(self._me.number, self._node)
 
     async def read_back(self, of: ExecutionSummary, requests: Rows) -> Rows:
-        """Return those `requests` whose keys belong to a group, with the values they have now."""
+        """Return the `requests` whose keys belong to a group, with their current values."""
         workload = SERVICES.find(self._config.service).workload(self._config)
         return read_back(self._node, of, self._config.group_count, workload, requests)
 

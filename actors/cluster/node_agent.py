@@ -59,7 +59,7 @@ class NodeAgent:
         await asyncio.Event().wait()
 
     async def run_directory(self, run: str = "") -> str:
-        """Create the directory of a run and return its path; without a run, that of all runs."""
+        """Create a run's directory and return its path; without a run, the root directory."""
         folder = self._folder / run
         folder.mkdir(exist_ok=True)
         return str(folder)

@@ -23,7 +23,7 @@ class NodeSelector(NamedTuple):
     def parse(cls, text: str) -> Self:
         """Parse a selector; raise ValueError."""
         selector = cls(tuple(_CONDITION.findall(text)))
-        if str(selector) != "".join(text.split()):  # Some part of the text is no condition.
+        if str(selector) != "".join(text.split()):  # Part of the text is not a condition.
             raise ValueError(
                 "must be labels such as role=host or role!=client, separated by commas"
             )

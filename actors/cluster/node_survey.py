@@ -36,7 +36,7 @@ def describe(nodes: Mapping[str, RayNode], timeout_s: float = TIMEOUT_S) -> dict
 
 
 def _within(node: Node, cpus: int) -> Node:
-    """Return a node of which Ray may use only so many CPUs."""
+    """Return the node restricted to the `cpus` that Ray may use."""
     return node._replace(quota_cores=min(node.quota_cores, cpus))
 
 

@@ -23,7 +23,7 @@ def cores_for(
     cores_per_host: int,
     physical_cores: Sequence[Collection[int]],
 ) -> set[int]:
-    """Return the logical cores of an actor. `physical_cores` has those of each physical core.
+    """Return an actor's logical cores. `physical_cores` has each physical core's threads.
 
     Hosts get different physical cores as long as there are any, then their further threads, and
     then they share. Clients get the physical cores that no host has, or all if there are none.

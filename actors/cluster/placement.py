@@ -195,7 +195,7 @@ class PlacementGroups:
         return await self._reserve("client_actors", [allowed] * clients, "SPREAD", RETRY_S)
 
     async def _spare_cores(self, nodes: Nodes, hosts_on: Counter[str]) -> dict[str, float]:
-        """Return what the hosts leave of nodes: physical cores if they are pinned, or else CPUs."""
+        """Return each node's spare physical cores if hosts are pinned, or else its spare CPUs."""
         per_host = self._config.cores_per_host
         if not per_host or len(nodes) == 1:  # With one node, there is no choice.
             return {name: node.cpus - hosts_on[name] for name, node in nodes.items()}

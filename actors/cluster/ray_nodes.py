@@ -29,7 +29,7 @@ CHECKS_FAILED_MAX = 5
 """How many checks in a row may fail. After 60 s without an answer Ray would end this process."""
 
 CHECK_AGAIN_S = 0.5
-"""How soon `is_ray_gone` repeats a failed check."""
+"""How soon `is_ray_gone` retries a failed check."""
 
 
 def usable_nodes() -> dict[str, RayNode]:

@@ -1,6 +1,6 @@
 """The CPU time of the processes that make up the Ray cluster on this machine.
 
-They are no other programs that disturb a run: Ray's services, idle actors, and those of a duet.
+Ray's services, idle actors and a duet's actors do not count as background load.
 """
 
 import psutil

@@ -17,7 +17,7 @@ from actors.cluster import ray_nodes
 from actors.cluster.node_selector import NodeSelector
 
 CONNECTIONS = 5
-"""The quickest of so many connections to a node counts, since a busy machine only delays them."""
+"""Connections per node. The quickest counts, since a busy machine only delays them."""
 
 PEERS_MAX = 8
 TIMEOUT_S = 30.0

@@ -1,4 +1,4 @@
-"""The base classes of all actors of a run, both of protocols and of real systems.
+"""The base classes of all actors of a run, both of protocols and of external systems.
 
 Their async methods are what the driver calls remotely. The classes are plain: `actor_lifecycle`
 makes Ray actors of them.
@@ -106,7 +106,7 @@ class RunActor:
             raise ClusterError(f"its code differs from that of this command; {OTHER_CODE_ADVICE}")
         self._clean_up.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
         configure_logs(self._run_id, self._me)
-        operating_system.raise_limit_of_open_files()  # `ray start` keeps that of its shell.
+        operating_system.raise_limit_of_open_files()  # `ray start` inherits its shell's limit.
         return os.getpid(), await self.listen()
 
     async def listen(self) -> TransportAddress:
@@ -198,7 +198,7 @@ class LoadActor(RunActor):
     async def run(self, load_s: float) -> bool:
         """Load the system for `load_s` seconds; return whether every request was answered then.
 
-        The seconds include those of `load_store`. `end_load` ends the load earlier.
+        That includes the time in `load_store`. `end_load` ends the load earlier.
         """
         began_at = await self._begin()
         left_s = began_at + load_s - self._now()

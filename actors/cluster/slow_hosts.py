@@ -52,7 +52,7 @@ class SlowHosts:
         await self.announce(self._group.with_role("replica", "coordinator"))
 
     async def announce(self, actors: Iterable[NodeId]) -> None:
-        """Tell the speeds to those of some actors that run, unless all have always been full."""
+        """Send the speeds to the running `actors`, unless no host has ever been slow."""
         if self._has_changed:
             await self._group.call_all(self._group.running(actors), "set_speeds", self.speeds)
 
@@ -76,5 +76,5 @@ class SlowHosts:
                 for host, ip in ips.items()
                 if speeds.get(host) != self.speeds.get(host)
             }
-            self._changed_ips.update(changed)  # Before, because the change may fail halfway.
+            self._changed_ips.update(changed)  # First, because the change may fail halfway.
             self._set_nodes(changed)

@@ -19,7 +19,7 @@ from actors.runtime.metrics import EventRow
 POLL_INTERVAL_S = 0.4
 
 REAL_HOST_POLL_INTERVAL_S = 2.0
-"""A call costs an actor about 2 ms, which a host that is not modelled lacks for its requests."""
+"""A call costs an actor about 2 ms, which a real host cannot spend on requests."""
 
 AGE_MARGIN_S = 0.6
 """Samples that are overdue by more are left out: their actors are paused, unreachable or dead."""
@@ -86,9 +86,9 @@ class LiveMetrics:
         self._rates[actor] = metrics
 
     def latest(self, *, models_cpu: bool) -> TelemetryUpdate | None:
-        """Return the latest metrics, or None before those of the first client actor.
+        """Return the latest metrics, or None until a client actor has reported.
 
-        With `models_cpu`, `cpu_cores` is that of the model, not of the machine.
+        With `models_cpu`, `cpu_cores` is modelled, not measured.
         """
         rates = sorted(self._rates.items(), key=lambda item: item[0].number)  # By actor's number.
         newest_s = max((metrics["time_s"] for _, metrics in rates), default=0.0)

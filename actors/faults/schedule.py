@@ -11,7 +11,7 @@ that was named before. Times are in seconds since the measurement window began, 
 
 `parse` turns the text into `Event`s. During a run, a `FaultSchedule` hands them out in order of
 time, as `ScheduledFault`s in which `leader`, `follower` and `it` are replaced by numbers. The
-simulator and the cluster each inject those in their own way.
+simulator and the cluster each inject these faults in their own way.
 """
 
 import heapq
@@ -97,7 +97,7 @@ class Target(msgspec.Struct, frozen=True):
         return self.who
 
     def nodes(self, has_coordinators: bool) -> tuple[NodeId, ...]:
-        """Return the addresses of a resolved target; for a Ray node, those of its host."""
+        """Return the addresses of a resolved target; a Ray node stands for its host."""
         if self.part in ("replica", "coordinator", "client_actor"):
             return (NodeId(self.part, self.number),)
         roles: tuple[Role, ...] = ("replica", "coordinator") if has_coordinators else ("replica",)
@@ -387,7 +387,7 @@ def _find_referent_of_it(events: Sequence[Event]) -> int | None:
 
 
 def describe_position(index: int, words: str) -> str:
-    """Return the position and the words of an event, to begin an error message with."""
+    """Return an event's position and text, as the prefix of an error message."""
     return f"event {index + 1} ({_abbreviate(words)})"
 
 

@@ -1,4 +1,4 @@
-"""Says whether more hosts are out of service than a protocol can bear."""
+"""Says whether more hosts are out of service than a protocol tolerates."""
 
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import quorums_of

@@ -1,4 +1,4 @@
-"""Checks before a run whether a system can carry out a fault schedule.
+"""Checks before a run whether a system can execute a fault schedule.
 
 `check` first looks at each event by itself: its targets must exist, and a restart needs stable
 storage. Then it rehearses the whole schedule, to find problems that depend on order and time.

@@ -1,1 +1,1 @@
-"""Hosts whose network and CPU have limits: the same on Ray and in virtual time."""
+"""Modelled hosts with network and CPU limits: the same on Ray and in virtual time."""

@@ -16,7 +16,7 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
   a pause, even heartbeats do.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
   from another host, for each byte of all these, and for each executed request.
-- Headers and the costs of a real system are added if the host has any (`overheads`).
+- Headers and the costs of an external system are added if the host has any (`overheads`).
 """
 
 import math
@@ -73,7 +73,7 @@ class ActorLimits:
     messages between hosts at once. Messages of clients wait in queues, so `to_clients` and
     `from_clients` pass their times to a callback later.
 
-    `own_timer` is one whose calls wait while the actor is paused, if those of `timer` do not.
+    Pass an `own_timer` that waits while the actor is paused, if `timer` does not.
     """
 
     def __init__(
@@ -129,7 +129,7 @@ class ActorLimits:
         self._set_limits(config)
 
     def set_speeds(self, host: ReplicaId, speeds: HostSpeeds) -> None:
-        """Take the limits of this actor's `host`, and pace what it sends to other slow ones."""
+        """Apply the limits of this actor's `host`, and pace what it sends to slow hosts."""
         config = self._at_full_speed
         self._set_limits(config.at_speeds(speeds.get(host, FULL_SPEEDS)))
         regions = parse(config.regions)
@@ -292,7 +292,7 @@ class ActorLimits:
         self._request_downlink_queue.put(now, size, on_downlink_reserved)
 
     def _piece_wire_bytes(self, size: float, piece: list[Part], *, is_reply: bool) -> float:
-        """Return the bytes of a piece, with the headers that a real system would add."""
+        """Return the bytes of a piece, with the headers that an external system would add."""
         requests = sum(part.requests for part in piece)
         per_frame = self._config.requests_per_frame_max
         return client_bytes(self._config, size, requests, per_frame, is_reply=is_reply)
@@ -323,7 +323,7 @@ class ActorLimits:
         return self._cpu_s_per_execution * max(requests / self._cores, 1) if requests else 0.0
 
     def _charge_cpu(self, cpu_s: float) -> float:
-        """Count and return CPU time, with that of the requests executed since the last call."""
+        """Count and return CPU time, including the requests executed since the last call."""
         if self._executor is not None:
             executed = self._executor.executed_here
             requests = executed - self._executed_before
@@ -362,7 +362,7 @@ def _split_into_chunks(sizes: Sequence[int]) -> list[tuple[slice, int, int]]:
 
     Return for each chunk the positions of its messages, their number, and their bytes with framing.
     """
-    if len(sizes) == 1:  # Most frames are such.
+    if len(sizes) == 1:  # The common case.
         return [(_FIRST_MESSAGE, 1, sizes[0] + FRAME_BYTES_MIN)]
     chunks = []
     start, chunk_bytes = 0, 0

@@ -12,7 +12,7 @@ slow, paused, cut off or down breaks that, so from then on its frames pass throu
 Heartbeats wait behind a backlog that a pause has caused, and overtake any other. Beyond
 `queue_bytes_max`, a backlog drops frames.
 
-The shares are those of self-clocked fair queueing. Each connection counts its bytes, and one with a
+The shares follow self-clocked fair queueing. Each connection counts its bytes, and one with a
 backlog may send until its count has reached `HostResources.fair_share_bytes`.
 """
 
@@ -29,14 +29,14 @@ from actors.protocols.config import Config
 from actors.protocols.types import NodeId
 
 SOCKET_BUFFER_BYTES = 128 * 1024
-"""What a paused process still receives on a connection: the size with which Linux begins."""
+"""What a paused process still receives on a connection: Linux's initial buffer size."""
 
 UNREAD_BYTES_MAX = 2 * CHUNK_BYTES
 """How much may wait at a slow host on one connection, beyond what is on its way there."""
 
 
 class SlowPath(NamedTuple):
-    """The way to a slow host."""
+    """The path to a slow host."""
 
     bytes_per_s: float
     round_trip_s: float
@@ -220,7 +220,7 @@ class Backlogs:
 
     @property
     def _idle_at(self) -> float:
-        """When the uplink has sent all that is reserved, as exactly as a timer can hit that."""
+        """When the uplink has sent all that is reserved, to within the timer's resolution."""
         return self._resources.uplink_free_at - self._timer.resolution_s
 
     def _plan_release(self, peer: NodeId, backlog: _Backlog) -> None:

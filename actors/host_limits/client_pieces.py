@@ -55,7 +55,7 @@ def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tupl
     So its cost does not depend on how many requests happen to share its message.
 
     A full frame has `frame_requests_max` requests. This is the setting `requests_per_frame_max`,
-    which affects only the bytes here, not the size of a piece. With 0, frames have no limit, so the
+    which affects only the bytes here, not the piece size. With 0, frames have no limit, so the
     share of a request is 0 and framing is free.
     """
     if type(message) is InGroup:  # An envelope that names one of several logs on the same hosts.
@@ -76,8 +76,8 @@ def modelled_bytes(message: Message, size: int, frame_requests_max: int) -> tupl
 class Pieces:
     """Groups the messages that are ready at one moment into pieces.
 
-    It calls `carry` with that time and each piece, which is a list of `Part`s. `carry` must see to
-    it that `finish` is called for the piece, once the time at which it passes the host is known.
+    It calls `carry` with that time and each piece, which is a list of `Part`s. `carry` must ensure
+    that `finish` is called for the piece, once the time at which it passes the host is known.
     """
 
     def __init__(

@@ -168,7 +168,7 @@ class LimitedNodeRunner(NodeRunner):
     def set_paused_peers(self, paused: Collection[NodeId]) -> None:
         """Note which actors of the hosts do not read.
 
-        The real sockets would show that too late, and by the buffers of this machine.
+        The real sockets would show a pause too late, depending on this machine's buffers.
         """
         for peer in self._paused_peers:
             if peer not in paused:
@@ -244,7 +244,7 @@ class LimitedNodeRunner(NodeRunner):
         self._arriving.put(at, 0, partial(self._inbox.put, at, 0, act))
 
     def set_speeds(self, speeds: HostSpeeds) -> None:
-        """Take the speeds of this host and of the others."""
+        """Apply the speeds of this host and of the others."""
         self.limits.set_speeds(self.me.number, speeds)
 
     def connected(self, peer: NodeId) -> None:
@@ -293,7 +293,7 @@ class LimitedNodeRunner(NodeRunner):
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, of its transport and of the model.
 
-        `late_s` / `handed_over` is the mean delay beyond that of the model.
+        `late_s` / `handed_over` is the mean delay beyond the modelled one.
         """
         # The two queues of arriving messages are left out. Their messages go on to `_inbox`, where
         # they are due at the model's time, so they and their lateness would count twice.

@@ -1,14 +1,14 @@
-"""What a real network and a real system add to our messages: headers, and costs for each request.
+"""What a real network and an external system add to our messages: headers and per-request costs.
 
 Runs in real time, simulated runs and the computed capacity all take their costs from here.
 
 An encoded batch has a header, and one row for each request, with that request's own header and
 command.
 
-A request is *replicated* each time that a message carries it from one host to another. Each such
-transfer costs the same bytes and the same CPU time, however many requests share the message.
-So these costs can be set for a real system without knowing how it batches, and they apply to every
-protocol.
+A request is *replicated* each time that a message carries it from one host to another. Each
+transfer costs the same bytes and the same CPU time, however many requests share the message. So
+these costs can be set for an external system without knowing how it batches, and they apply to
+every protocol.
 """
 
 import math
@@ -37,7 +37,7 @@ class Cost(NamedTuple):
 
 
 def cost_between_hosts(limits: HostLimits, size: int, messages: int, requests: int) -> Cost:
-    """Return the cost of a frame of `size` bytes, with so many messages and requests in them."""
+    """Return the cost of a frame of `size` bytes, given its message and request counts."""
     payload = size + messages * limits.overhead_bytes_per_message
     payload += requests * limits.overhead_bytes_per_replicated_request
     on_wire = payload + math.ceil(payload / SEGMENT_BYTES) * limits.packet_header_bytes
@@ -50,7 +50,7 @@ def cost_between_hosts(limits: HostLimits, size: int, messages: int, requests: i
 def client_bytes(
     limits: HostLimits, size: float, requests: int, frame_requests_max: int, *, is_reply: bool
 ) -> float:
-    """Return the bytes on the wire of so many requests, or replies, of `size` bytes in all.
+    """Return the wire bytes of `requests` requests or replies that total `size` bytes.
 
     The requests are assumed to travel in frames of `frame_requests_max`, each in whole packets, and
     each request pays its share of their headers. If frames have no limit (0), all packets are full.

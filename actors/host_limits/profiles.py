@@ -1,4 +1,4 @@
-"""Profiles: the limits of a host by name, as settings that a suite may also set one by one."""
+"""Profiles: named sets of host limits, as settings that a suite may also set one by one."""
 
 from collections.abc import Mapping
 
@@ -33,7 +33,7 @@ PROFILES: Mapping[str, Mapping[str, float]] = {
         "cpu_ns_per_byte": 1.0,
     },
     # The authors' JPaxos with Java 17 and requests of 20 bytes, as `paxoscope calibrate` has fitted
-    # it to our measurements: docs/internals/scorecard.md. The costs include those of messages.
+    # it to our measurements: docs/internals/scorecard.md. Message costs are included.
     "java17": {
         "egress_mbit_s": 1000.0,
         "ingress_mbit_s": 1000.0,

@@ -33,7 +33,7 @@ CHUNK_BYTES = 8192
 """Messages of hosts are sent and received in chunks of this size, unless a single one is larger."""
 
 # The budget is an array of times at which resources are free again. These are its indexes.
-# Only `_FAIR_SHARE` is no time.
+# Only `_FAIR_SHARE` is not a time.
 _EGRESS, _INGRESS, _URGENT_EGRESS, _URGENT_INGRESS, _FAIR_SHARE, _FIRST_CORE = range(6)
 _URGENT_OFFSET = _URGENT_EGRESS - _EGRESS
 """Added to the index of a direction, this gives the index of its urgent messages."""
@@ -116,7 +116,7 @@ class HostResources:
             self._free_at[_FAIR_SHARE] = max(self._free_at[_FAIR_SHARE], share_bytes)
 
     def transmission_s(self, size: float) -> float:
-        """Return the least time in which another host sends `size` bytes: that at full speed."""
+        """Return the time that another host takes to send `size` bytes at full speed."""
         return size * self._sender_s_per_byte
 
     def close(self) -> None:

@@ -28,7 +28,7 @@ def round_significant(value: float, digits: int = 3) -> float:
 
 
 def format_significant(value: float) -> str:
-    """Format with at least three significant digits: 0.470 or 6,143. Infinity is missing too."""
+    """Format with at least three significant digits: 0.470 or 6,143. Infinity counts as missing."""
     if not math.isfinite(value):
         return MISSING_VALUE
     if value == 0:

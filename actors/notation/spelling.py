@@ -43,7 +43,7 @@ NUMBER = r"\d+(?:\.(?!\.)\d*)?(?:e[+-]?\d{1,3})?"
 """A regular expression of numbers among other words, without a sign or separators."""
 
 _GROUPED = r"[1-9]\d{0,2}(?:(?:,\d{3})+|(?: \d{3})+|(?:'\d{3})+)(?:\.\d*)?"
-"""A number whose thousands are separated by one sign, such as 1,000.5, and unlike 0,125."""
+"""A number whose thousands have one kind of separator: 1,000.5, but not 0,125."""
 _UNGROUPED = r"(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d{1,3})?"
 """A number as Python writes it, such as 1_000, .5 or 1e3."""
 _QUANTITY = re.compile(rf"([+-]?(?:{_GROUPED}|{_UNGROUPED}))\s*([^\d\s-]\D*)?", re.IGNORECASE)
@@ -71,7 +71,7 @@ _TIME_WORDS = {
     "^min(ute)?s?$": "min",
     "^h(ou)?rs?$": "h",
 }
-"""Patterns of the words for times, as in 400usec or 10 seconds, with their symbols."""
+"""Patterns of time units, as in 400usec or 10 seconds, with their symbols."""
 
 UNITS: Mapping[str, Mapping[str, Decimal]] = {
     **{

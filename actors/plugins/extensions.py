@@ -1,9 +1,9 @@
-"""Finds *extensions* by name: protocols, real systems and services, shipped or a user's own.
+"""Finds *extensions* by name: protocols, external systems and services, built-in or a user's own.
 
 An extension is a global of a module, such as `SERVICE`. Its name may be:
 
-- that of a shipped extension, which any module in the package of its kind defines;
-- that of a user's file in the current folder: `chain` is `chain.py`;
+- the name of a built-in extension, which any module in the package of its kind defines;
+- the name of a user's file in the current folder: `chain` is `chain.py`;
 - `my_package.module:ATTRIBUTE`, for any other module.
 """
 
@@ -29,9 +29,9 @@ Kind = TypeVar("Kind")
 class Extensions(Generic[Kind]):
     """All extensions of one kind, such as all services.
 
-    A module defines an extension as a global named `attribute`, such as `SERVICE`. The shipped ones
-    are in `package`. Each has a `name`, which is the value of the setting that selects it. `check`
-    raises ValueError if a user's extension is invalid.
+    A module defines an extension as a global named `attribute`, such as `SERVICE`. The built-in
+    ones are in `package`. Each has a `name`, which is the value of the setting that selects it.
+    `check` raises ValueError if a user's extension is invalid.
     """
 
     def __init__(
@@ -52,12 +52,12 @@ class Extensions(Generic[Kind]):
         """The user's extensions that `load` has made from source texts."""
 
     def built_in(self) -> dict[str, Kind]:
-        """Return the shipped extensions by name, in alphabetical order."""
+        """Return the built-in extensions by name, in alphabetical order."""
         package = self._package
         return _import_built_in(package.__name__, tuple(package.__path__), self._attribute)
 
     def known(self) -> dict[str, Kind]:
-        """Return the shipped extensions, and the user's that this process has found before."""
+        """Return the built-in extensions, and the user's that this process has found before."""
         return {**self.built_in(), **self._imported, **self._loaded}
 
     def in_current_folder(self) -> list[str]:
@@ -65,7 +65,7 @@ class Extensions(Generic[Kind]):
         return [path.stem for path in sorted(Path.cwd().glob("*.py")) if self._is_defined_in(path)]
 
     def names(self) -> list[str]:
-        """Return the names of the extensions in the current folder, and of the shipped ones."""
+        """Return the names of the extensions in the current folder, and of the built-in ones."""
         return [*self.in_current_folder(), *self.built_in()]
 
     def has(self, name: str) -> bool:
@@ -101,7 +101,7 @@ class Extensions(Generic[Kind]):
         return module
 
     def find(self, name: str, *, other_names: Callable[[], list[str]] = list) -> Kind:
-        """Return an extension by its name, by that of a user's file, or by `module:ATTRIBUTE`.
+        """Return an extension by its name, by a user's file name, or by `module:ATTRIBUTE`.
 
         Raise LookupError, which lists the existing names and `other_names`, if there is none.
         """
@@ -139,7 +139,7 @@ class Extensions(Generic[Kind]):
         return extension
 
     def digest(self, name: str) -> str:
-        """Return a digest of the user's code behind a name; empty for a shipped extension."""
+        """Return a digest of the user's code behind a name; empty for a built-in extension."""
         if name in self.built_in():
             return ""
         path = "" if ":" in name else os.path.abspath(f"{name}.py")
@@ -214,7 +214,7 @@ def _defines(source: str, attribute: str) -> bool:
 class _CurrentFolder:
     """Finds modules in the current folder that exist nowhere else.
 
-    It is a finder and no entry of `sys.path`, because even the last entry would come before
+    It is a finder, not an entry of `sys.path`, because even the last entry would come before
     editable installs. It is active only while an extension is imported. Otherwise a package that
     tries to import an optional module could get a user's file of that name.
     """

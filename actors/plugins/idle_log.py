@@ -1,4 +1,4 @@
-"""Keeps users' protocols working that were written for earlier releases.
+"""Keeps users' protocols from earlier releases working.
 
 In those releases every replica had a replicated log, as its attribute `ordering`, and users' code
 may still read it. So a replica without a log gets an idle one, which is built on first use.

@@ -55,7 +55,7 @@ def file_version(path: str) -> tuple[int, int]:
 
 
 def _digest_modules(name: str, path: str) -> dict[str, str]:
-    """Return the digest of each file of a user's module, and of those that it imports."""
+    """Return the digest of each file of a user's module and its imports."""
     users_package = name.partition(".")[0]
     digests: dict[str, str] = {}
     pending = [(name, path)]

@@ -39,7 +39,7 @@ SCANNED_KEYS_MAX = 100
 """Keys that a request of the kv service scans at most, as in YCSB."""
 
 WRITES_PER_SYNC = 16
-"""A modelled disk writes for at most so many times `disk_sync_ms` before it syncs.
+"""A modelled disk writes for at most this multiple of `disk_sync_ms` before it syncs.
 
 Without a limit, all requests would end up in one group, and the disks would take turns.
 """

@@ -1,11 +1,11 @@
 """How a protocol shows its own log and messages in the playground. See docs/guides/lecture.md.
 
 The playground is the page that animates a simulated run. Each of these parts is optional, and only
-used while such a run is recorded:
+used while the run is recorded:
 
 - The replica's `show_slot(instance)` returns a `Slot`. The calls begin with the first instance that
   the replica has not learned. It must not raise for one that it has dropped or does not know.
-- The replica's `show_state()` returns a few words that stand below the name of its host.
+- The replica's `show_state()` returns a short text, shown below its host's name.
 - A message's class attribute `caption` says what its sender does: "suggests {value} in {instance}".
 """
 

@@ -161,4 +161,4 @@ class ConnectionObserver(Protocol):
     """A node that reacts to broken connections. Most connections break because the peer crashed."""
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Handle the loss of the connection to `peer`. Another event, as those of `Node`."""
+        """Handle the loss of the connection to `peer`. An event like any in `Node`."""

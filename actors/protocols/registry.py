@@ -163,11 +163,11 @@ class Protocol(NamedTuple):
     offloading: str = ""
     """How it offloads its leader, such as "relays"."""
     baseline: str = ""
-    """The protocol whose leader it offloads, such as "jpaxos". For shipped protocols only."""
+    """The protocol whose leader it offloads, such as "jpaxos". For built-in protocols only."""
     rank: float = math.inf
-    """Its place in the palette and in menus, by default the last. For shipped protocols only."""
+    """Its place in the palette and in menus, by default the last. For built-in protocols only."""
     comparisons: tuple[tuple[str, ...], ...] = ()
-    """The sets of protocols that the playground shows side by side. For shipped protocols only.
+    """The sets of protocols that the playground shows side by side. For built-in protocols only.
 
     By default, the playground shows this protocol beside JPaxos.
     """
@@ -192,7 +192,7 @@ class Protocol(NamedTuple):
     relays: Callable[[Config], int] = lambda _: 0
     """Returns how many relays get each proposal from the leader. Any relay adds a round trip."""
     is_advised: bool = False
-    """Whether `paxoscope advise` compares it with one leader. For shipped protocols only."""
+    """Whether `paxoscope advise` compares it with one leader. For built-in protocols only."""
 
     @property
     def syncs_of_a_request(self) -> int:

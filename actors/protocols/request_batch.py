@@ -8,7 +8,7 @@ client, its sequence number, and its payload, which is the command or the reply.
 All numbers are little-endian u32. If payloads differ in size, `size` is `VARIABLE_SIZE` and `sizes`
 holds their lengths. Batches of one request are common, and have a fast path in most functions.
 
-`RequestBatch` is such a batch in memory, and `ByteStringArray` is its column of payloads.
+`RequestBatch` is a batch in memory, and `ByteStringArray` is its column of payloads.
 """
 
 import struct

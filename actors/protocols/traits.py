@@ -18,7 +18,7 @@ class Trait(Flag):
     CPU_COST = auto()
     """The setting is CPU time that a modelled host spends."""
     OVERHEAD = auto()
-    """A real network or a real system adds it to our messages (`actors.host_limits.overheads`)."""
+    """A real network or an external system adds it to messages (`actors.host_limits.overheads`)."""
     RANDOM = auto()
     """With another value than its default, results depend on the seed."""
     CAPACITY = auto()

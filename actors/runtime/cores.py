@@ -1,4 +1,4 @@
-"""The cores that this process may use: those of its affinity, up to its quota of CPU time.
+"""The cores that this process may use: its affinity mask, capped by its CPU quota.
 
 Linux sets quotas through *control groups*, as for a container. The groups form a tree of folders,
 and each group above a process limits it, too. See cgroups(7).
@@ -39,7 +39,7 @@ def cpu_quota(process: Path | None = None) -> CpuQuota:
 
 
 class QuotaUsage:
-    """What the group with the smallest quota of a process uses, by default of this one."""
+    """The usage of the control group with the smallest quota, by default of this process."""
 
     def __init__(self, process: Path | None = None) -> None:
         self.cores = math.inf

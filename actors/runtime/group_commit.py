@@ -30,7 +30,7 @@ class DiskModel(NamedTuple):
     """
 
     sync: Callable[[int], Awaitable[object]]
-    """Begins a sync of so many bytes."""
+    """Begins a sync, given its size in bytes."""
     bytes_max: float
     """A sync covers records until they exceed this size."""
 
@@ -97,7 +97,7 @@ class GroupCommit:
             size = 0
             for effect in barrier.syncing:
                 if isinstance(effect, ReplaceRecords):
-                    size = 0  # Its size is that of the whole new journal.
+                    size = 0  # Its size covers the whole new journal.
                 size += size_of(effect)
             written = self._loop.run_in_executor(self._thread, partial(write, sync=False))
             sync = asyncio.gather(written, model.sync(size))

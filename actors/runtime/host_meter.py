@@ -1,8 +1,8 @@
 """Measures what the Ray node of an actor has and uses: its cores, its CPU quota and its link.
 
-A `HostMeter` adds gauges and counts to the samples of one actor. The hosts of protocols and those
-of real systems have the same meter, and so do the nodes of the clients. It describes the whole
-node, so the numbers of two actors on one node must never be added.
+A `HostMeter` adds gauges and counts to the samples of one actor. Protocol hosts, external system
+hosts and client nodes all use the same meter. It describes the whole node, so the numbers of two
+actors on one node must never be added.
 """
 
 import math
@@ -33,7 +33,7 @@ QUEUE_BYTES_MIN = 4096
 """A node that has sent less since its last sample has no send queues that are worth reading."""
 
 QUEUE_CPU_SHARE_MAX = 0.01
-"""The share of a core, or of a quota that is short, that reading the send queues may take."""
+"""The share of a core, or of an exhausted quota, that reading the send queues may take."""
 
 EMPTY_READINGS_MAX = 3
 QUEUE_PAUSE_S = 0.5
@@ -147,8 +147,8 @@ class HostMeter:
         """Return the queued and the delayed bytes at the latest reading.
 
         `growth` has the counts since the last sample. Reading the queues takes far longer than the
-        rest of a sample, so an idle node never does that. A node that lacks CPU and not bandwidth
-        does it rarely, since that lowers its throughput.
+        rest of a sample, so an idle node skips it. A node that lacks CPU and not bandwidth reads
+        them rarely, to preserve its throughput.
         """
         if growth.get("interface_bytes_out", 0.0) < QUEUE_BYTES_MIN:
             return 0, 0

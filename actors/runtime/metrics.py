@@ -75,9 +75,9 @@ class RunMetrics(NamedTuple):
     verdict: HistoryVerdict = HistoryVerdict("undecided")
     """Whether the histories of the clients are linearizable."""
     frequent_error: str = ""
-    """The error that the clients of a real system had most often."""
+    """The most frequent error among an external system's clients."""
     logs: Mapping[int, bytes] = {}
-    """The output of each host of a real system that was unsafe."""
+    """The output of each host of an external system that was unsafe."""
     traces: Sequence[Trace] = ()
     """The sampled milestones of each incarnation of each node, on one clock."""
 

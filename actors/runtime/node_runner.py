@@ -28,7 +28,7 @@ _log = logging.getLogger(__name__)
 class NodeRunner(SampledRunner):
     """One node on its event loop, with its metrics and its transport.
 
-    A node without a `journal` must not store records. All times are those of `clock`, by default
+    A node without a `journal` must not store records. All times come from `clock`, by default
     the machine's.
     """
 

@@ -27,7 +27,7 @@ _log = logging.getLogger(__name__)
 
 
 class SampledRunner(ABC):
-    """The work of one actor. All times are those of `clock`, by default the machine's."""
+    """The work of one actor. All times come from `clock`, by default the machine's."""
 
     def __init__(self, me: NodeId, clock: Clock | None = None) -> None:
         self.me = me

@@ -143,7 +143,7 @@ class KvService:
         return former
 
     def _update(self, key: bytes, prefix: bytes) -> bytes:
-        """Overwrite the first bytes of a value, and keep its others."""
+        """Overwrite the first bytes of a value, and keep the rest."""
         self._values[key] = prefix + self._values.get(key, b"")[len(prefix) :]
         return _OK
 

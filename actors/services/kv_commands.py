@@ -9,20 +9,20 @@ A command, little-endian, where `rest` is the remainder:
     3 compare-and-set   rest is expected_bytes u32 | expected | value; if expected_bytes is
                         0xFFFFFFFF, no `expected` follows, and the key must not exist
     4 delete            rest is empty
-    5 exchange          rest is the value, which replaces that of the key
+    5 exchange          rest is the value, which replaces the key's value
     6 scan              rest is keys u8; keys are read as little-endian numbers
     7 update            rest replaces the first bytes of the value, which stays as long as it was
     8 read and update   the same, and returns the former value
 
 A reply is `status u8 | value`:
 
-    0 ok                value is that of the key for get, its former value for exchange and for
+    0 ok                value is the key's value for get, its former value for exchange and for
                         read and update; for scan, the values of this key and the `keys - 1` numbers
                         below it, as a msgpack array without those that do not exist; otherwise
                         empty
     1 not found         value is empty; for get, delete, a compare-and-set that expects a value, and
                         an exchange or read and update that has set a new key
-    2 compare failed    value is that of the key
+    2 compare failed    value is the key's value
     3 malformed         value is empty; the command is invalid and changed nothing
 
 A workload draws many `Commands` at once, as arrays with a row for each. `encode` turns them into

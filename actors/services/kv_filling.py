@@ -22,7 +22,7 @@ FILLING_SHARE_MAX = 0.03
 def filling_share(config: WorkloadConfig, requests: float) -> float:
     """Return the share of requests that miss a value only because the store is still filling.
 
-    This is the expected share after so many `requests`. It is 0 for other workloads.
+    This is the expected share after `requests` requests. It is 0 for other workloads.
     """
     return _share_after(config)(requests)
 
@@ -62,6 +62,6 @@ def _popularity(config: WorkloadConfig) -> tuple[Floats, Floats]:
     items = Zipf(SCATTERED_ITEMS, config.kv_zipf_skew)
     group_probabilities, item_probabilities = items.probabilities()
     # As in YCSB, one of very many items is drawn and hashed to a key. So a key gets the requests of
-    # its own popular item, and an even share of those of all rare items.
+    # its own popular item, and an even share of the rare items' requests.
     rare_share = group_probabilities[item_probabilities < uniform].sum()
     return group_probabilities, item_probabilities + uniform * rare_share

@@ -57,7 +57,7 @@ class KvTrace(DrawnWorkload):
         is_loading = request_numbers < self.loading
         rows[is_loading] = self._loaded_rows[request_numbers[is_loading]]
         drawn = self._trace.take(rows)
-        # A miss reads a key beyond those of the trace.
+        # A miss reads a key outside the trace.
         keys = drawn.keys + self._is_miss(drawn) * np.uint64(self._keys)
         drawn.operations[is_loading] = Operation.PUT
         value_bytes = drawn.value_bytes.astype(np.int64)

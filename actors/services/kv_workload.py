@@ -33,7 +33,7 @@ from actors.services.kv_commands import (
 from actors.services.sampling import Floats, Hashes, Zipf, hashes, splitmix64, to_unit
 
 SCATTERED_ITEMS = 10**10
-"""YCSB draws one of so many items, whatever the number of keys, and hashes it to a key."""
+"""YCSB's item count, whatever the key count. It draws an item and hashes it to a key."""
 
 FIELDS = 10
 """An update replaces one field of a value. All have the same size."""
@@ -56,7 +56,7 @@ class DrawnWorkload(ABC):
     loading = np.uint64(0)
     """How many requests fill the store at first."""
     _absent = INITIAL
-    """What a request has read that found no key."""
+    """What a request reads if its key is missing."""
 
     def commands(self, clients: U32s, sequences: U32s) -> ByteStringArray:
         """Return the command of each (client, sequence), which is always the same."""

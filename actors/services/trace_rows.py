@@ -55,7 +55,7 @@ def read_blocks(path: str) -> Iterator[Block]:
         for block in _blocks_of_any_file(path, layout):
             yield block
             rows_done += len(block.keys)
-    except ValueError as error:  # Also those of Arrow and of codecs.
+    except ValueError as error:  # Includes Arrow and codec errors.
         reason = _find_error(path, layout, rows_done) or f"cannot be read: {error}"
         raise ValueError(reason) from error
     pa.default_memory_pool().release_unused()

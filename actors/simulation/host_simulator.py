@@ -1,4 +1,4 @@
-"""A simulator whose hosts have a limited network, CPU and disk.
+"""A simulator whose hosts have a modelled network, CPU and disk.
 
 It records the same metrics as a run on Ray.
 
@@ -58,7 +58,7 @@ DISK_SYNC_MAX_S = 0.002
 """The longest time that a disk takes to sync if it is not modelled; half of it on average."""
 
 FAILOVER_TIMEOUTS = 5
-"""With `hosts_down`, the load begins after so many times `suspect_timeout_ms`.
+"""With `hosts_down`, the load begins after this multiple of `suspect_timeout_ms`.
 
 That is enough for two elections, so the other hosts have taken over when the clients start.
 """
@@ -188,7 +188,7 @@ class HostSimulator(Simulator):
         ]
 
     def _delay_to_s(self, receiver: NodeId, *, is_local: bool) -> float:
-        """Return the delay of what a host sends, without that of regions."""
+        """Return the delay of what a host sends, excluding the delay between regions."""
         if is_local:
             return 0.0
         # A reply also takes the delay of its request, which has none.

@@ -25,7 +25,7 @@ Filter = Callable[[Pair, Message, Sequence[float]], Sequence[float]]
 """Gets a link, a message and the delay of each of its copies, and returns other delays."""
 
 
-# Each maps a uniform draw from [0, 1) to its distribution. The formulas are those of
+# Each maps a uniform draw from [0, 1) to its distribution. The formulas come from
 # `random.expovariate` and `random.paretovariate`, without the calls.
 _SHAPES: dict[DelayShape, Callable[[float], float]] = {
     "uniform": lambda uniform: uniform,

@@ -35,7 +35,7 @@ class Bundle(msgspec.Struct, frozen=True):
     late_s: float = 0.0
     """An extra delay that the recording asks for. Other bundles may overtake this one."""
     position: float = 0.0
-    """If its sender waits for a slow receiver to read it, its end in the connection."""
+    """Its end position in the connection, if its sender waits for a slow receiver to read it."""
 
     def release_sender(self) -> None:
         """Tell a sender that waits that the bundle is read, or lost."""
@@ -59,7 +59,7 @@ class Port:
         self.outbox: list[Send] = []
         """The messages that the node has just produced, until they are grouped into bundles."""
         self.traffic = Traffic(), Traffic()
-        """Indexed by `is_local`: the traffic that leaves the host, and that which stays on it."""
+        """Indexed by `is_local`: the traffic that leaves the host, and the local traffic."""
         self.bytes_leaving = [0, 0]
         """Indexed by `to_clients`: the bytes in flight to hosts, and to clients."""
         self.bytes_arriving = [0, 0]

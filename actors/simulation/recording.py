@@ -31,7 +31,7 @@ class MessageRecord(msgspec.Struct):
     """A message to one receiver. Its place in `Recording.messages` is its number.
 
     Times are in seconds. What clients do is recorded one network delay earlier than it is
-    simulated, because the simulator adds the delay of a request to that of its reply.
+    simulated, because the simulator moves a request's delay to its reply.
     """
 
     sender: NodeId
@@ -104,7 +104,7 @@ class TimerChange(NamedTuple):
 class Recording:
     """What has happened in a simulation so far, in order.
 
-    `late_s` delays the messages with these numbers by so many seconds; infinite loses them. Numbers
+    `late_s` maps message numbers to extra delays; an infinite delay loses the message. Numbers
     are the same in each run of the same configuration, up to the first difference between the runs.
     After `messages_max` messages, no more are recorded.
     """

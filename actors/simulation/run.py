@@ -33,14 +33,14 @@ from actors.simulation.system import System
 SETTLE_S = 60.0
 """Virtual time that a system has to answer and execute all requests after the load.
 
-Twice the timeout of clients is added, so that they can repeat requests that were lost.
+Twice the timeout of clients is added, so that they can retransmit lost requests.
 """
 
 
 PROGRESS_CALLS = 100
 """How often a run reports its progress at least.
 
-Once in each `BIN_S` would be too rare: with many hosts, that takes many seconds to simulate.
+Once in each `BIN_S` would be too rare: with many hosts, a bin takes many seconds to simulate.
 """
 
 
@@ -66,7 +66,7 @@ def simulate_run(
     the load are postponed until the workload has loaded its store. Raises SimulationError if a node
     fails, loading is too slow, a request is not answered, or a replica lags in the end.
 
-    `on_progress` is called again and again with the seconds that are simulated. `is_enough` is
+    `on_progress` is called periodically with the simulated seconds. `is_enough` is
     asked whenever the run has grown by a bin, and by `judged_share`.
     """
     with gc_disabled():

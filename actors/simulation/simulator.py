@@ -218,7 +218,7 @@ class Simulator:
     def _deliver(
         self, receiver: Process, incarnation: int, sender: NodeId, message: Message
     ) -> None:
-        """Pass a message to a node. `incarnation` is that of the receiver when it was sent."""
+        """Pass a message to a node. `incarnation` is the receiver's incarnation at send time."""
         if self.withholds is not None and self.withholds(sender, receiver.address, message):
             self._withheld.append(Delivery(receiver, incarnation, sender, message))
             return

@@ -290,7 +290,7 @@ class System:
         return (who,) if isinstance(who, NodeId) else self.nodes_of(who)
 
     def _other_end(self, host: ReplicaId, other: ReplicaId | None) -> list[NodeId]:
-        """Return the nodes of the `other` host, or with None those of all hosts but `host`."""
+        """Return the nodes of host `other`, or of all hosts but `host` if it is None."""
         if other is not None:
             return list(self.nodes_of(other))
         other_hosts = [number for number in range(self.config.replicas) if number != host]
@@ -299,7 +299,7 @@ class System:
     # --- Runs and their results ---
 
     def run_until(self, completed: int, seconds: float) -> bool:
-        """Run until so many requests are answered, at most `seconds`. Return whether they were."""
+        """Run until `completed` requests are answered; return whether that took under `seconds`."""
         return self.world.run(seconds, lambda: self.completed >= completed)
 
     def settle(self, seconds: float) -> bool:

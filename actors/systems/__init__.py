@@ -1,1 +1,1 @@
-"""Real systems, a file each, and the interface that such a file implements."""
+"""External systems, a file each, and the interface that such a file implements."""

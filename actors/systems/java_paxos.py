@@ -48,7 +48,7 @@ class Options(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     build: str = ""
     """The absolute path of the clone. By default, the value of an environment variable."""
     main_class: str = ""
-    """The class that starts a replica, given its number. By default, the shipped echo service."""
+    """The class that starts a replica, given its number. By default, the built-in echo service."""
     properties: str = ""
     """Further lines of paxos.properties, separated by commas, such as "Network=NIO"."""
     listen_on_all: bool = False

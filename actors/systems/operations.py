@@ -1,8 +1,8 @@
-"""Translates between the workloads of Paxoscope and real systems such as etcd.
+"""Translates between the workloads of Paxoscope and external systems such as etcd.
 
-A workload produces *commands*, the bytes that our own services execute (`kv_commands`). A real
-system performs `Operation`s instead. `kv_reply` turns a result back into the reply that our
-key-value store would give, so that the same linearizability check applies.
+A workload produces *commands*, the bytes that our own services execute (`kv_commands`). An
+external system performs `Operation`s instead. `kv_reply` turns a result back into the reply that
+our key-value store would give, so that the same linearizability check applies.
 """
 
 from collections.abc import Iterator

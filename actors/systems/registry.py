@@ -1,6 +1,6 @@
-"""Finds what the setting `protocol` names: a protocol, or a real system.
+"""Finds what the setting `protocol` names: a protocol, or an external system.
 
-A real system is described by a file that defines a `SYSTEM`, in this package or in the current
+An external system is described by a file that defines a `SYSTEM`, in this package or in the current
 folder. `find_protocol` presents it as a `Protocol`, so that settings and results treat both kinds
 alike.
 """
@@ -53,7 +53,7 @@ SYSTEMS = Extensions(System, actors.systems, "SYSTEM", _check)
 
 
 def is_system(name: str) -> bool:
-    """Return whether a value of the setting `protocol` names a real system, valid or not."""
+    """Return whether a value of the setting `protocol` names an external system, valid or not."""
     return name not in PROTOCOLS.known() and SYSTEMS.has(name)
 
 

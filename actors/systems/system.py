@@ -1,4 +1,4 @@
-"""The interface of a real system: how a host starts, who leads, and how an operation is performed.
+"""The interface of an external system: starting hosts, finding the leader, performing operations.
 
 Paxoscope takes care of folders, ports, logs, signals, cuts, timeouts and clean-up.
 docs/guides/own-system.md has an example.
@@ -138,7 +138,7 @@ class System(NamedTuple):
     paper: Paper | None = None
     """The publication that `paxoscope paper` cites for it."""
     resembles: str = "raft"
-    """For shipped systems: the protocol that `paxoscope calibrate` simulates in its place."""
+    """For built-in systems: the protocol that `paxoscope calibrate` simulates in its place."""
     refusal: Callable[[WorkloadConfig, Any, bool], str] = lambda *_: ""
     """Returns why it cannot run, and what to do; "" if it can.
 

@@ -63,7 +63,7 @@ class FrameDecoder:
     def decode(self, body: bytes | memoryview) -> tuple[list[Message], list[int]]:
         """Return copies of the messages in a frame, and their bytes; raise RemoteProtocolError."""
         try:
-            # Most small frames hold one message. To decode it directly halves the cost.
+            # Most small frames hold one message. Decoding it directly halves the cost.
             if len(body) > 0 and body[0] == ARRAY_OF_ONE:
                 return self._frame_of_one.decode(body), [len(body) - 1]
             raw_messages = _array_splitter.decode(body)

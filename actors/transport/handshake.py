@@ -9,7 +9,7 @@ Neither side sends the secret. A proof is an HMAC of the side that sends it, the
 endpoint, the hello, and the listener's nonce. So a copied proof is useless for another connection.
 The listener sends its proof first: a process that took over the port of a peer receives none.
 
-Each side is a generator. It yields the frames to send, gets those of the other side, and returns
+Each side is a generator. It yields the frames to send, gets the other side's frames, and returns
 the address of its peer and a last frame to send, which may be empty.
 
 Errors never contain data of the other side, because they are logged.

@@ -22,7 +22,7 @@ Deliver = Callable[[float], object]
 class LinkNoise:
     """Draws the additional delays of messages between machines, for some links.
 
-    `call_later` calls a function after so many seconds.
+    `call_later` calls a function after a delay in seconds.
     """
 
     def __init__(

@@ -1,6 +1,6 @@
 """The ports on which the actors of a Ray node may listen.
 
-They depend on the firewall of the cluster and not on the run. So a variable of the node names them.
+They depend on the firewall of the cluster and not on the run. So each node sets them in a variable.
 """
 
 import os

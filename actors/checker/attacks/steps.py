@@ -67,7 +67,7 @@ class AttackSteps:
         """Whether replicas keep their votes in a crash, so that more than f may be down."""
         status = system.statuses[0]
         self.can_split_votes = status.can_split_votes or status.views_per_term > 1
-        """Whether elections are those of Raft, which a candidate with an older log loses."""
+        """Whether elections work as in Raft, where a candidate with an older log loses."""
 
     # --- Hosts and random draws ---
 

@@ -17,7 +17,7 @@ TYPES_MAX = 3
 """How many types of messages a case loses or holds back, and how many it uses as triggers."""
 
 Links = tuple[str, Callable[[ReplicaId], set[Pair]]]
-"""Links in words, with {} for a host, and a function that finds them for that host."""
+"""A description of links, with {} for a host, and a function that finds them for that host."""
 
 
 class FaultKind(NamedTuple):
@@ -30,7 +30,7 @@ class FaultKind(NamedTuple):
 
 
 Kind = Callable[[float], FaultKind]
-"""A kind of faults. It draws a harm that lasts for so many seconds."""
+"""Draws a fault of one kind, given its duration in seconds."""
 
 
 class FaultKinds(AttackSteps):

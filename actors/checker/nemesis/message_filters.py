@@ -81,7 +81,7 @@ class MessageFault:
     types: Collection[MessageType]
     """Empty for all types."""
     is_hit: Condition
-    """Decides for each message with such a link and type."""
+    """Decides for each message whose link and type match."""
     until_s: float
     loses: bool
 

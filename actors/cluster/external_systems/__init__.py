@@ -1,1 +1,1 @@
-"""A run of a real system: actors supervise its processes, and drive it as its clients."""
+"""A run of an external system: actors supervise its processes, and drive it as its clients."""

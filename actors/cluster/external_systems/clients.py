@@ -1,4 +1,4 @@
-"""The clients of a real system, such as etcd, in one client actor. Each client is a coroutine.
+"""The clients of an external system, such as etcd, in one client actor. Each client is a coroutine.
 
 `SystemClients` generates the load and records the history, and `Routes` tracks which hosts work. A
 client's work has three levels:
@@ -7,9 +7,9 @@ client's work has three levels:
 - An *operation* is one entry of the history, with one `Outcome` (`_perform_and_record`).
 - An operation is sent to one host, and to further ones if it is redirected (`_send_operation`).
 
-A real system may not deduplicate, so a client never repeats an operation whose outcome is unknown.
-It goes on with its next operation, at another host, as a part of the same request. So the latency
-of a request covers a failover, as it does with clients that retransmit.
+An external system may not deduplicate, so a client never repeats an operation whose outcome is
+unknown. It goes on with its next operation, at another host, as a part of the same request. So the
+latency of a request covers a failover, as it does with clients that retransmit.
 """
 
 import asyncio
@@ -43,7 +43,7 @@ READERS_MAX = 32
 """How many clients read the keys back."""
 
 ERRORS_MAX = 100
-"""How many different errors are counted. Each may have its own text, such as with an id."""
+"""How many different errors are counted. Texts that contain an id may all differ."""
 
 Outcome = Literal["ok", "failed", "unknown"]
 """How an operation has ended. A failed one surely had no effect, and an unknown one may have."""
@@ -168,7 +168,7 @@ class SystemClients(Load, SampledRunner):
         return np.array([client.sequence for client in self._clients.values()], U32)
 
     def counts(self) -> dict[str, float]:
-        """Return the numbers of operations by outcome, and of further attempts."""
+        """Return the numbers of operations by outcome, and of retries."""
         return {**self._counts, **self._counts_by_host(), **super().counts()}
 
     def flush(self) -> None:

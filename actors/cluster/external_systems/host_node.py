@@ -1,4 +1,4 @@
-"""What a run of a real system needs from the Ray node of a host: traffic and a firewall.
+"""What a run of an external system needs from the Ray node of a host: traffic and a firewall.
 
 `block` cuts links with nftables. That is allowed only on a test bed, where each host has a network
 namespace of its own.
@@ -74,7 +74,7 @@ class SocketTraffic:
     def __init__(self, process: HostProcess) -> None:
         self._process = process
         self._machine_sockets: set[int] = set()
-        """The sockets of the whole machine at the last search for those of the process."""
+        """The sockets of the whole machine at the last search for the process's sockets."""
         self._process_sockets: dict[int, TcpCounts] = {}
         """The sockets of the process, each with its counts at the last call."""
         self._totals = {"network_bytes_out": 0.0, "network_bytes_in": 0.0}

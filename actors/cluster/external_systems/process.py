@@ -1,4 +1,4 @@
-"""The process of one host of a real system, with its folder and its log.
+"""The process of one host of an external system, with its folder and its log.
 
 Nothing outlives the actor that owns it, even if that is killed by SIGKILL: a guardian shell reads a
 pipe from the actor. When the pipe closes, it kills the process group and removes the folder.
@@ -144,7 +144,7 @@ class HostProcess:
         return b""
 
     def cpu_s(self) -> float:
-        """Return the CPU time so far, including that of processes that were killed."""
+        """Return the CPU time so far, including killed processes."""
         for member in self.members:
             with skipping_unreadable_process():
                 times = member.cpu_times()

@@ -1,4 +1,4 @@
-"""Supervises one host of a real system: starts it, asks it whether it leads, and samples it."""
+"""Supervises one host of an external system: starts it, asks whether it leads, and samples it."""
 
 import asyncio
 import math

@@ -1,4 +1,4 @@
-"""The Ray actors that run a real system, such as etcd, and its clients.
+"""The Ray actors that run an external system, such as etcd, and its clients.
 
 A `HostActor` starts and supervises the process of one host. A `SystemClientActor` runs some of the
 clients. Both have the methods of the actors of our own protocols, so the driver can measure them
@@ -125,7 +125,7 @@ class HostActor(RunActor):
         self._process.signal(signal.SIGSTOP if is_paused else signal.SIGCONT)
 
     async def set_link_delays(self, delays_ms: dict[Link, float]) -> None:
-        """Cut the links in `delays_ms`, and restore all others. Real systems have no slow links.
+        """Cut the links in `delays_ms`, and restore all others. Slow links are not supported.
 
         This host's firewall drops the packets of the links that lead to it.
         """
@@ -155,7 +155,7 @@ class HostActor(RunActor):
 
 
 class SystemClientActor(LoadActor):
-    """An actor with some of the clients of a real system."""
+    """An actor with some of the clients of an external system."""
 
     _runner: SystemClients
     _node: SystemClients
@@ -173,7 +173,7 @@ class SystemClientActor(LoadActor):
         self._node = self._runner
         ip = client_ips[self._me]
         is_first = self._me == min(actor for actor in client_ips if client_ips[actor] == ip)
-        has_host = {ip, LOOPBACK} & {host.ip for host in hosts}  # Then that measures this node.
+        has_host = {ip, LOOPBACK} & {host.ip for host in hosts}  # That host measures this node.
         if is_first and not has_host:
             self._runner.host_meter = HostMeter(ip, is_alone=True)
 
@@ -192,7 +192,7 @@ class SystemClientActor(LoadActor):
         gc.set_threshold(GC_OBJECTS)
 
     async def run(self, load_s: float) -> bool:
-        """Load the system as `LoadActor` does. Requests that are given up count as waiting."""
+        """Load the system as `LoadActor` does. Abandoned requests count as waiting."""
         has_drained = await super().run(load_s)
         self._unsent = self._node.unsent(self._load_s)
         return has_drained
@@ -212,7 +212,7 @@ class SystemClientActor(LoadActor):
         return ClientResults(
             latencies=await self.latency_table(),
             service_times=node.service_times.table(),
-            # The verdict on a real system uses `history`, and not these three.
+            # The verdict on an external system uses `history`, and not these three.
             completed=np.empty(0, U32),
             reads=np.empty(0, U32),
             answers=NO_ANSWERS,

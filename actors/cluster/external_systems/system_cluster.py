@@ -1,7 +1,8 @@
-"""One run of a real system, such as etcd, on Ray.
+"""One run of an external system, such as etcd, on Ray.
 
-A `Cluster` compares what its replicas have executed. Those of a real system cannot be inspected, so
-safety is judged only by whether the operations that the clients recorded are linearizable.
+A `Cluster` compares what its replicas have executed. An external system's replicas cannot be
+inspected, so safety is judged only by whether the operations that the clients recorded are
+linearizable.
 """
 
 from collections import Counter, defaultdict
@@ -17,7 +18,7 @@ from actors.runtime.metrics import RunMetrics
 
 
 class SystemCluster(Cluster):
-    """The actors of one run of a real system. Give it the classes `SYSTEM_ACTORS`.
+    """The actors of one run of an external system. Give it the classes `SYSTEM_ACTORS`.
 
     Give it no pool: client libraries keep channels and threads that would disturb later runs.
     """
@@ -29,7 +30,7 @@ class SystemCluster(Cluster):
         """Do nothing: no replicas are compared."""
 
     async def _excess(self) -> str:
-        """Return nothing, because the quorums of a real system are not known."""
+        """Return nothing, because the quorums of an external system are not known."""
         return ""
 
     async def measurements(self) -> RunMetrics:

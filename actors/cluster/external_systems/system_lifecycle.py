@@ -1,4 +1,4 @@
-"""Starts the hosts of a real system, and kills, pauses and restarts their processes.
+"""Starts the hosts of an external system, and kills, pauses and restarts their processes.
 
 Each host is a process that a `HostActor`, with the role "replica", supervises. Unlike in
 `ActorLifecycle`, a fault of a host hits that process and leaves the actor alive.
@@ -26,7 +26,7 @@ SYSTEM_ACTORS: ActorClasses = {
 
 
 class SystemLifecycle(ActorLifecycle):
-    """The lifecycle of a real system. Faults of client actors and nodes are those of any run."""
+    """An external system's lifecycle. Client actor and node faults work as in any run."""
 
     view: View = -1
     """Below all terms, until a host leads."""
@@ -122,7 +122,7 @@ class SystemLifecycle(ActorLifecycle):
         await self.group.call_all(addresses, "start")
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
-        """Do nothing: a real system rejoins by itself, and its supervisor has kept sampling."""
+        """Do nothing: an external system rejoins by itself, and its supervisor keeps sampling."""
 
     async def set_paused(self, addresses: Iterable[NodeId], is_paused: bool) -> bool:
         """Suspend or continue hosts, or client actors; return whether that changed any."""

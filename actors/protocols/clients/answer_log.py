@@ -29,7 +29,7 @@ NO_HOST = -1
 """In place of the host that answered."""
 
 ANSWERS_MAX = 4_000_000
-"""How many requests all client actors keep, in 140 MB. Beyond that they keep those of some keys."""
+"""How many requests all client actors keep, in 140 MB. Beyond that they keep only some keys."""
 
 PENDING_ROWS = 4096
 """How many answers wait at most until they are stored together."""
@@ -55,7 +55,7 @@ NO_ANSWERS = Answers(np.empty(0, ANSWER), 0)
 
 
 def sample(rows: Rows, workload: CheckedWorkload, halvings: int) -> Rows:
-    """Return the rows whose key remains after so many halvings.
+    """Return the rows whose key remains after `halvings` halvings.
 
     All client actors choose the same keys, so each remaining key has its complete history.
     """
@@ -86,7 +86,7 @@ class AnswerLog:
         self._count = 0
         self._answered = 0
         self._halvings = 0
-        self._blocks_to_halve = 0  # So many leading blocks predate the latest halving.
+        self._blocks_to_halve = 0  # How many leading blocks predate the latest halving.
         # Many small batches are stored at once, which takes a tenth of the time.
         self._pending: list[tuple[RequestBatch, Floats, float, Hosts]] = []
         self._pending_rows = self._pending_bytes = 0

@@ -1,7 +1,7 @@
 """The clients that load a system. Each has at most one request outstanding.
 
-The state of the clients of a client actor is in arrays indexed by client id. `Load` is what the
-clients of our protocols share with those of real systems such as etcd. `ClientPool` runs the
+The state of the clients of a client actor is in arrays indexed by client id. `Load` is what our
+protocols' clients share with the clients of external systems such as etcd. `ClientPool` runs the
 clients of a protocol. It does no I/O: it handles messages and timers, and `drain` returns the
 messages to send. Its `Router` chooses their hosts, and retransmits.
 
@@ -63,7 +63,7 @@ def make_arrival_process(config: WorkloadConfig, client_actor: int) -> ArrivalPr
 
 
 class Load(ABC):
-    """The clients of one client actor, of a protocol or of a real system, and their latencies."""
+    """One client actor's clients and their latencies, for a protocol or an external system."""
 
     def __init__(self, client_actor: int, config: WorkloadConfig, workload: Workload) -> None:
         self.latencies = LatencyTimeline()

@@ -1,7 +1,7 @@
 """The host that each client uses, if clients have hosts of their own.
 
-At first these are the nearest ones, or those of their keys. Clients leave a host that replies to
-none of them, and return when it replies again.
+At first these are the nearest hosts, or the hosts of their keys. Clients leave a host that replies
+to none of them, and return when it replies again.
 """
 
 from collections.abc import Sequence

@@ -7,7 +7,7 @@ import numpy as np
 from actors.protocols.execution.service import Workload, is_keyed
 from actors.protocols.request_batch import U32, U32s
 
-# The multipliers are those of SplitMix64.
+# The multipliers come from SplitMix64.
 _FIRST_MULTIPLIER = 0xBF58_476D_1CE4_E5B9
 _SECOND_MULTIPLIER = 0x94D0_49BB_1331_11EB
 _UINT64_MASK = (1 << 64) - 1

@@ -111,7 +111,7 @@ class LatencyTimeline:
         self._open_s.append(latencies_s)
 
     def table(self) -> LatencyTable:
-        """Return all latencies, including those of the open bin."""
+        """Return all latencies, including the open bin."""
         bins = [*self._finished, self._finish_bin()]
         completed = np.zeros(bins[-1].number + 1, np.int64)
         latency_sum_s = np.zeros(len(completed))

@@ -1,6 +1,6 @@
 """The first requests of some workloads load a store. The measurement window begins after them.
 
-Such a workload has the attribute `loading`, the number of these requests. Clients take turns, so
+The workload's attribute `loading` is the number of these requests. Clients take turns, so
 request number `(sequence - 1) * clients + client` loads the store if it is below `loading`. Loading
 ends when the slowest client has the reply to its last loading request.
 """

@@ -8,7 +8,7 @@ A request goes to one of two kinds of host:
 
 - The *presumed leader*, if the protocol's clients follow the leader. All clients use the same one,
   and switch together (`leader_choice`).
-- The client's *own host* otherwise: the nearest one, or that of the request's key (`host_choice`).
+- The client's *own host* otherwise: the nearest one, or the request key's host (`host_choice`).
   Reads that any replica may answer (the setting `reads_from`) always go to the own host.
 
 A client without a reply retransmits its request after a timeout (`retry_timeouts`), with the same
@@ -59,7 +59,7 @@ class LastRequests:
         self.workload = workload
         """Returns the command of a request."""
         self.share = share
-        """The ids of the clients of this client actor. The arrays cover those of all actors."""
+        """The ids of the clients of this client actor. The arrays cover all actors' clients."""
         self.sequences: U32s = np.zeros(clients, U32)
         self.is_outstanding = np.zeros(clients, np.bool_)
         self.sent_at = np.zeros(clients)

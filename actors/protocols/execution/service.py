@@ -28,7 +28,7 @@ class Service(Protocol):
 def has_canonical_snapshots(service: Service) -> bool:
     """Return whether a service declares that its snapshots may be compared byte by byte.
 
-    Those of a pickled set, for example, differ between correct replicas.
+    A pickled set, for example, differs between correct replicas.
     """
     return bool(getattr(service, "has_canonical_snapshots", False))
 

@@ -37,7 +37,7 @@ def decode_entry(encoded: bytes) -> Entry:
 
 
 class SharedJournal:
-    """Turns the writes of groups into those of their host, which has stored `entries` before."""
+    """Turns group writes into host writes. `entries` is what the host has stored before."""
 
     def __init__(self, entries: Sequence[bytes]) -> None:
         self._recovered = _valid_by_group(entries)

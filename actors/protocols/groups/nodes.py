@@ -43,7 +43,7 @@ def create_replica(
             log.prefer_leader(LEADER)
         return replica
 
-    # Its `executor` only counts. Whoever compares executors takes those of `replicas_by_group`.
+    # Its `executor` only counts. To compare executors, use `replicas_by_group`.
     return cast(ReplicaNode, GroupedReplica(groups_on(host, config), create_member, records))
 
 

@@ -39,7 +39,7 @@ Of any other gauge it reports the largest value, because a window or a batch is 
 
 
 class GroupedReplica:
-    """The replicas of one host. `create` returns that of a group, given its former records."""
+    """The replicas of one host. `create` returns a group's replica, given its former records."""
 
     def __init__(
         self,

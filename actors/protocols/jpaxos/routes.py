@@ -85,7 +85,7 @@ class Routes:
         """Handle a timer."""
 
     def route(self, effects: Sequence[Effect], now: float) -> Sequence[Effect]:  # noqa: ARG002 - subclasses use `now`.
-        """Return the effects to perform in place of those of the log. There may be none."""
+        """Return the effects to perform in place of the log's effects. There may be none."""
         return effects
 
     def send_votes(self, vote: Accept, voters: Sequence[ReplicaId]) -> None:
@@ -194,7 +194,7 @@ class IndirectRoutes(Routes):
     # --- Effects ---
 
     def route(self, effects: Sequence[Effect], now: float) -> Sequence[Effect]:
-        """Return the effects to perform in place of those of the log. There may be none."""
+        """Return the effects to perform in place of the log's effects. There may be none."""
         outgoing: list[Effect] = []
         for effect in effects:
             match effect:
@@ -275,7 +275,7 @@ class OwnRoutes(IndirectRoutes):
 def add_voters(out: EffectBuffer, proposal: Propose, voters: list[ReplicaId]) -> bool:
     """Set `voters` in each message in `out` that passes `proposal` on. Return whether any does.
 
-    This overwrites what the user's protocol has put into such a message. So a bug there can neither
+    This overwrites what the user's protocol has put into these messages. So a bug there can neither
     invent a vote, nor attach the votes to another value.
     """
     is_passed_on = False

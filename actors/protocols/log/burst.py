@@ -29,7 +29,7 @@ RESPONSES_MAX = 512
 """The longest burst, which has 32 MiB by default."""
 
 SINGLES_KEPT = 64
-"""Of so many single responses, the quickest counts as that of the idle link.
+"""How many single responses are kept. The quickest is the baseline for an idle link.
 
 It must expire, because a late duplicate may have ended its burst early.
 """

@@ -129,7 +129,7 @@ def decode(records: Iterable[bytes]) -> list[AnyRecord]:
 class DurableState:
     """Stores the records that the crash model requires.
 
-    `records` holds those of former incarnations. Raises RestartError if the node must not restart.
+    `records` comes from former incarnations. Raises RestartError if the node must not restart.
     """
 
     def __init__(self, config: Config, out: EffectBuffer, records: Sequence[bytes]) -> None:

@@ -74,7 +74,7 @@ class FlowControl(Part):
         return self._executed.total + unexecuted < self.batches_max
 
     def record_executed(self, executed: Instance, batches: int) -> None:
-        """Record that this replica has executed the instances below one, with so many batches."""
+        """Record that this replica has executed `batches` batches below instance `executed`."""
         self._executed.record(executed, batches)
 
     def read_reports(self, led_view: View | None, now: float) -> None:

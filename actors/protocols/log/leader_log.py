@@ -341,7 +341,7 @@ class LeaderLog(Learner):
             self._update_flow_control(now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
-        """Do not rely on a replica whose connection has broken. Suspect such a leader soon."""
+        """Do not rely on a replica whose connection has broken. If it leads, suspect it soon."""
         if peer in self._others:
             self.peers[peer.number].is_disconnected = True
             self._leadership.on_crash(peer.number, now)

@@ -21,7 +21,7 @@ EARLY_S = 0.001
 """How much too early the timers of a runtime may expire."""
 
 MISSED_HEARTBEATS = 2
-"""After so many intervals without a message, a peer is not merely busy. One may just be late."""
+"""After this many silent intervals, a peer is not merely busy. One may just be late."""
 
 
 @dataclass(slots=True)
@@ -73,7 +73,7 @@ class Peer(Progress):
 
 
 class Peers(list[Peer]):
-    """The records of all replicas, by number. That of this replica holds what it has reported."""
+    """The records of all replicas, by number. This replica's record holds what it has reported."""
 
     def __init__(self, me: ReplicaId, config: Config) -> None:
         super().__init__(Peer() for _ in range(config.replicas))

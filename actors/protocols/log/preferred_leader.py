@@ -27,7 +27,7 @@ WAIT_TIMEOUTS_MAX = 64
 """The longest wait before another attempt, in multiples of `suspect_timeout_ms`."""
 
 SUCCESS_TIMEOUTS = 3
-"""A transfer has succeeded if the successor seems to lead for so many timeouts.
+"""A transfer has succeeded if the successor seems to lead for this many timeouts.
 
 A successor that has lost its election seems to lead, too, but is replaced sooner.
 """

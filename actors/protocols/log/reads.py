@@ -241,7 +241,7 @@ class LocalReads(Part):
     def on_heartbeat(self, now: float) -> None:
         """Repeat the query for the read index, because messages may have been lost.
 
-        A former leader may have left an instance undecided. If reads wait for such an instance, the
+        A former leader may have left an instance undecided. If reads wait for that instance, the
         present leader has to fill it with a no-op. So the query names the highest awaited index.
         """
         self.drop_retries()

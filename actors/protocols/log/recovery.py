@@ -1,6 +1,6 @@
 """Recovery of a replica that has restarted without its votes (`crash_model = "epoch"`).
 
-The rules are those of EpochSS in JPaxos. docs/internals/recovery.md explains why they are safe.
+The rules follow EpochSS in JPaxos. docs/internals/recovery.md explains why they are safe.
 
 - Each start of a replica has an incarnation number, which it stores before it sends anything.
   Promises carry the numbers that their sender knows. A candidate ignores promises of former
@@ -51,7 +51,7 @@ class IncarnationVector:
         return list(self._numbers) if self._enabled else []
 
     def learn(self, replica: ReplicaId, epoch: int) -> bool:
-        """Record a number; return whether it is that of the latest incarnation of `replica`."""
+        """Record a number; return whether it belongs to the latest incarnation of `replica`."""
         if epoch > self._numbers[replica]:
             self._numbers[replica] = epoch
             self.restarted.add(replica)

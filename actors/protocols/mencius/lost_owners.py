@@ -1,7 +1,7 @@
 """Decides from the table of peers which owners are lost, and who revokes them.
 
 - Each heartbeat lists the suspects of its sender, and says whether it is connected to a quorum.
-  Only such a replica can decide anything. Changes are reported at once.
+  Only a replica with a quorum can decide anything. Changes are reported at once.
 - An owner is *lost* if it reports that it has no quorum, or if nobody who has one receives its
   messages. So a single broken link revokes nobody.
 - Of the replicas that have a quorum and know of the loss, the next one after the owner revokes it.

@@ -1,6 +1,6 @@
 """Mencius: the hosts take turns, and each one leads its own instances. Values are opaque bytes.
 
-The rules are those of Mao, Junqueira and Marzullo (OSDI 2008).
+The rules follow Mao, Junqueira and Marzullo (OSDI 2008).
 
 - Instance i belongs to host i mod n. Only this owner may propose a request there. It needs no phase
   1, because it has the lowest ballot.

@@ -52,7 +52,7 @@ class Paxos(Consensus):
         self._is_proposal_a_vote = self._syncs_before_proposing or context.config.is_proposal_a_vote
         self._promises: dict[ReplicaId, PrepareOk] | None = None  # Only candidates collect them.
         self._last_decide = Decide(-1, 0)
-        self._postponed = Postponed[Propose](context.config)  # Only those of the current view.
+        self._postponed = Postponed[Propose](context.config)  # For the current view only.
 
     @property
     def promises(self) -> int:

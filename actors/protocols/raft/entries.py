@@ -47,7 +47,7 @@ class RaftEntries(Log):
     def contains(self, index: Instance, term: Term) -> bool:
         """Return whether the entry at `index` has this term.
 
-        Then all earlier entries equal those of the leader that names this term (log matching).
+        Then all earlier entries match the log of the leader that names this term (log matching).
         Committed entries do in any case.
         """
         if index < self.first_undecided:

@@ -1,4 +1,4 @@
-"""Raft's elections with `elections=helped`, in place of those of `elections`.
+"""Raft's elections with `elections=helped`, replacing the module `elections`.
 
 - Terms belong to replicas in turn, as the ballots of Paxos do. So votes never split.
 - A voter does not refuse a candidate with an older log, but sends what that one lacks. The

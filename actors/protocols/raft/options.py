@@ -36,7 +36,7 @@ class RaftOptions(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def options_of(config: Config) -> RaftOptions:
-    """Return Raft's options, among those of a protocol that may have more."""
+    """Return Raft's options. The protocol may have more."""
     return parse_options(select_options(config.protocol_options, RaftOptions), RaftOptions)
 
 

@@ -60,7 +60,7 @@ class Raft(Consensus):
         """Whether `leader` was elected in this term. Otherwise it is a guess, for clients."""
         self.leader_heard_at = 0.0
         self._last_new_index: Instance = -1
-        """Up to this entry, the log matches that of the leader of this term."""
+        """Up to this entry, the log matches the log of this term's leader."""
         self._leader_commit: Instance = -1
         self._repairs = {number: Burst(context.config) for number in self._numbers}
 

@@ -1,4 +1,4 @@
-"""The Raft replica: that of JPaxos, with Raft's leader election and log replication."""
+"""The Raft replica: a JPaxos replica with Raft's leader election and log replication."""
 
 from typing import get_args
 

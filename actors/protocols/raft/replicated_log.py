@@ -105,7 +105,7 @@ class RaftLog(LeaderLog):
             self._append_early(now)
 
     def _append_early(self, now: float) -> None:
-        """Append the kept entries whose gap is filled, and drop those of earlier terms."""
+        """Append the kept entries whose gap is filled, and drop entries of earlier terms."""
         while self._early:
             early = self._early[self._early_indexes[0]]
             if early.term == self.view and early.prev_log_index >= self.log.end:

@@ -73,7 +73,7 @@ class RegionalGrid(Grid):
 
 
 class ProxyGrid(Grid):
-    """The quorums that the protocol declares. With `regions`, those of `in_regions` apply."""
+    """The quorums that the protocol declares. With `regions`, `in_regions` gives the quorums."""
 
     in_regions = RegionalGrid
 
@@ -259,7 +259,7 @@ class CompartmentalizedReplica(JPaxosReplica):
 def _cost(round_: Round, config: WorkloadConfig) -> None:
     """List the messages of a typical round, from which the capacity of the hosts is computed.
 
-    The round orders so many batches that each follower has been the proxy of each column.
+    The round orders enough batches for each follower to be the proxy of each column.
     """
     if config.replicas == 1:
         cost(round_, config)

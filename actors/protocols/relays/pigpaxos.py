@@ -86,7 +86,7 @@ SLOW = 5
 
 
 def split(leader: ReplicaId, config: Config, groups: int) -> list[Sequence[NodeId]]:
-    """Split the other replicas into groups of at least two members, if there are so many.
+    """Split the other replicas into groups of at least two members, if there are enough.
 
     In several regions, the fastest group is formed first, because a quorum does not wait for the
     slow ones. The groups then do not depend on the order of the regions.
@@ -258,7 +258,7 @@ class RelayRoutes(IndirectRoutes):
             self.report(vote, collection, now)
 
     def _decides(self, vote: Accept | Votes, voters: Sequence[ReplicaId]) -> bool:
-        """Return whether these votes decide, together with that of the leader."""
+        """Return whether these votes decide, together with the leader's vote."""
         leader = self._log.leader_of(vote.view)
         return leader is not None and self._log.quorums.can_decide(bits({leader, *voters}))
 
@@ -271,7 +271,7 @@ class RelayRoutes(IndirectRoutes):
         self.send_votes(vote, collection.voters)
 
     def on_timer(self, name: str, now: float) -> None:
-        """Send the votes that a relay has, without those of silent members."""
+        """Send the votes that a relay has, leaving out silent members."""
         super().on_timer(name, now)
         if name == COLLECT:
             for key, collection in list(self._collections.items()):

@@ -30,7 +30,7 @@ class RelayedAppend(RelayedPropose, frozen=True, tag=55):
 
 
 class PigRaftOptions(PigPaxosOptions, frozen=True):
-    """The settings of PigPaxos and those of Raft."""
+    """The settings of PigPaxos and Raft."""
 
     elections: ElectionRule = "published"
     timeout_spread: TimeoutSpread = 1.0

@@ -101,7 +101,7 @@ class Dissemination(DisseminationLayer):
         """Report newly stable batches to the coordinator, and send a pending ack if it is due.
 
         An ack waits up to `ack_delay_ms`, so that it can travel with a broadcast of the ordering
-        layer. The caller sets `piggyback` to end the wait: either such a broadcast is leaving now,
+        layer. The caller sets `piggyback` to end the wait: either a broadcast is leaving now,
         or no instance is open, so that none is to be expected.
         """
         if self._is_status_due or self.stability.stable[self._own_origin] != self._reported_stable:

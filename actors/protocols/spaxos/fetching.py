@@ -20,7 +20,7 @@ only fetching: under `wait`, `flow_control` still awaits a follower behind a del
 A `Retransmitter` times the waits and the queries by origin, and chooses whom to ask next.
 
 The fetching of an origin *pauses* while the replica has no room (`Backlog`), or if an undecided
-batch has no holder left that may be up. Such a batch may be lost for good, and nothing waits for
+batch has no holder left that may be up. That batch may be lost for good, and nothing waits for
 it. Any acknowledgement of a missing batch ends the pause, and heartbeats repeat them.
 """
 

@@ -16,7 +16,7 @@ the last batches of a burst are ordered even if no further ones follow.
 Replicas must keep what they have acknowledged. So Mandator does not support the crash model
 `epoch`, in which a replica restarts without its batches.
 
-The code is that of S-Paxos with two subclasses. `LaneDissemination` changes who receives acks and
+It reuses the S-Paxos code, with two subclasses. `LaneDissemination` changes who receives acks and
 statuses. `MandatorReplica` accepts statuses, and makes each ordered id stand for its whole lane up
 to that id.
 """

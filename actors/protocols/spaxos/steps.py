@@ -47,7 +47,7 @@ class BatchSender:
 
     def __init__(self, origin: int, config: Config, out: EffectBuffer) -> None:
         self._origin = origin
-        self._sequence = 0  # That of the last batch sent.
+        self._sequence = 0  # The number of the last batch sent.
         self._replicas = tuple(NodeId("replica", i) for i in range(config.replicas))
         self._out = out
 

@@ -1,8 +1,8 @@
 """Records what clients have observed, and judges whether these histories are linearizable.
 
-Simulated runs, runs on Ray and real systems such as etcd all use this module. The check itself is
-in `linearizability`. The client actors of a protocol keep their answered requests themselves. Those
-of a real system each have a `HistoryRecorder`, and report every operation to it:
+Simulated runs, runs on Ray and external systems such as etcd all use this module. The check itself
+is in `linearizability`. The client actors of a protocol keep their answered requests themselves.
+For an external system, they each have a `HistoryRecorder`, and report every operation to it:
 
     recorder = HistoryRecorder(workload, config.client_actors)
     recorder.sent(client, sequence, now)              # Before the first byte leaves.
@@ -64,7 +64,7 @@ NO_KEYS = "the workload has no keys"
 """Why the verdict on a service such as `null` is undecided."""
 
 READ_BACK_KEYS_MAX = 20_000
-"""The most keys that are read back, as an even sample. That takes a real system a few seconds."""
+"""The most keys that are read back, as an even sample. That takes an external system seconds."""
 
 KEPT_OPERATIONS_MAX = 20_000
 """The longest history that is kept whole. Otherwise only the violation's key is kept."""

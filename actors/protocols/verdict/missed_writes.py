@@ -131,7 +131,7 @@ def _group_equal(of_writes: Numbers, of_reads: Numbers) -> _Groups:
 def _last_ended_write(
     operations: Operations, writes: Places, by_key: _Groups, *, before_s: Times
 ) -> Places:
-    """Return for each read the last write to begin, among those of its key that ended in time."""
+    """Return for each read the last write to begin, among its key's writes that ended in time."""
     return _last_write(
         writes,
         by_key,
@@ -166,7 +166,7 @@ def _last_write(
 ) -> Places:
     """Return for each read the highest-ranked write of its group whose time is below its limit.
 
-    A read without such a write gets `NO_WRITE`.
+    If there is none, the read gets `NO_WRITE`.
     """
     by_rank = np.argsort(rank_by_s, kind="stable")
     # The next arrays have the writes first, with ranks from 1, and then the reads, with rank 0.

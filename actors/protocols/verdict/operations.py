@@ -25,7 +25,7 @@ READER = -1
 
 
 class Operations(NamedTuple):
-    """Operations on registers, a row each. The first columns are those of `Accesses`.
+    """Operations on registers, a row each. The first columns are as in `Accesses`.
 
     An operation precedes another one if its reply comes before the other was sent. One that
     another clock has timed lasts from minus infinity to infinity.

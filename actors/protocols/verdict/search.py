@@ -1,12 +1,12 @@
 """Searches for an order of the operations on each key that explains their replies.
 
-The search is that of Wing and Gong ("Testing and Verifying Concurrent Objects", 1993), with the
+The search follows Wing and Gong ("Testing and Verifying Concurrent Objects", 1993), with the
 memory of states and the just-in-time steps of Lowe ("Testing for Linearizability", 2017). It is
 complete, and may take exponential time. So it has a bound, beyond which it decides nothing.
 
 Most operations need no search. One that overlaps no other reveals the value of its key, so the
-history falls into independent *pieces* there. And the order of the requests, or that of the
-replies, usually explains a piece.
+history falls into independent *pieces* there. And the request order or the reply order usually
+explains a piece.
 
 An operation is *unknown* if its client never got a reply. It may take effect at any later time, or
 never.
@@ -26,7 +26,7 @@ STEPS_MAX = 500_000
 """The steps of one search. They take a few seconds, and at most 300 MB."""
 
 _OPERATIONS_PER_STEP = 16
-"""A step that looks at many operations takes longer, so it counts once more for every so many."""
+"""A step that looks at n operations takes longer, so it counts as 1 + n // this many steps."""
 
 OperationTuple = tuple[float, float, int, int, int]
 """The columns `replied_s`, `sent_s`, `read`, `excluded` and `written` of one operation.
@@ -38,7 +38,7 @@ _State = tuple[tuple[int, ...], int, int]
 """A state of the search: `pending`, `value` and `used`.
 
 `pending` has the numbers of the operations that were sent and have not taken effect. The first of
-them replies next. `value` is that of the key. `used` has a bit for each unknown write that has
+them replies next. `value` is the key's value. `used` has a bit for each unknown write that has
 taken effect.
 """
 

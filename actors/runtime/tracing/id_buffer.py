@@ -27,7 +27,7 @@ class IdBuffer:
         return self._clients.tell() // _ID_BYTES
 
     def extend(self, batches: Sequence[bytes]) -> None:
-        """Append the ids of batches. No-ops, and other values that are no batches, have none."""
+        """Append the ids of batches. No-ops, and other values that are not batches, have none."""
         if sum(map(len, batches)) < SMALL_BATCH_BYTES * len(batches):
             self._gather(batches)
             return

@@ -36,7 +36,7 @@ class SampledRequests(NamedTuple):
     answered_s: Floats
     """When the client had the reply, since its client actor started."""
     weight: Floats
-    """The inverse of the request's chance to be sampled, among those of the traced clients."""
+    """The inverse of the request's sampling probability, given that its client is traced."""
     phases_s: Floats
     """Shape (requests, 7): client wait, to host, batching, dissemination, ordering, execution and
     to client. They add up to the latency."""

@@ -7,7 +7,7 @@ A node only filters: it appends the marks of its `TracedClients` to a backlog.
   `_extract_ids` copies the ids of many batches, and `_filter_batches` filters them together.
 
 The backlog is sampled after the run (`RawTrace`). Only a node with a full backlog samples it
-itself, one block at a time. All marks of a block were recorded before those of the next.
+itself, one block at a time. All marks of a block predate the next block.
 """
 
 import struct
