@@ -47,7 +47,7 @@ class Findings(NamedTuple):
     conditions: str = ""
     """A description of the run conditions."""
     comparison: ProtocolPair | None = None
-    """The protocol comparison in `sentence`. If there are several, the one with the most gain."""
+    """The protocol comparison in `sentence`. If there are several, the largest speedup."""
     regions: pd.DataFrame | None = None
     """The latency in each region, if `sentence` is about regions."""
     runs: pd.DataFrame | None = None
@@ -58,7 +58,7 @@ class Findings(NamedTuple):
     """The settings that `sentence` aggregates over, apart from the protocol."""
 
     def __repr__(self) -> str:
-        """Return the texts, one a line."""
+        """Return the texts, one per line."""
         facts = [f"- {fact.title}: {fact.value}. {fact.text}".strip() for fact in self.facts]
         return "\n".join(filter(None, [self.sentence, self.reason, *facts, self.conditions]))
 
@@ -69,7 +69,7 @@ def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -
 
 
 def findings_of(sweep: Sweep) -> Findings:
-    """Return the findings of a study, or the answer that `paxoscope advise` has stored for it."""
+    """Return the findings of a sweep, or the answer that `paxoscope advise` has stored for it."""
     if advice := stored_advice(sweep.folder):
         plot = designs if designs.applies_to(aggregate_repeats(sweep.all_runs)) else None
         details = " ".join([*advice.reasons, advice.model_errors]).strip()

@@ -27,7 +27,7 @@ def check(
     20 cases have failed.
 
     Args:
-        *protocols: Protocol names, or paths to your own protocol files. By default, all shipped
+        *protocols: Protocol names, or paths to your own protocol files. By default, all built-in
             protocols that replicate.
         seeds: The seeds to test. A single number is one seed, not a seed count.
         replicas: The replica counts to test. By default, 3, 5 and 7 in turn.

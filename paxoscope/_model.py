@@ -1,4 +1,4 @@
-"""Asks the model: which design suits some hosts, and what a measured system would gain."""
+"""Uses the model to recommend a design, or to predict a measured system's speedup."""
 
 from collections.abc import Mapping
 from os import PathLike
@@ -116,7 +116,7 @@ def calibrate(
     hold_out: Mapping[str, Setting] | None = None,
     **settings: Setting,
 ) -> Calibration:
-    """Fit the host model to a measured system, and predict the gain from offloading its leader.
+    """Fit the host model to a measured system, and predict the speedup from offloading its leader.
 
     Args:
         results: The measured runs, as `Results` or as the path of a result folder.

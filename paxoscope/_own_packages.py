@@ -28,7 +28,7 @@ class _OwnPackages:
 
 
 def _refuse_other(package: str, found: ModuleSpec | None) -> None:
-    """Raise ImportError if another package or module was found in place of that of Paxoscope."""
+    """Raise ImportError if another package or module shadows Paxoscope's."""
     if found is None:
         return
     folders = found.submodule_search_locations

@@ -34,7 +34,7 @@ def run(
     sweep. Progress is printed to standard error.
 
     Args:
-        suite: The name of a shipped suite, such as `"demo"`, or the path of a TOML file.
+        suite: The name of a built-in suite, such as `"demo"`, or the path of a TOML file.
         out: The result folder. By default, `results/<suite>`.
         address: The address of a Ray cluster, or `"local"` for this machine. By default, the
             cluster in `RAY_ADDRESS` or the one to which the script was submitted, and otherwise

@@ -1,4 +1,4 @@
-"""Ends a program with one line if it does not catch an error of Paxoscope."""
+"""Reports an uncaught Paxoscope error in one line."""
 
 import sys
 from types import TracebackType
@@ -11,7 +11,7 @@ _previous_hook = sys.excepthook
 def _show_uncaught(
     kind: type[BaseException], error: BaseException, stack: TracebackType | None
 ) -> None:
-    """End a program that does not catch an error of Paxoscope with one line and its exit code."""
+    """Report an uncaught Paxoscope error in one line, and exit with its exit code."""
     if not isinstance(error, errors.OneLine):
         _previous_hook(kind, error, stack)
         return

@@ -1,7 +1,7 @@
-"""Plots the computed peak throughput against the size of requests or the number of hosts.
+"""Plots the computed peak throughput against request size or host count.
 
 The figures show the designs of an `Advice`. Nothing is measured here: the peak follows from the
-resource of the hosts that would be saturated first.
+host resource that would saturate first.
 """
 
 import plotly.graph_objects as go
@@ -15,7 +15,7 @@ from experiments.schema.bottleneck import Cause
 from experiments.text import figure_text, setting_title
 
 ALONG = {key: setting_title(key) for key in ("request_bytes", "replicas")}
-"""The settings against which it can plot, with the titles of their axes."""
+"""The settings available for the x axis, with their axis titles."""
 
 _VALUES = {
     "request_bytes": [1 << bits for bits in range(5, 17)],  # 32 bytes to 64 KiB.
@@ -32,11 +32,11 @@ _SYMBOLS = {
 
 
 def capacity_curves(advice: Advice, along: str) -> go.Figure:
-    """Plot a line for each design, whose markers show its limit, and a mark at the question."""
+    """Plot a line per design, with markers that show its bottleneck, and mark the question."""
     question = advice.question
     asked_value = getattr(question.config(), along)
     values = sorted({*_VALUES[along], asked_value})
-    # Leave out what another curve shows: the same peak, or another number of hosts.
+    # Skip a design with the same peak as another curve, or with another host count.
     designs = [
         design
         for design in advice.designs

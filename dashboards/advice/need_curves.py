@@ -1,4 +1,4 @@
-"""Plots the 99th percentile of the latency against the load, for each design of an `Advice`."""
+"""Plots p99 latency against load for each design of an `Advice`."""
 
 import math
 
@@ -13,7 +13,7 @@ from experiments.extras.advice.plan import Purpose
 from experiments.text import figure_text
 
 SHOWN_LOADS = 5
-"""Loads above this multiple of the needed one are left out. They would squeeze it to the axis."""
+"""Loads above this multiple of the target are omitted. They would squeeze it against the axis."""
 
 
 def has_need_curves(advice: Advice) -> bool:
@@ -52,7 +52,7 @@ def _add_design(figure: go.Figure, decision: Decision, assessment: Assessment) -
     design = assessment.design
     points = sorted(design.curve.values())
     highest_rps = SHOWN_LOADS * (decision.question.load_rps or math.inf)
-    # The low load always stays, even if the needed one is still lower.
+    # The low load always stays, even if the target load is even lower.
     shown = [points[0], *(point for point in points[1:] if point[0] <= highest_rps)]
     loads_rps, latencies_ms = zip(*shown, strict=True)
     rank = decision.designs.index(design)

@@ -22,13 +22,13 @@ class Access(NamedTuple):
     host: str = "127.0.0.1"
     """The address that the server listens on."""
     allowed_hosts: Sequence[str] = ()
-    """Further host names that requests may have."""
+    """Additional host names to accept in requests."""
     prefix: str = ""
     """The path at which a proxy shows the dashboard, percent-encoded and without a final slash."""
 
     @classmethod
     def parse(cls, host: str, allowed_hosts: Sequence[str], prefix: str) -> Self:
-        """Return the access for options as a user has typed them. Raise ArgumentError."""
+        """Parse the options as the user typed them. Raise ArgumentError."""
         return cls(
             host, [_parse_allowed_host(name) for name in allowed_hosts], _parse_prefix(prefix)
         )
@@ -53,7 +53,7 @@ class Access(NamedTuple):
 def is_proxied() -> bool:
     """Return whether the current request shows that it came through a proxy.
 
-    A proxy may replace the host name by that of the server. But it usually adds a header, and a
+    A proxy may replace the host name with the server's. But it usually adds a header, and a
     browser sends the origin of its page with each POST.
     """
     if not has_request_context():

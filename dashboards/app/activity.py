@@ -47,7 +47,7 @@ class RunningCommand(NamedTuple):
     is_ours: bool = False
     """Whether this server has started it, and so can stop it."""
     is_starting: bool = False
-    """Whether this server has started it, and it has neither progress nor a new run yet."""
+    """Whether this server started it, and it has no progress or new run yet."""
 
 
 def running_commands(results: ResultIndex) -> list[RunningCommand]:
@@ -124,7 +124,7 @@ def start(results: ResultIndex, task: Task) -> None:
     if any(command.is_ours and command.folder == task.folder for command in running):
         return
     _refuse_if_any(running)
-    if task.is_resumable:  # Such a task always uses the same folder, which may hold other results.
+    if task.is_resumable:  # A resumable task has a fixed folder, which may hold other results.
         conflict = tasks.conflict(task, results.root)
         if conflict:
             raise InputError(conflict)

@@ -31,7 +31,7 @@ POLL_MS = {"idle": 2000, "running": 1000, "watched": 500, "sensitive": 5000}
 live metrics of a run, and during a run that `is_sensitive`."""
 
 REDRAW_MS = {"usual": 2000, "sensitive": 30_000}
-"""The least time between two updates of the results, claims or figures on a page."""
+"""The minimum time between updates of a page's results, claims or figures."""
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -73,7 +73,7 @@ def live_link(folder: str) -> str:
 
 
 def is_sensitive(run: CurrentRun) -> bool:
-    """Return whether an open page could disturb a run, by competing for the cores that it measures.
+    """Return whether an open page could disturb a run by competing for its cores.
 
     That is a real-time run without modelled costs and without faults. Modelled hosts leave the
     cores idle for a part of the time, and runs with faults are meant to be watched.

@@ -82,7 +82,7 @@ class BackgroundCommand:
 
     @property
     def failure(self) -> FailedCommand | None:
-        """Why the last command has failed, until it is dismissed or another one starts."""
+        """Why the last command failed, until it is dismissed or another one starts."""
         with self._lock:
             self._reap_if_exited()
             return self._failure
@@ -168,7 +168,7 @@ class BackgroundCommand:
             self._reap_if_exited()
 
     def _reap_if_exited(self) -> None:
-        """If the process has ended, record whether it has failed and shall be resumed."""
+        """If the process has exited, record whether it failed and should be resumed."""
         started = self._started
         if started is None or started.process.poll() is None:
             return
@@ -181,8 +181,8 @@ class BackgroundCommand:
         with started.errors as errors:
             errors.seek(0)
             error_lines = errors.read().decode(errors="replace").strip().splitlines()
-        # Any signal but the user's "Stop" allows a resume, not only that of `close`. When a machine
-        # shuts down, the command may receive its signal before the server does.
+        # Any signal except the user's "Stop" allows a resume, not just the one from `close`. When a
+        # machine shuts down, the command may receive its signal before the server does.
         was_ended_by_signal = code in (EXIT_INTERRUPTED, EXIT_TERMINATED) or code < 0
         shall_resume = was_ended_by_signal and not started.is_stopped_by_user
         if task.is_resumable and not shall_resume:

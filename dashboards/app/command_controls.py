@@ -35,7 +35,7 @@ def start_button(
 
 
 def running_notice(command: RunningCommand) -> Any:
-    """Return a notice that nothing else can start, with a button that names what it stops."""
+    """Return a notice that nothing else can start, with a button to stop the named command."""
     if not command.is_ours:
         text = f"A terminal is running {command.title}. Only one sweep runs at a time."
         return dmc.Text(text, size="sm")

@@ -25,7 +25,7 @@ from experiments.analysis.warnings.rules import RULES
 _GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}
 
 _WORD_MAX = 40
-"""Most characters of a word that tables keep on one line. Longer words may be broken."""
+"""The longest word, in characters, that tables keep on one line."""
 
 
 def graph(
@@ -53,7 +53,7 @@ def graph(
 
 
 def bare_graph(name: str, figure: go.Figure | None, code: str) -> list[Any]:
-    """Return what a `graph` has without its card and its menu."""
+    """Return a `graph` without its card and menu."""
     initial_figure = {} if figure is None else {"figure": figure}
     return [
         dcc.Graph(id={"graph": name}, config=_GRAPH_CONFIG, **initial_figure),
@@ -64,7 +64,7 @@ def bare_graph(name: str, figure: go.Figure | None, code: str) -> list[Any]:
 def explained_graph(
     name: str, plot: theme.FigureType[...], drawn: go.Figure | Failure, code: str
 ) -> Any:
-    """Return a `graph` with the help of its plot, or an alert if it could not be drawn."""
+    """Return a `graph` with its help button, or an alert if it could not be drawn."""
     if isinstance(drawn, Failure):
         return error_alert(drawn.heading, drawn.reason)
     return graph(name, drawn, code, tools=[figure_help(plot, drawn)])
@@ -77,7 +77,7 @@ def figure_help(plot: theme.FigureType[...], figure: go.Figure | None = None) ->
 
 
 def conditions_line(text: str) -> Any:
-    """Return the conditions of the figures of a page in one line. A click shows what is cut off.
+    """Return the conditions of a page's figures in one line. A click expands it.
 
     Exported images have this text as their subtitle.
     """
@@ -192,7 +192,7 @@ def help_button(subject: str, *explanations: Any) -> Any:
 
 
 def select(select_id: Any, label: str, names: Mapping[str, str], value: Any, **props: Any) -> Any:
-    """Return a choice of exactly one of some values. `names` has the text of each."""
+    """Return a single-choice dropdown. `names` maps each value to its label."""
     data = [{"value": option, "label": name} for option, name in names.items()]
     return dmc.Select(
         id=select_id, label=label, data=data, value=value, allowDeselect=False, **props
@@ -250,7 +250,7 @@ def no_results(title: str, root: Path) -> Any:
 
 
 def empty_state(title: str, text: str, command: str) -> Any:
-    """Return an alert that there is nothing to show, with a command that changes that."""
+    """Return an alert that there is nothing to show, with a command that creates results."""
     return dmc.Alert([dmc.Text(text), dmc.Code(command, block=True)], title=title, color="blue")
 
 
@@ -258,7 +258,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
     """Return an alert that lists the warnings by rule, or None if there are none.
 
     If `runs` are given, each item also names the affected points (combinations of settings). Advice
-    to change a setting has a link to the form, if the runs are of one known folder.
+    to change a setting has a link to the form, if the runs come from one known folder.
     """
     if warnings.empty:
         return None

@@ -25,7 +25,7 @@ _ITEMS = {
 }
 
 PAPER_DIALOG = "paper-dialog"
-"""The id of the dialog of the page "Runs", whose images are drawn for a paper by the server."""
+"""The id of the "Runs" page's dialog, whose print images the server draws."""
 
 _ITEMS_OF_RUNS = {
     "link": _ITEMS["link"],
@@ -51,7 +51,7 @@ def menu(name: str, *, has_code: bool) -> Any:
 def page_menu(files: Mapping[str, str], graphs: Mapping[str, str]) -> Any:
     """Return one menu for a whole page.
 
-    `files` has the path of each download by its text, and `graphs` the title of each by its name.
+    `files` maps download labels to paths, and `graphs` maps graph names to titles.
     """
     items = [
         dmc.MenuItem(text, href=prefix.address(path), refresh=True) for text, path in files.items()

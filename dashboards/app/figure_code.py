@@ -16,8 +16,8 @@ def figure_code(
 ) -> str:
     """Return a program that draws the figure `name` with `options`, using only the public API.
 
-    `folders` maps each result folder to a label that tells its curves from those of the other
-    folders, or to "". If `run_ids` are given, for all folders or each, it draws only those runs.
+    `folders` maps each result folder to the label that identifies its curves, or to "". If
+    `run_ids` are given, overall or per folder, the program draws only those runs.
     """
     if not isinstance(run_ids, Mapping):
         run_ids = dict.fromkeys(folders, run_ids) if run_ids else {}
@@ -38,7 +38,7 @@ def figure_code(
 
 
 def choice_code(sweep: Sweep, choice: FigureChoice, *, names_runs: bool = False) -> str:
-    """Return the program for a study's figure. Set `names_runs` if its folder has further runs."""
+    """Return the program for a sweep's figure. Set `names_runs` if its folder has further runs."""
     assert sweep.folder is not None
     is_subset = names_runs or sweep.runs is not sweep.all_runs
     run_ids = sweep.runs["run_id"].tolist() if is_subset else []

@@ -15,7 +15,7 @@ Json = Mapping[str, Any]
 def figure_to_table(figure: Json) -> pd.DataFrame:
     """Return the points of a figure, given as `plotly.graph_objects.Figure.to_dict` returns it.
 
-    Columns: each setting of which the figure prints a value; `panel` if there are several; `trace`,
+    Columns: each setting whose value the figure prints; `panel` if there are several; `trace`,
     the name in the legend; one for each axis, named by its title; `<title>, low` and
     `<title>, high` if there are error bars. Entries of the legend and numbers written on bars are
     left out.
@@ -97,7 +97,7 @@ def _facts(layout: Json) -> Json:
 
 
 def _panel_with(layout: Json, axis: str) -> Json | None:
-    """Return what a figure records about the panel of an axis such as `yaxis2`, if anything."""
+    """Return the figure's metadata for the panel of an axis such as `yaxis2`, if any."""
     panels = _facts(layout).get("panels", ())
     return next((each for each in panels if each[axis[:5]] == axis.replace("axis", "")), None)
 
@@ -105,7 +105,7 @@ def _panel_with(layout: Json, axis: str) -> Json | None:
 def _axis_title(layout: Json, axis: str) -> str:
     """Return the title of an axis, or "".
 
-    The axes of inner panels have no title. They take that of an axis with which they share a scale.
+    Inner panels have no axis titles, so they take the title of an axis with the same scale.
     """
     if panel := _panel_with(layout, axis):
         return str(panel[f"{axis[0]}_title"])

@@ -27,7 +27,7 @@ from experiments.storage.progress_file import Progress
 from experiments.storage.reproduction_files import SCORECARD
 
 _TIME_STEP_S = 5.0
-"""Tokens count the remaining time of a command in steps of this size, so that they change less."""
+"""Tokens round a command's remaining time to this step, so that they change less often."""
 
 
 class Change(StrEnum):
@@ -113,7 +113,7 @@ def _stamps_within(results: ResultIndex, file: str, folder: str) -> list[tuple[s
 
 
 def _visible_state(progress: Progress, change: Change) -> list[object]:
-    """Return the parts of a progress that count for a kind of change."""
+    """Return the progress fields that matter for a kind of change."""
     state: list[object] = [progress.runs, progress.ended, progress.other_running]
     state.append(progress.remaining_s // _TIME_STEP_S)
     if run := progress.run:

@@ -30,16 +30,16 @@ _RESULTS = "paxoscope.results"
 
 
 class FormQuery(NamedTuple):
-    """What the address of the form holds."""
+    """The parameters in the form's address."""
 
     suite: str = ""
-    """The shipped suite to start from."""
+    """The built-in suite to start from."""
     folder: str = ""
     """The result folder to start from."""
     changes: Mapping[str, str] = {}
     """Entries that replace settings of that origin, also in its cases."""
     to_choose: Sequence[str] = ()
-    """The fields to point out, for the user to choose their values."""
+    """The fields to highlight, so that the user chooses their values."""
     entries: Mapping[str, Entry] = {}
     """The entries that the user has made since."""
 
@@ -130,7 +130,7 @@ def _can_change(results: ResultIndex, folder: str) -> bool:
 def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
     """Return a list with the links that open the form with what a warning advises, if any.
 
-    `warnings` are those of which it is a summary, with their `folder`.
+    `warnings` are the summarized warnings, with their `folder`.
     """
     results = current_app.extensions.get(_RESULTS) if has_app_context() else None
     if results is None or "folder" not in warnings or summary.fix is None:

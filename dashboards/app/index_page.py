@@ -18,7 +18,7 @@ from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
 
 _TINTED = ("red", "orange", "yellow", "teal", "blue", "gray")
-"""The names of the colours that alerts and badges have as a pale background."""
+"""The colours that alerts and badges use as a pale background."""
 
 _TEXT_COLOURS = {
     "light": {"red": "#c92a2a", "yellow": "#8a5200", "teal": "#087f5b"},

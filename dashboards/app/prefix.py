@@ -25,12 +25,12 @@ def address(path: str) -> str:
 
 
 def link(content: Any, path: str, **props: Any) -> Any:
-    """Return a link to a path of the dashboard. `props` are those of `dcc.Link`."""
+    """Return a link to a path of the dashboard. `props` are passed to `dcc.Link`."""
     return dcc.Link(content, href=address(path), **props)  # noqa: TID251 - Used only here.
 
 
 def path_of(pathname: str) -> str:
-    """Return the path of the page at an address of the browser."""
+    """Return the page's path for a browser address."""
     return "/" + _without(unquote(_current()), unquote(pathname)).strip("/")
 
 

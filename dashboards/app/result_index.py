@@ -73,7 +73,7 @@ class _CachedFolder:
     def points(self) -> pd.DataFrame:
         points = aggregate_repeats(self.runs).assign(folder=self._name)
         ids = pd.Index(_point_ids(self._name, points), dtype=object)
-        # Python's strings are faster to filter than those of Arrow.
+        # Python's strings are faster to filter than Arrow's.
         as_python_strings: Any = dict.fromkeys(points.select_dtypes("str"), object)
         return points.set_axis(ids).astype(as_python_strings).copy()
 
@@ -121,7 +121,7 @@ class ResultIndex:
         return [name for names in by_command.values() for name in names]
 
     def names(self) -> list[str]:
-        """Return those of `all_names` that a page can show: the ones in UTF-8."""
+        """Return the UTF-8 names in `all_names`. A page cannot show the others."""
         return list(filter(_is_valid_unicode, self.all_names()))
 
     def problem(self, name: str) -> str:
@@ -171,7 +171,7 @@ class ResultIndex:
         return _concat(folder.points for folder in self._read_all(names))
 
     def sweep(self, name: str, baseline: str = "") -> Sweep:
-        """Return the study of a folder, joined with a baseline's if given. Raises InputError."""
+        """Return a folder's sweep, joined with a baseline if given. Raises InputError."""
         return self.pair(name, baseline).sweep if baseline else self._read(name).sweep
 
     def pair(self, name: str, baseline: str) -> SweepPair:
@@ -264,7 +264,7 @@ class ResultIndex:
             return False
         path = self.root
         for part in parts:
-            # Unlike Path's methods, those of `os.path` return False for a name that is not valid.
+            # Unlike Path's methods, `os.path` functions return False for an invalid name.
             if os.path.isfile(path / RUNS_FILE):  # A search does not enter a result folder.
                 return False
             path = path / part
@@ -282,7 +282,7 @@ class ResultIndex:
         return any(RUNS_FILE in files for _, _, files in self._walk(top))
 
     def _tree(self) -> list[_Listing]:
-        """Return the `_walk` of the root. An HTTP request needs it often, and makes it once."""
+        """Return the `_walk` of the root, cached per HTTP request."""
         if not has_request_context():
             return list(self._walk("."))
         if "tree" not in g:
@@ -303,7 +303,7 @@ class ResultIndex:
                 yield from self._walk(child)
 
     def _read_all(self, names: Iterable[str]) -> Iterator[_CachedFolder]:
-        """Yield those of the folders that can be read, each once."""
+        """Yield each readable folder once."""
         for name in dict.fromkeys(names):
             with suppress(ResultsError):
                 yield self._read(name)

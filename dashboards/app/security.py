@@ -28,7 +28,7 @@ def protect(app: Dash, access: Access, inline_scripts: Sequence[str] = ()) -> No
 
     Requests for host names that the `access` does not allow are refused. This prevents DNS
     rebinding, by which a foreign website lets its own name resolve to this server. Pages may run
-    the `inline_scripts`, in addition to those of Dash.
+    the `inline_scripts`, in addition to Dash's own.
     """
     headers = {
         "Content-Security-Policy": _policy([*app.csp_hashes(), *map(_hash, inline_scripts)]),

@@ -55,7 +55,7 @@ class ListedSweep(Struct):
 
 
 class _Commands(NamedTuple):
-    """The folders of the running commands, and of those that were stopped early."""
+    """The folders of the running commands, and of commands that stopped early."""
 
     running: list[str]
     stopped: list[str]
@@ -112,7 +112,7 @@ class SweepList:
         known = self._summaries.get(name)
         if known and known.stamp == stamp:
             return known
-        # No page can open a name that is not UTF-8, whatever was stored before it got that name.
+        # No page can open a non-UTF-8 name, even if a summary was stored before a rename.
         return load_summary(folder, stamp) if printable(name) == name else None
 
     def _row(self, name: str, commands: _Commands) -> ListedSweep:

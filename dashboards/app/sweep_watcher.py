@@ -14,7 +14,7 @@ SEARCH_S = 1.0
 """Time between two searches of all folders. A page that watches a sweep polls more often."""
 
 WATCHED_S = 10.0
-"""If two reads of a file are at most this far apart, an update between them counts as just made.
+"""If two reads are at most this far apart, an update between them counts as happening now.
 
 An open page polls more often than this.
 """

@@ -1,6 +1,6 @@
 """The `paxoscope` commands that a button of the dashboard can start, each as a `Task`.
 
-There is one task for each shipped suite, and one for the quick reproduction of the S-Paxos paper.
+There is one task for each built-in suite, and one for the quick reproduction of the S-Paxos paper.
 The name of a task is also its title, and the name of its result folder below the `root`.
 
 The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
@@ -45,7 +45,7 @@ def all_tasks() -> dict[str, Task]:
 
 
 def task_named(name: object) -> Task:
-    """Return a task by its name. Raise InputError for all else: a request may hold anything."""
+    """Return a task by name. Raise InputError otherwise: a request may hold anything."""
     if not isinstance(name, str) or name not in all_tasks():
         raise InputError(f"only {REPRODUCTION} and the suites of `paxoscope list` can be started")
     return all_tasks()[name]
@@ -102,7 +102,7 @@ def _has_quick_options(folder: Path) -> bool:
 
 
 def _has_built_in_suite(folder: Path) -> bool:
-    """Return whether the suite that ran last in a folder is the shipped one of the same name."""
+    """Return whether a folder's last suite is the built-in suite of the same name."""
     try:
         stored = msgspec.convert(read_suite(folder), Suite)
     except (ResultsError, msgspec.ValidationError):
@@ -112,13 +112,13 @@ def _has_built_in_suite(folder: Path) -> bool:
 
 
 def _has_other_suite(folder: Path) -> bool:
-    """Return whether a folder has the name of a shipped suite, but stores another one."""
+    """Return whether a folder has the name of a built-in suite, but stores another one."""
     has_suite = folder.name in built_in_suites() and os.path.isfile(folder / SUITE_FILE)
     return has_suite and not _has_built_in_suite(folder)
 
 
 def has_built_in_points(folder: Path) -> bool:
-    """Return whether a folder has the points of the shipped suite of its name."""
+    """Return whether a folder has the points of the built-in suite of the same name."""
     try:
         stored = origins.stored(folder, folder.name).suite
         built_in = origins.built_in(folder.name).suite

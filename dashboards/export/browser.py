@@ -15,8 +15,8 @@ START_TIMEOUT_S = 60.0
 def find_browser() -> str:
     """Return the path of the first browser that works. Raise InputError, which says why none does.
 
-    `BROWSER_PATH` is the only one that is tried, if it is set. A download comes before the
-    system's browsers, because Ubuntu installs Chromium as a snap, which Kaleido may fail to drive.
+    If `BROWSER_PATH` is set, no other browser is tried. A downloaded browser comes before the
+    system's, because Ubuntu installs Chromium as a snap, which Kaleido may fail to drive.
     """
     candidates = [named := os.getenv("BROWSER_PATH")]
     if not named:
@@ -35,7 +35,7 @@ def find_browser() -> str:
 
 
 def _why_it_cannot_start(path: str) -> str:
-    """Return words such as "lacks the library libnss3.so", or "" if a browser starts."""
+    """Return a reason such as "lacks the library libnss3.so", or "" if a browser starts."""
     try:
         ended = subprocess.run(  # noqa: S603 - the user's browser.
             [path, "--version"], capture_output=True, timeout=START_TIMEOUT_S, check=False

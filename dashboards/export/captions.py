@@ -2,7 +2,7 @@
 
 The caption of a figure has three parts:
 
-1. The `caption` of its plot, a template whose placeholders, such as `{faults}`, `_PHRASES` fills.
+1. `FigureType.caption`, a template whose placeholders, such as `{faults}`, `_PHRASES` fills.
 2. The meaning of the marks that this figure has, such as error bars.
 3. The setup: hosts, round trips, load and workload.
 """
@@ -76,7 +76,7 @@ def of_figure(
 ) -> str:
     """Return the caption of a figure that `plot` has drawn from these runs.
 
-    If the user has chosen its axes, they replace the first sentence of the plot's caption.
+    If the user has chosen its axes, they replace the first sentence of `plot.caption`.
     """
     shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
     if run_ids := facts_of(figure).get("run_ids"):
@@ -94,7 +94,7 @@ def of_figure(
 
 
 def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
-    """Return the runs or points that have the values which a figure prints."""
+    """Return the runs or points that match a figure's printed values."""
     printed = facts_of(figure).get("printed", ())
     where = {each["setting"]: each["value"] for each in printed if each["setting"] in KEYS}
     where |= facts_of(figure).get("where", {})
@@ -145,7 +145,7 @@ def _low_load_phrase(runs: pd.DataFrame) -> str:
 
 
 def _delays_phrase(runs: pd.DataFrame) -> str:
-    """Name what the bars of delays show for these runs."""
+    """Name the measure that the `delays` figure shows for these runs."""
     names = {MEAN_LATENCY: "mean latency", DOWNTIME: "downtime"}
     text = " and ".join(names[each] for each in delay_measures(runs["faults"])).capitalize()
     has_faults = runs["faults"] != ""
@@ -194,12 +194,12 @@ _PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
     ),
     "worst_runs": _if_repeated("Of the repeats, we show the one in which a client waited longest."),
 }
-"""For each placeholder of a caption, what makes its text from the runs that the figure shows."""
+"""For each caption placeholder, the function that builds its text from the drawn runs."""
 
 _MARKS = {
     "bound: ": "The dashed line is the latency bound. Pale discs mark the best settings within it.",
 }
-"""The meaning of marks that a figure does not explain, by how their name in the legend begins."""
+"""Explanations of marks that a figure does not explain, by legend name prefix."""
 
 
 def _explain_marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
@@ -262,7 +262,7 @@ def _workload_phrase(runs: pd.DataFrame) -> str:
 
 
 def _round_trips_phrase(runs: pd.DataFrame) -> str:
-    """Return the modelled round trips, of runs without regions and between regions; or ""."""
+    """Describe the modelled round trips, both without regions and between regions; or ""."""
     deployments = runs[["regions", "replicas", "client_actors"]].drop_duplicates().to_numpy()
     between_regions_ms: list[float] = []
     for regions, replicas, client_actors in deployments:

@@ -43,7 +43,7 @@ _THROUGHPUT_BY: Mapping[str, theme.FigureType[...]] = {
     "replicas": throughput.throughput_by_replicas,
     "request_bytes": throughput.throughput_by_request_size,
 }
-"""These stand in for the throughput of a sweep along a setting, so files keep their names."""
+"""Replacements for a sweep's throughput figure, by x setting, so files keep their names."""
 
 _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
 
@@ -108,9 +108,9 @@ def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
 def _save_images(
     figure_by_name: Mapping[str, go.Figure], out: Path, width_cm: float
 ) -> dict[str, str]:
-    """Write each figure as a PDF, and return its environment of LaTeX by its name.
+    """Write each figure as a PDF, and return its LaTeX environment by name.
 
-    A figure that would be higher than a page spans two columns, if the page has two.
+    A figure that would be taller than a page spans two columns, if the page has two.
     """
     has_two_columns = 2 * width_cm <= _TEXT_WIDTH_MAX_CM
     floats = {}

@@ -1,4 +1,4 @@
-"""Lays out what stands above the panels of a printed figure: its legend, and its printed values.
+"""Lays out the legend and the printed values above the panels of a print figure.
 
 Sizes are in pixels.
 """
@@ -14,7 +14,7 @@ from experiments.text import figure_text
 _LEGEND_ROW, _LEGEND_SYMBOL = 13, 43
 """Height of a row of the legend, and the width of an entry without its name."""
 _LEGEND_PADDING = 8
-"""What Plotly leaves above the first row of a legend."""
+"""Plotly's padding above the first row of a legend."""
 _SIDE_MARGINS, _GAP_BELOW_NOTES = 6, 3
 
 
@@ -47,14 +47,14 @@ class Head:
 
 
 def _fill_legends(figure: go.Figure, width: float) -> dict[str, float]:
-    """Fill rows with the entries of the legend. Return their heights by their names in the layout.
+    """Pack the legend entries into rows. Return each row's height by its layout name.
 
     Each row is a legend of its own. In one legend, Plotly would give every entry the width of the
     longest, and every row twice the height of its text.
     """
     entries = [trace for trace in figure.data if trace.showlegend is not False and trace.name]
     if figure.layout.showlegend is False or not entries:
-        figure.layout.showlegend = False  # Or Plotly shows entries without a name.
+        figure.layout.showlegend = False  # Otherwise Plotly shows entries without a name.
         return {}
     figure.update_traces(legendgroup=None, showlegend=False)
     heights: dict[str, float] = {}

@@ -114,12 +114,12 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
 
 
 def pixels(printed: go.Figure) -> float:
-    """Return the number of pixels in the PNG of a result of `for_paper`."""
+    """Return the pixel count of a `for_paper` figure as a PNG."""
     return float(printed.layout.width * printed.layout.height * (_PRINT_DPI / _SCREEN_DPI) ** 2)
 
 
 def height_problem(printed: go.Figure) -> str:
-    """Return a sentence if a result of `for_paper` is higher than a page, or else ""."""
+    """Return a message if a `for_paper` figure is taller than a page, or else ""."""
     height_cm = printed.layout.height / _PIXELS_PER_CM
     if height_cm <= _PAGE_HEIGHT_CM:
         return ""

@@ -1,6 +1,6 @@
 """Keeps the texts at the markers and bars of a printed panel from covering anything.
 
-Places are in pixels from the lower left corner of the panel.
+Positions are in pixels from the lower left corner of the panel.
 """
 
 import re
@@ -18,20 +18,20 @@ _SIDES = {
     "top left": (-1, 1), "bottom right": (1, -1), "middle right": (1, 0), "middle left": (-1, 0),
     "top center": (0, 1), "bottom center": (0, -1), "top right": (1, 1), "bottom left": (-1, -1),
 }  # fmt: skip
-"""Where a text may stand, by preference, with its direction from the marker."""
+"""Text positions in order of preference, each with its direction from the marker."""
 
 _OVERHANG = 4
 """How far a text may reach beyond the upper and the right edge, which have no axis."""
 _SAMPLES = np.linspace(0, 1, 24)[:, None, None]
-"""The places along each segment of a line at which a text could cross it."""
+"""The positions along each line segment that are tested for overlap with a text."""
 
 _DEFAULT_BAR_GAP = 0.2
 """The share of a group's width that Plotly leaves empty, unless the figure sets `bargap`."""
 _MARKS = re.compile("[\u2265\u2264\u2020*]")
-"""The marks that say of a number that it is a bound, or that a warning concerns it."""
+"""The marks for a bound or a warning."""
 
 _Places = NDArray[np.float64]
-"""A row of x and y for each place."""
+"""One (x, y) row per position."""
 
 
 class _Box(NamedTuple):
@@ -53,7 +53,7 @@ def has_texts(trace: Any) -> bool:
 def place_texts(traces: Sequence[Any], x: Scale, y: Scale, size: tuple[float, float]) -> None:
     """Choose the side of each text in a panel of this width and height.
 
-    A text without room is left out if it can be counted along a line that has another one.
+    A text without room is dropped if it can be inferred from another text on its line.
     """
     curves = [trace for trace in traces if trace.type == "scatter"]
     places = [np.column_stack([x.shares(each.x), y.shares(each.y)]) * size for each in curves]
@@ -123,7 +123,7 @@ def _in_turn(curves: Sequence[Any]) -> Iterator[tuple[int, int, bool]]:
 def _boxes(curve: Any, index: int, place: _Places) -> dict[str, _Box]:
     """Return the space that a text would take on each side of its marker."""
     half_size = np.array([width_of(curve.text[index], SMALL_TEXT) / 2, 0.42 * SMALL_TEXT])
-    distance = curve.marker.size / 1.6 + 1  # That of Plotly.
+    distance = curve.marker.size / 1.6 + 1  # As in Plotly.
     return {
         side: _Box(place + np.multiply(direction, half_size + distance), half_size)
         for side, direction in _SIDES.items()

@@ -9,7 +9,7 @@ from dashboards.export.text_size import height_of, in_one_line, width_of, wrap
 
 _GAP = 3
 _UPRIGHT_LENGTH = 90
-"""The length of a line of a name that is turned because it is wider than its bars."""
+"""The line length of a name that is rotated because it is wider than its bars."""
 _ROW_NAME_WIDTH = 150
 """The width at which a name on a vertical axis is wrapped."""
 
@@ -42,7 +42,7 @@ class AxisNames:
 
     @property
     def length_min(self) -> float:
-        """The least length at which the names, and the texts of cells, stay apart."""
+        """The minimum length at which neither names nor cell texts overlap."""
         if self.is_horizontal:
             level = _widest(self._wrapped(0))
             each = max(min(level, _highest(self._upright)), self.cell_width)
@@ -51,7 +51,7 @@ class AxisNames:
         return len(self.names) * (each + _GAP)
 
     def fitted(self, length: float) -> Self:
-        """Return this axis with wrapped names. They are turned if they are still too wide."""
+        """Return this axis with wrapped names, rotated if they are still too wide."""
         if not self.is_horizontal:
             return replace(self, labels=self._wrapped(_ROW_NAME_WIDTH))
         space = length / max(len(self.names), 1)

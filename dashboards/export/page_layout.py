@@ -3,9 +3,9 @@
 On a screen, Plotly shrinks the panels until the texts fit. Here the texts get their space first,
 and the height of the figure follows.
 
-Small panels have no room to repeat anything. So what a column has in common stands once above it,
-what a row has in common once at its right, and equal titles of neighbours become one. A grid with
-too many columns is transposed, or else continues in further rows. Sizes are in pixels.
+Small panels have no room to repeat anything. So a column's common text appears once above it, a
+row's once at its right, and equal titles of neighbours are merged. A grid with too many columns is
+transposed, or else wraps into more rows. Sizes are in pixels.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -28,11 +28,11 @@ _GAP, _PANEL_GAP, _TICK = 3, 13, 6
 _HEADING_LIFT = 4.5
 """A heading passes above the highest label of a y axis."""
 _PAGE_HEIGHT = 820
-"""Panels get lower until the figure fits into this height, which leaves room for a caption."""
+"""Panels shrink until the figure fits this height, which leaves room for a caption."""
 _PANEL_SIZE_MIN = 46
 _PANEL_HEIGHTS = {1: (105, 190), 2: (90, 130)}
 _LOW_PANEL_HEIGHTS = (72, 100)
-"""The least and the largest preferred height by the number of rows, and with more rows."""
+"""The range of preferred panel heights by row count, and the fallback for more rows."""
 _ASPECT_RATIO = 0.62
 _USUAL_MARGIN = 35
 _SMALL_PANEL_WIDTH, _SMALL_MARKER_SCALE = 110, 0.75
@@ -70,7 +70,7 @@ def arrange(figure: go.Figure, width: float) -> None:
 
 
 def _arrangements(panels: Sequence[PrintPanel]) -> Iterator[Sequence[PrintPanel]]:
-    """Yield the panels at their places on a screen, and then in ever fewer columns."""
+    """Yield the panels as arranged on screen, then in fewer and fewer columns."""
     yield panels
     rows, columns = _shape(panels)
     if 1 < rows < columns and rows * columns == len(panels):
@@ -179,7 +179,7 @@ class _Grid:
         return self._right(panel) - self._left(panel)
 
     def _neighbour(self, panel: PrintPanel, letter: str) -> Scale | AxisNames | None:
-        """Return the x axis below a panel or the y axis before it, which could label its own."""
+        """Return the x axis below a panel or the y axis to its left, whose labels it may share."""
         row, column = panel.row, panel.column
         other = self._at.get((row + 1, column) if letter == "x" else (row, column - 1))
         return getattr(other, letter) if other and other.span == panel.span else None
@@ -199,7 +199,7 @@ class _Grid:
         """Yield the wrapped titles of a column's y axes, each with the panels that have it."""
 
         def title_and_part(panel: PrintPanel) -> tuple[str, int]:
-            # A title cannot pass a heading that goes on from the column before.
+            # A title cannot cross a heading that continues from the previous column.
             heading = self._headings[panel.row, panel.column]
             is_crossed = heading and heading == self._headings.get((panel.row, panel.column - 1))
             return self._title(panel, "y"), panel.row if is_crossed else -1
@@ -253,7 +253,7 @@ class _Grid:
     def _across(
         self, row: Sequence[PrintPanel], text_of: Callable[[PrintPanel], str], size: float
     ) -> list[_Text]:
-        """Return the texts of a row, each centred on the neighbours that have it, without a y."""
+        """Return a row's texts, each centred over the neighbours that share it, without a y."""
         texts = []
         for text, group in groupby(row, text_of):
             sharing = list(group)
@@ -268,7 +268,7 @@ class _Grid:
         x = self._x[panel.row, panel.column]
         if not self._shows_labels(panel, "x"):
             return _GAP  # For its ticks.
-        extent = width_of if x.angle else height_of  # A turned label hangs downwards.
+        extent = width_of if x.angle else height_of  # A rotated label hangs downwards.
         return _TICK + max((extent(text, SMALL_TEXT) for text in x.labels), default=0)
 
     def _notes(self, panel: PrintPanel, edge: int) -> list[tuple[Any, str]]:
@@ -296,7 +296,7 @@ def _headings(
 ) -> tuple[list[str], dict[_Place, str]]:
     """Return the wrapped heading of each row, and the heading of each panel by its place.
 
-    Rows have headings, and only the upper panels, if together they say all about every panel.
+    If row headings plus top-row headings identify every panel, other panels get no heading.
     """
     in_full = {(p.row, p.column): ", ".join(p.labels) for row in rows for p in row}
     if len(rows) == 1 or len(rows[0]) == 1 or len(rows[-1]) < len(rows[0]):

@@ -96,7 +96,7 @@ def _short_name(axis: Any) -> str:
 
 
 def _domain(axis: Any) -> tuple[float, float]:
-    """Return the domain of an axis, rounded so that places compare."""
+    """Return the domain of an axis, rounded so that equal positions compare equal."""
     start, end = axis.domain or (0, 1)
     return round(start, 3), round(end, 3)
 
@@ -115,7 +115,7 @@ def _recorded_texts(figure: go.Figure, subplots: Sequence[PrintSubplot]) -> list
 
 
 def _drawn_texts(figure: go.Figure, subplots: Sequence[PrintSubplot]) -> list[_Texts]:
-    """Return the texts on a screen. There a row, or a shared x axis, may have its text once."""
+    """Return the on-screen texts, where a row or a shared x axis may have its text only once."""
     headings = [*figure.select_annotations({"xref": "paper", "yanchor": "bottom"})]
     texts = []
     for subplot in subplots:
@@ -143,7 +143,7 @@ def _source(axis: Any) -> str:
 def _scales(
     subplots: Sequence[PrintSubplot], titles: Sequence[str], letter: str
 ) -> list[Scale | AxisNames]:
-    """Return what the "x" or "y" axis of each subplot shows. It fits all that share its range."""
+    """Return each subplot's "x" or "y" axis, fitted to all subplots that share its range."""
     keys: list[Hashable] = []
     sharing = defaultdict(list)
     for subplot, title in zip(subplots, titles, strict=True):

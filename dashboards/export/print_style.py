@@ -83,7 +83,7 @@ def _bars_in(entry: _LegendEntry) -> _LegendEntry:
 
 
 def _shown_by_a_bar(entry: _LegendEntry) -> _LegendEntry:
-    """Return the bars of an entry, and let one stand for it in the legend, with its pattern."""
+    """Return an entry's bars, and make one of them represent it in the legend, with its pattern."""
     bars = _bars_in(entry)
     if not _is_in_legend(bars):
         for trace in entry:
@@ -96,7 +96,7 @@ def _is_in_legend(traces: Sequence[Any]) -> bool:
 
 
 def _shows_measurements(trace: go.Scatter) -> bool:
-    """Return whether a trace is part of a curve, and not text, a highlight, an aid or a limit."""
+    """Return whether a trace is part of a curve, not a text, highlight, guide or capacity line."""
     is_grey = theme.MUTED in {str(trace.marker.color), trace.line.color}
     is_limit = trace.meta == CAPACITY_LABEL
     is_pale = np.max(trace.marker.opacity or 1) < 1
@@ -104,7 +104,7 @@ def _shows_measurements(trace: go.Scatter) -> bool:
 
 
 def _has_markers(trace: go.Scatter) -> bool:
-    """Return whether all points of a trace have markers, and not only those between gaps."""
+    """Return whether all points of a trace have markers, not just isolated ones."""
     return "markers" in trace.mode and not isinstance(trace.marker.opacity, tuple)
 
 
@@ -125,7 +125,7 @@ def _distinguish_curves(entries: Sequence[_LegendEntry]) -> None:
 
 
 def _set_symbol(trace: go.Scatter, curve_number: int) -> None:
-    """Change the shape of the markers of a trace. Hollow ones stay so, and special marks stay."""
+    """Change a trace's marker shape, keeping hollow markers hollow and special marks unchanged."""
     shape = _SHAPES[curve_number % len(_SHAPES)]
 
     def reshaped(symbol: str) -> str:

@@ -1,4 +1,4 @@
-"""All that is needed to draw a figure again, and the command `paxoscope figure` that does so."""
+"""The `Recipe` that reproduces a figure, and its `paxoscope figure` command."""
 
 import json
 import os
@@ -33,7 +33,7 @@ class Recipe:
     options: Mapping[str, Any] = field(default_factory=dict)
     """The keyword arguments of `Results.figure`."""
     run_ids: Mapping[Path, Sequence[str]] = field(default_factory=dict)
-    """The runs to draw of each folder. If it is empty, all are drawn."""
+    """The runs to draw per folder. If empty, all are drawn."""
 
     @cached_property
     def runs(self) -> pd.DataFrame:
@@ -50,7 +50,7 @@ class Recipe:
         return runs[runs["is_wanted"]].drop(columns="is_wanted")
 
     def draw(self) -> go.Figure:
-        """Draw the figure for a screen. Raises InputError if it does not suit the runs."""
+        """Draw the figure for a screen. Raises InputError if it does not apply to the runs."""
         if not self.name:
             raise InputError("figure '': must be the name of a figure, such as throughput")
         entry = CATALOGUE.get(current_name(self.name, CATALOGUE))
@@ -90,7 +90,7 @@ class Recipe:
 
 
 def folder_names(folders: Sequence[Path]) -> list[str]:
-    """Return names for folders that depend only on where they lie relative to each other."""
+    """Name folders by their paths relative to each other."""
     paths = [Path(os.path.abspath(folder)) for folder in folders]
     common = os.path.commonpath([path.parent for path in paths])
     return [path.relative_to(common).as_posix() for path in paths]

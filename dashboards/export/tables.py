@@ -140,7 +140,7 @@ def _number_columns(table: ComparisonTable, percentile: str) -> dict[str, Column
 def _setting_column(
     key: str, values: Sequence[Any], table: ComparisonTable
 ) -> tuple[str, Sequence[object]]:
-    """Return the title of a setting and its cells: plain numbers if all have a scale, or words."""
+    """Return a setting's title and cells: plain numbers if all have a scale, or else text."""
     heading = setting_heading(key, table.points["service"])
     unused = unused_lengths(key, table.points)
     if not unused and all(is_quantity(key, value) for value in values):
@@ -154,7 +154,7 @@ def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
     """Return the title of each measure that a paper shows, by the name of its column."""
     runs, main = table.points, table.question.measure
     hidden = set(_LEFT_OUT)
-    # If reads and writes were measured separately, their medians replace that of all requests.
+    # If reads and writes were measured separately, their medians replace the overall median.
     if has_own_latencies(runs):
         hidden.add("latency_ms_p50")
     titles = {}
@@ -170,7 +170,7 @@ def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
 def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
     """Return the median and the interval of a `measure` for each point, as an `Estimate`.
 
-    `measure` is the name of a column, such as that of the throughput.
+    `measure` is a column name, such as `throughput_rps`.
     """
     estimates = [Estimate.of(point, measure) for point in points_in(points)]
     return pd.Series(estimates, points.index, dtype=object)
@@ -225,7 +225,7 @@ class _Column(NamedTuple):
 
 
 def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
-    """Return a column as texts. Numbers get no commas between their thousands."""
+    """Return a column as texts, without thousands separators."""
     cells = [_as_marked(value) for value in values.tolist()]
     present = [cell for cell in cells if not _is_missing(cell)]
     is_number = bool(present) and all(isinstance(cell, Marked | Real) for cell in present)

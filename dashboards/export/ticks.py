@@ -64,11 +64,11 @@ class Scale:
 
     @property
     def length_min(self) -> float:
-        """The least length that leaves room for bars beside their texts."""
+        """The minimum length that leaves room for bars beside their texts."""
         return max((length for _, length in self.texts), default=0) / _TEXTS_SHARE_MAX
 
     def shares(self, values: ArrayLike) -> NDArray[np.float64]:
-        """Return where values lie along the axis, from 0 to 1. Those without a place are nan."""
+        """Return the positions of values along the axis, from 0 to 1, or nan if they have none."""
         places = plain_values(values).astype(float)
         if self.is_log:
             places = np.log10(np.where(places > 0, places, np.nan))
@@ -169,7 +169,7 @@ def letter_of_numbers(trace: Any) -> str:
 
 
 def _steps(low: float, high: float) -> Iterator[list[float]]:
-    """Yield the multiples of ever larger round steps that lie between two numbers."""
+    """Yield the ticks between two numbers, for increasingly large round steps."""
     for exponent in count(math.floor(math.log10((high - low) / _LABELS_MAX))):
         for step in (factor * 10.0**exponent for factor in (1, 2, 5)):
             if step > high - low:

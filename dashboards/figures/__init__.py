@@ -1,4 +1,4 @@
-"""Plotly figures: each module draws those of one subject from tables.
+"""Plotly figures, drawn from tables, with one module per subject.
 
 Most take `points`, the result of `experiments.analysis.aggregate_repeats`. Each function is a
 `theme.FigureType`, whose `description` explains how to read the figure. `catalogue` lists the

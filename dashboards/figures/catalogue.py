@@ -1,7 +1,7 @@
 """The catalogue of all figures of a result folder: which tables each reads, and what it shows.
 
-Reports, papers, the dashboard and the reproduction all take their figures from here. The name of a
-figure is that of its function. To add a figure, write the function and add an `CatalogueFigure` to
+Reports, papers, the dashboard and the reproduction all take their figures from here. A figure is
+named after its function. To add a figure, write the function and add a `CatalogueFigure` to
 `_ENTRIES`. Reports show it once `dashboards.figures.selection.questions` also lists it.
 """
 
@@ -99,7 +99,7 @@ class CatalogueFigure(NamedTuple):
     follows: Sequence[str] = _LINES
     """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
     of_sweep: Callable[[Sweep], Sequence[Any]] | None = None
-    """Returns what `read` does from a `Sweep` that the caller has already."""
+    """Like `read`, but from a `Sweep` that the caller already has."""
 
     def applies_to(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
@@ -118,18 +118,18 @@ class CatalogueFigure(NamedTuple):
 
     @property
     def takes_points(self) -> bool:
-        """Whether it needs no other table than the points."""
+        """Whether it needs only the points table."""
         return self.read is _read_points
 
     @property
     def takes_view(self) -> bool:
-        """Whether it has a `Layout`. Of any other figure, a view can only choose the runs."""
+        """Whether it has a `Layout`. Otherwise a view can only filter its runs."""
         return "view" in inspect.signature(self.plot).parameters
 
     def draw_sweep(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
-        """Draw the figure from the runs of a study that count, without computing its points again.
+        """Draw the figure from a sweep's counted runs, without recomputing its points.
 
-        So a marker carries its index in the study's points, or its run id. Raises as `draw` does.
+        So a marker carries its index in the sweep's points, or its run id. Raises as `draw` does.
         """
         assert sweep.folder is not None
         if self.of_sweep:
@@ -177,7 +177,7 @@ class CatalogueFigure(NamedTuple):
 def _with_filter(
     figure: go.Figure, view: View, runs: pd.DataFrame, shown: pd.DataFrame
 ) -> go.Figure:
-    """Complete a figure that has seen only the `shown` runs: print the filter, or offer others."""
+    """Print the filter on a figure drawn from the `shown` runs, or list alternative values."""
     facts = facts_of(figure)
     if "printed" in facts:
         offers = [
@@ -214,7 +214,7 @@ def current_name(name: str, offered: Collection[str]) -> str:
 def _reproduction_entry(
     plot: theme.FigureType[...], follows: Sequence[str] = _LINES
 ) -> CatalogueFigure:
-    """Return the entry of a figure that only suits its own suites of the reproduction."""
+    """Return the entry of a figure that applies only to its own reproduction suites."""
     own_suites = set(OF_REPRODUCTION[plot.__name__].suites)
 
     def applies_to(points: pd.DataFrame) -> bool:
@@ -268,7 +268,7 @@ def _open_loop_runs(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def _worst_runs(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the repeat with the longest wait of each point with faults."""
+    """Return the repeat with the most downtime for each point with faults."""
     worst_ids = [run.row["run_id"] for run in select_runs(runs)]
     return runs[runs["run_id"].isin(worst_ids)]
 
@@ -409,7 +409,7 @@ _ENTRIES = (
     CatalogueFigure(
         latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS
     ),
-    # These suit no points by themselves. A page or a user asks for them by name.
+    # These apply to no points by default. A page or a user asks for them by name.
     CatalogueFigure(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
     CatalogueFigure(
         latency_under_load,

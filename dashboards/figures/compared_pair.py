@@ -1,4 +1,4 @@
-"""Picks the two rows of a comparison table between which a protocol gains most."""
+"""Picks the pair of comparison table rows with the largest speedup between protocols."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -25,22 +25,22 @@ class ProtocolPair(NamedTuple):
 
     @property
     def contrast(self) -> Ratio:
-        """The measured throughputs of both protocols, whether they are peaks or not."""
+        """The ratio of the measured throughputs, whether or not they are peaks."""
         return compare(self.faster, self.slower, THROUGHPUT)
 
     @property
     def gain(self) -> Ratio:
-        """The peak of the faster protocol relative to that of the slower one."""
+        """The faster protocol's peak relative to the slower one's."""
         return speedup(self.faster, self.slower)
 
     @property
     def ratio(self) -> float:
-        """The throughput of the faster protocol divided by that of the slower one."""
+        """The faster protocol's throughput divided by the slower one's."""
         return self.contrast.times.value
 
 
 def largest_speedup(table: ComparisonTable) -> ProtocolPair | None:
-    """Return the comparison with the largest clear gain, if any two protocols can be compared."""
+    """Return the pair with the largest clear speedup, if any two protocols can be compared."""
     by_settings = defaultdict(list)
     for row in table.folded:
         if row.highest[THROUGHPUT] > 0:

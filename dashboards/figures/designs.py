@@ -1,7 +1,7 @@
 """Plots the ways to offload a leader side by side: their peaks, and what each of them costs.
 
 Each `DesignPanel` shows one measure of all designs under one condition. The first panels show the
-peak throughput for each size of requests. The others show the *price* of a design: how it does
+peak throughput for each request size. The others show the *price* of a design: how it does
 under a condition such as a fault or a wide-area network. The settings of a point say to which panel
 it belongs.
 """
@@ -46,7 +46,7 @@ _COLUMNS = 3
 _ROW_PIXELS = 280
 _LEGEND_PIXELS = 48
 _MARGIN_PIXELS = 48
-"""The space for the headings above the panels, and that for the axes below them."""
+"""The space for the headings above the panels, and for the axes below them."""
 _LEGEND_GAP_PIXELS = 30
 """The distance from the panels up to the legend."""
 _TITLE_CHARACTERS_MAX = 44
@@ -94,7 +94,7 @@ def panel_of(point: Point) -> DesignPanel:
     """Return the panel that shows a point."""
     if point["faults"]:
         measure = delay_measure_for(point["faults"])
-        # `DOWNTIME` is the longest wait of clients. It measures faults that interrupt the service.
+        # `DOWNTIME` measures faults that interrupt the service.
         condition = Condition.OUTAGE if measure == DOWNTIME else Condition.SLOW_HOST
         return DesignPanel(condition, 0, name_faults(point["faults"]), measure)
     if point["regions"]:
@@ -152,7 +152,7 @@ def has_designs(points: pd.DataFrame) -> bool:
 
     They must have several protocols, and a design with groups. A *position* is a place in a panel
     where designs are compared, and each design may have only one point there. The throughputs must
-    come from a search for the peak, and the prices from one setup.
+    come from a peak search, and the prices from one setup.
     """
     if not has_groups(points) or points["protocol"].nunique() < 2:
         return False
@@ -162,10 +162,10 @@ def has_designs(points: pd.DataFrame) -> bool:
     hosts = design_points["replicas"].mask(is_price, 0)
     positions = design_points[["design", "panel"]].assign(hosts=hosts)
     has_several_positions = len(positions[["panel", "hosts"]].drop_duplicates()) > 1
-    # The experiment "designs", which comes with Paxoscope, counts even with a single position.
+    # The built-in suite "designs" counts even with a single position.
     is_built_in_suite = set(design_points["suite"]) == {"designs"}
     has_one_point_per_position = not positions.duplicated().any()
-    # `tuned` lists the settings that a search for the peak has chosen.
+    # `tuned` lists the settings that a peak search has chosen.
     are_peaks_searched = bool((design_points.loc[~is_price, "tuned"] != "").all())
     return (
         (has_several_positions or is_built_in_suite)
@@ -185,13 +185,13 @@ def _by_panel(design_points: pd.DataFrame) -> dict[DesignPanel, pd.DataFrame]:
 
 
 def _varies_only_hosts(points: pd.DataFrame) -> bool:
-    """Return whether the design and the hosts tell the settings of all points of a panel."""
+    """Return whether a panel's points differ only in design and host count."""
     layout = place_settings(points, x="replicas", directions=())
     return not layout.printed and layout.is_x_numeric
 
 
 def _share_one_setup(prices: pd.DataFrame) -> bool:
-    """Return whether the points of prices have one number of hosts, one size and one load."""
+    """Return whether the price points share one host count, request size and load."""
     without_faults = prices[prices["faults"] == ""]  # After a fault, the load hardly matters.
     offered_loads = set(without_faults["arrival_rate_rps"]) - {0}
     return (
@@ -210,7 +210,7 @@ def _share_one_setup(prices: pd.DataFrame) -> bool:
     applies_to=has_designs,
 )
 def designs(points: pd.DataFrame) -> go.Figure:
-    """Plot a panel of lines for each size of requests, and one of bars for each price."""
+    """Plot a line panel per request size, and a bar panel per price."""
     design_points = classified(points)
     by_panel = _by_panel(design_points)
     panels = list(by_panel)
@@ -247,7 +247,7 @@ def designs(points: pd.DataFrame) -> go.Figure:
 
 
 def _title(panel: DesignPanel, points: pd.DataFrame, all_points: pd.DataFrame) -> str:
-    """Return the condition of a panel, above the settings in which others differ, as HTML."""
+    """Return a panel's condition, above the settings that set it apart, as HTML."""
     stated = {Condition.REQUEST_SIZE: "request_bytes", Condition.OFFERED_LOAD: "arrival_rate_rps"}
     phrases = []
     for key in _SETUP:

@@ -34,7 +34,7 @@ _CDF_AXIS = {"title": {"text": "CDF"}, "tickformat": ".0%", "range": [0, 1.02]}
 
 
 def _window_histograms(run: Run, timeline: pd.DataFrame, latency: pd.DataFrame) -> pd.DataFrame:
-    """Return the histograms of the measurement window, with the requests that wait at its end.
+    """Return the measurement window's histograms, including requests still pending at its end.
 
     The tables contain only that run.
     """

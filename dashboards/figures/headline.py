@@ -141,5 +141,5 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
 
 
 def _most_loads(asked: pd.DataFrame, question: Question) -> int:
-    """Return how many loads a protocol has at most with one combination of settings."""
+    """Return the maximum number of loads per protocol and combination of settings."""
     return int(asked.groupby([*question.contender.keys, *question.varied]).size().max())

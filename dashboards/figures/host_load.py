@@ -1,4 +1,4 @@
-"""Plots how busy the hosts were in the runs of a `Comparison`.
+"""Plots how busy the hosts were in the runs of a `ProtocolPair`.
 
 The leader, each slow host and the other hosts show their busiest resource: the CPU, the uplink or
 the downlink. The numbers come from the table of counters.
@@ -39,7 +39,7 @@ from experiments.text import format_ends, setting_phrase
 _HEIGHT_PIXELS = 330
 
 _ROLE = "protocol", "leads", "slow_host"
-"""The hosts that agree in these share a bar."""
+"""Hosts that agree in these columns share a bar."""
 
 
 _ROOM_FOR_NUMBERS = 1.35
@@ -193,7 +193,7 @@ def compared_settings(comparison: ProtocolPair, points: pd.DataFrame) -> str:
 
 
 def _of_protocol(point: Point, setting: str) -> str:
-    """Return a setting in words with the protocol of its point, or "" if it adds nothing."""
+    """Describe a setting together with its point's protocol, or return "" if it adds nothing."""
     name = theme.short_name(point["protocol"])
     if repeats_protocol(setting, point["protocol"]):
         return ""

@@ -41,7 +41,7 @@ def has_slow_hosts(points: pd.DataFrame) -> bool:
 def service_by_host(
     runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC
 ) -> go.Figure:
-    """Plot the service with the most clients. A host without clients has no bar."""
+    """Plot each serving host's throughput and latency at the highest client count."""
     layout = place_at_highest_load(runs, view, ["clients"])
     served = served_by_run(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
     if served.empty:

@@ -191,7 +191,7 @@ def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Fig
 
 
 def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
-    """Return how much higher the latency of each point is than that of JPaxos, as a share.
+    """Return each point's relative latency increase over JPaxos.
 
     Compares points with equal `replicas` and `accept_to`. The result is nan for JPaxos itself, and
     if JPaxos has no such point.
@@ -219,14 +219,13 @@ _BARS_MAX = 24
 def delay_measure_for(faults: str) -> str:
     """Return the measure that shows what clients notice of a schedule of faults.
 
-    That is the longest wait after an outage. It is the mean latency if the schedule is empty, or
-    only slows something down.
+    That is the downtime, or the mean latency if the schedule is empty or only slows something down.
     """
     return DOWNTIME if faults and not only_slows(faults) else MEAN_LATENCY
 
 
 def delay_measures(schedules: Iterable[str]) -> list[str]:
-    """Return the measures of some schedules of faults. The empty one is compared by the others'."""
+    """Return the measures for some fault schedules. An empty schedule uses the others' measures."""
     return sorted({delay_measure_for(faults) for faults in schedules if faults} or {MEAN_LATENCY})
 
 
@@ -251,7 +250,7 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
     applies_to=_has_few_delays,
 )
 def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot a bar for each point. Those without faults give way if they would displace others."""
+    """Plot a bar per point. Fault-free points are dropped if they would displace others."""
     schedules = points["faults"][view.is_shown(points)]
     has_one_measure = len(delay_measures(schedules)) == 1
     directions: list[Direction] = ["columns", "rows"] if has_one_measure else ["columns"]
@@ -275,7 +274,7 @@ TRIALS_MIN = 20
 """Minimum number of trials for a meaningful distribution."""
 
 _FAILOVER_TIMES = "leaderless_s", DOWNTIME
-"""The measures of a failover: the time without a leader, and the longest wait of a client."""
+"""The measures of a failover: the time without a leader, and the downtime."""
 
 
 def has_trials(points: pd.DataFrame) -> bool:
@@ -348,7 +347,7 @@ def are_in_regions(points: pd.DataFrame) -> bool:
 
 
 def has_regions(points: pd.DataFrame) -> bool:
-    """Return whether all points have regions. Reports leave it out if the load varies, too."""
+    """Return whether all points have regions, and the load does not vary."""
     return are_in_regions(points) and not (
         has_curves_by_clients(points) or has_offered_loads(points)
     )

@@ -1,9 +1,9 @@
 """Plots two checks of the model that gives each host a limited CPU and network.
 
-`capacity_and_throughput` compares three results for the same hosts: their capacity, the throughput
-in the simulator, and that of real processes on Ray. `calibration` shows how much the throughput
-depends on one assumption of the model: how the CPU time of a request is *split* between serving its
-client and executing it.
+`capacity_and_throughput` compares three results for the same hosts: their capacity, and their
+throughput in the simulator and on Ray. `calibration` shows how much the throughput depends on one
+assumption of the model: how the CPU time of a request is *split* between serving its client and
+executing it.
 """
 
 import math
@@ -45,7 +45,7 @@ def validation_bars(points: pd.DataFrame) -> pd.DataFrame:
     """Return a row for each protocol, number of replicas and `bar`, a key of `BAR_LABELS`.
 
     The row of a backend is its point with the highest throughput, whose index label is in `point`.
-    The row of the limit has the computed capacity as its throughput. If there is no valid point
+    The row "limit" has the computed capacity as its throughput. If there is no valid point
     for a row, its other columns are nan.
     """
     points = with_variants(points)
@@ -114,7 +114,7 @@ def _bar_legend(bar: str) -> go.Bar:
 
 
 def _bar_text(row: dict[Hashable, Any]) -> str:
-    """Return the text above a bar: its throughput and, if measured, its share of the limit."""
+    """Return the text above a bar: its throughput and, if measured, its share of capacity."""
     if math.isnan(row["throughput_rps"]):
         return "not<br>known" if row["bar"] == "limit" else "no valid<br>run"
     rate = format_si(row["throughput_rps"])
@@ -216,7 +216,7 @@ def _split_band(rows: pd.DataFrame) -> list[go.Scatter]:
 
 
 def _split_line(protocol: str, share: float, points: pd.DataFrame) -> dict[str, Any]:
-    """Return the line of one share of execution. It is solid for the shipped share, else dotted."""
+    """Return the line for one execution share: solid for the built-in share, else dotted."""
     curve = Curve.of(protocol, points, f"{theme.label(protocol)}, {share:.0%} execution")
     name = f"{theme.label(protocol)} ({_ORIGINS[protocol]})"
     line = measured_line(curve, "replicas", THROUGHPUT) | {"name": name, "error_y": None}

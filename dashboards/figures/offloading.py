@@ -1,9 +1,9 @@
-"""Plots the throughput that offloading the leader gains, and the latency that it costs.
+"""Plots the speedup from offloading the leader, and its latency cost.
 
 Each speedup compares a protocol with the baseline, which has no offloading. Both have the same
 network, request size and number of hosts.
 
-The figure has a heat map of gains for each protocol and network, and below them bars of latencies.
+The figure has a heat map of speedups per protocol and network, with latency bars below.
 """
 
 import math
@@ -37,12 +37,12 @@ from experiments.storage import built_in_protocols, find_presentation, protocol_
 from experiments.text import figure_text, format_ratio, with_bound
 
 _BUILT_IN = built_in_protocols()
-"""The descriptions of the protocols that come with Paxoscope, by name."""
+"""The descriptions of the built-in protocols, by name."""
 
 _BASELINES = {protocol.baseline for protocol in _BUILT_IN.values()}
 
 WITHOUT_OFFLOADING = tuple(name for name in reversed(_BUILT_IN) if name in _BASELINES)
-"""The baselines, in the order of preference, which is the reverse of that in `_BUILT_IN`.
+"""The baselines in order of preference, which is the reverse of their order in `_BUILT_IN`.
 
 The leader of a baseline sends all requests to all other hosts.
 """
@@ -69,7 +69,7 @@ _MAY_VARY = {
 """If the user has varied any other setting, the figure does not apply."""
 
 _SPEEDUP_MAX = 8
-"""The gain that has the strongest colour. Higher gains look the same."""
+"""The speedup with the strongest colour. Higher speedups look the same."""
 _ROW_PIXELS = 220
 _ROW_GAP_SHARE = 0.4
 _LATENCY = "latency_ms_p50"
@@ -172,7 +172,7 @@ def way(protocol: str) -> str:
 def in_order(protocols: Iterable[str]) -> list[str]:
     """Return each of the protocols once, by how much of the leader's work it offloads.
 
-    Protocols that offload alike are in the order of their baselines. Users' own come last.
+    Protocols that offload alike follow the order of their baselines. User protocols come last.
     """
     names = set(protocols)
     built_in = [
@@ -201,7 +201,7 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     applies_to=_has_offloading_at_peaks,
 )
 def relief(points: pd.DataFrame) -> go.Figure:
-    """Plot the gains as heat maps by protocol and network, and the latency without load."""
+    """Plot the speedups as heat maps by protocol and network, and the latency without load."""
     all_speedups = speedups(points)
     protocols = in_order(all_speedups["protocol"])
     networks = sorted(all_speedups[_NETWORK].unique())
@@ -290,7 +290,7 @@ def _speedup_map(protocol: str, cells: pd.DataFrame) -> go.Heatmap:
 
 
 def _marked_ratio(ratio: Ratio, unit: str = "") -> str:
-    """Return the ratio of a gain, with a sign such as \u2265 if it is only a bound."""
+    """Format a speedup, with a sign such as \u2265 if it is only a bound."""
     return with_bound(f"{format_ratio(ratio.times.value)}{unit}", ratio.times.bound)
 
 

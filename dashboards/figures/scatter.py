@@ -29,7 +29,7 @@ _USUAL = ("clients", "arrival_rate_rps", "replicas", "request_bytes", "batch_byt
 _NUMERIC = [key for key in SETTINGS if not isinstance(getattr(RunConfig(), key), str)]
 
 NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
-"""The settings that are numbers. Those that are usually varied come first."""
+"""The numeric settings, the commonly varied ones first."""
 
 
 @theme.plot("Custom", "Each marker is one combination of settings.")

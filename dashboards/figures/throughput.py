@@ -36,7 +36,7 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
     applies_to=_has_several_replicas,
 )
 def throughput_by_replicas(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median throughput and the computed limit vs. number of replicas."""
+    """Plot the median throughput and the capacity vs. number of replicas."""
     return _throughput_lines("replicas", throughput_by_replicas.title, points, view)
 
 
@@ -52,7 +52,7 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
     applies_to=_has_several_sizes,
 )
 def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the median throughput and the computed limit vs. size of a request."""
+    """Plot the median throughput and the capacity vs. request size."""
     return _throughput_lines("request_bytes", throughput_by_request_size.title, points, view)
 
 
@@ -102,7 +102,7 @@ _PER_HOST = "throughput_rps_per_host"
 
 
 def _is_landscape(points: pd.DataFrame) -> bool:
-    """Return whether exactly the protocol, the replicas and the size of requests vary."""
+    """Return whether exactly the protocol, the replicas and the request size vary."""
     return set(swept_settings(as_asked(points))) == {"protocol", "replicas", "request_bytes"}
 
 

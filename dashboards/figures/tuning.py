@@ -52,7 +52,7 @@ _TUNABLE = (
     *(key for key in DECLARED if key.startswith("dissemination_")),
     "requests_per_frame_max",
 )
-"""The settings among which the figure looks for the best. Others are conditions, with panels."""
+"""The settings that the figure optimizes over. Others are conditions, and get panels."""
 
 _FRONTIER = "Pareto frontier"
 _FRONTIER_MEANING = (
@@ -138,7 +138,7 @@ def _trial_hover_text(name: str, point: Point, tuned: Sequence[str]) -> str:
 
 
 def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> Iterator[str]:
-    """Yield in what the markers differ and, if there is one panel, the best settings."""
+    """Yield notes on how the markers differ and, if there is one panel, the best settings."""
     if not tuned:
         return
     yield f"Markers differ in: {', '.join(map(setting_noun, tuned))}."
@@ -149,7 +149,7 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
 
 
 def _pareto_frontier(curve: Curve, by_latency: pd.DataFrame) -> go.Scatter:
-    """Return a line through the points that have more throughput than all with a lower latency."""
+    """Return a line through the points that no lower-latency point matches in throughput."""
     highest_so_far = by_latency[THROUGHPUT].cummax()
     is_new_highest = highest_so_far > highest_so_far.shift(fill_value=0)
     best = by_latency[is_new_highest]
@@ -210,7 +210,7 @@ def throughput_by_batch_and_window(points: pd.DataFrame) -> go.Figure:
 
 
 def _heat_map(protocol: str, rows: pd.DataFrame, right: float) -> go.Heatmap:
-    """Return a heat map. `right` is the position of its scale, from 0 to 1 of the plot width."""
+    """Return a heat map. `right` is the position of its scale, from 0 to 1 of the plotting area."""
     name = theme.label(protocol)
     axes = {key: setting_title(key) for key in _HEAT_MAPS[protocol]}
     hovers = [
@@ -252,7 +252,7 @@ def ablation(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 
 
 _BARS_IN_HALF_MAX = 10
-"""The numbers of more bars would overlap in a panel of half the width."""
+"""With more bars, their numbers would overlap in a half-width panel."""
 
 
 def has_readers(points: pd.DataFrame) -> bool:
@@ -302,7 +302,7 @@ def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 
 
 def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points or runs with the fewest clients, of those that measure reads and writes."""
+    """Return the lowest-load points or runs among those that measure reads and writes."""
     return at_lowest_load(_with_reads(points))
 
 

@@ -33,7 +33,7 @@ class Lesson(NamedTuple):
     part: str = ""
     """The heading under which the lesson is listed."""
     for_hosts: Mapping[str, Mapping[str, Any]] = {}
-    """Settings that replace those of the script, by the number of hosts that a reader chooses."""
+    """Overrides of the script's settings, by the host count that a reader chooses."""
     added: tuple[str, ...] = ()
     """Settings that were added to the script after a release.
 
@@ -95,11 +95,11 @@ _FIGURE_8 = (
     # (c) Host 0 returns and wins term 4. It repairs the log of host 2, one entry at a time.
     "18ms heal; 18ms restart host 0; 28ms suspect replica 0; 30.5ms cut host 0 from host 3",
 )
-"""The faults for steps (a) to (c) of figure 8 in the Raft paper, which both of its ends share."""
+"""The faults for steps (a) to (c) of figure 8 in the Raft paper, shared by both endings."""
 
 
 def _figure_8_script(*faults: str) -> dict[str, Any]:
-    """Return the script of figure 8 of the Raft paper, with the faults of one of its two ends."""
+    """Return the script of figure 8 of the Raft paper, with the faults of one ending."""
     script = {**_RAFT, "hosts": 5, "leader": 1, "requests": "8.5ms host 0", "small_repairs": True}
     return {**script, "duration_ms": 50, "faults": "; ".join((*_FIGURE_8, *faults))}
 

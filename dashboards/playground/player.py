@@ -41,7 +41,7 @@ def script() -> str:
 
 
 def _add_module(name: str, modules: dict[str, str]) -> None:
-    """Add the converted code of a module to `modules`, after that of all that it imports."""
+    """Add a module's converted code to `modules`, after the modules that it imports."""
     source = (SCRIPTS / f"{name}.js").read_text("utf-8")
     for _, imported in _IMPORT.findall(source):
         if imported not in modules:

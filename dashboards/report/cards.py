@@ -48,7 +48,7 @@ class Face(NamedTuple):
 
 
 class Card(NamedTuple):
-    """A plot with its faces by switch position. Without a switch, the only position is ""."""
+    """A figure with its faces by switch position. Without a switch, the only position is ""."""
 
     plot: theme.FigureType[...]
     faces: Mapping[str, Face]

@@ -19,7 +19,7 @@ PERCENTILES = ("p95", "p99", "p99.9")
 """The percentiles that a reader can choose beside the median."""
 
 ROWS_MAX = 60
-"""A page shows no more rows of the table."""
+"""The maximum number of table rows on a page."""
 
 _LEGEND = {
     **theme.LEGEND_BELOW,
@@ -54,7 +54,7 @@ def percentiles(*shown: str) -> list[str]:
 
 
 def places(sweep: Sweep, question: Question) -> Sequence[FigureSlot]:
-    """Return the figures from left to right. The throughput stands before the latency."""
+    """Return the figures from left to right. The throughput comes before the latency."""
     figures = sorted(first_figures(sweep, question), key=lambda f: f.plot is headline.latency)
     wide: list[theme.FigureType[...]] = [faults_over_time]
     if REGION in sweep.points_by_region:

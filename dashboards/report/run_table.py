@@ -45,7 +45,7 @@ _SETTINGS_OF_EXTERNAL_SYSTEMS = {
     "protocol", "replicas", "clients", "service", "crash_model", "heartbeat_interval_ms",
     "suspect_timeout_ms",
 }  # fmt: skip
-"""The settings that describe a real system, such as etcd, even at their default values."""
+"""The settings that describe an external system, such as etcd, even at their default values."""
 
 
 class RunTable(NamedTuple):
@@ -106,7 +106,7 @@ def _summarise_points(
 
 
 def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
-    """Return the table of the runs at which a search has found the peak throughput, or None.
+    """Return the table of the runs at the peaks that a search found, or None.
 
     It has a column for the clients, and for other settings that the search has changed.
     """
@@ -121,7 +121,7 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
 def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
-    # A real system, such as etcd, ignores the settings of our protocols and of our model of hosts.
+    # An external system, such as etcd, ignores our protocol and host model settings.
     if are_real(runs).all():
         our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_EXTERNAL_SYSTEMS
         unused = {key for key in our_settings if _is_default(runs, key)}

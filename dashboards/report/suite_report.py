@@ -82,7 +82,7 @@ def write(folder: Path, sweep: Sweep | None = None) -> Path:
 
 
 def render_folder(folder: Path, sweep: Sweep | None = None) -> str:
-    """Return the report of a result folder as HTML. `sweep` is its own, if the caller has it.
+    """Return a result folder's report as HTML. Pass its `sweep` if it is already loaded.
 
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
     files, and names the figures that cannot be drawn.
@@ -204,7 +204,7 @@ def _period(runs: pd.DataFrame) -> str:
 def _notes_on_predictions(runs: pd.DataFrame) -> Iterator[str]:
     """Yield a sentence for each calibrated profile of the runs, with its largest known error.
 
-    Such a profile is a user's file with the costs of hosts, fitted to a real system.
+    A calibrated profile is a user's file of host costs, fitted to an external system.
     """
     for setting in filter(is_own, runs["profile"].unique()):
         try:

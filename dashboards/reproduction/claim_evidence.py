@@ -1,7 +1,7 @@
 """Draws the measurements by which a claim of a published paper was checked.
 
 The `Evidence` of a claim has several series of values, which become lines or bars, and a `Mark` at
-the claimed value or range. Each value has a `bound`: "exact", or words such as "at least" if a run
+the claimed value or range. Each value has a `bound`: "exact", or text such as "at least" if a run
 did not reach its peak throughput. `bound_marks` decides how those look.
 """
 

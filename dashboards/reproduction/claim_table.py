@@ -34,7 +34,7 @@ class Side(NamedTuple):
         return cls(read_scores(folder), place_of_reproduction(folder), is_measured, origin)
 
     def counterpart(self, score: Score) -> Score | None:
-        """Return its verdict on the claim that a score of the other side judges."""
+        """Return this side's verdict on the claim that the other side's `score` judges."""
         claim_id = score["id"].removeprefix(of_real_hosts.PREFIX)
         wanted = of_real_hosts.PREFIX + claim_id if self.is_measured else claim_id
         return next((own for own in self.scores if own["id"] == wanted), None)
@@ -71,7 +71,7 @@ class ClaimTable(NamedTuple):
 
     @property
     def counts(self) -> list[tuple[str, str]]:
-        """How many rows have each verdict, in words, with the colour of that verdict."""
+        """The row count per verdict, as text, with the verdict's colour."""
         counts = self.group.counts([row.score for row in self.rows])
         colours = {row.score["verdict"]: row.colour for row in self.rows}
         return [(text, colours.get(verdict, "gray")) for verdict, text in counts.items()]
@@ -86,7 +86,7 @@ class ClaimTable(NamedTuple):
 
 @cache
 def built_in_side() -> Side:
-    """Return the verdicts of the measurement that comes with Paxoscope."""
+    """Return the verdicts of the built-in measurement."""
     built_in = built_in_measurement()
     scores = of_real_hosts.scorecard(built_in.hardware, built_in.points)
     place = place_of_hardware(built_in.hardware)
@@ -94,7 +94,7 @@ def built_in_side() -> Side:
 
 
 def other_side(side: Side, candidates: Sequence[Side] = ()) -> Side | None:
-    """Return the first side of the other kind that shares a claim, or else the shipped one."""
+    """Return the first side of the other kind that shares a claim, or else the built-in one."""
     for other in (*candidates, built_in_side()):
         if other.is_measured != side.is_measured and any(map(other.counterpart, side.scores)):
             return other
@@ -124,7 +124,7 @@ def _row(score: Score, group: Group, other: Side | None, warnings: Sequence[str]
 
 
 def _quote(score: Score, side: Side) -> str:
-    """Return the value and the verdict of the other side, with what must be read with them."""
+    """Return the other side's value and verdict, with their caveats."""
     source = f"For comparison, {side.place} ({side.origin})"
     return (
         f"{source}: {score['ours']}, {PAPER.word_for(score['verdict'])}. {remark_on(score)}".strip()

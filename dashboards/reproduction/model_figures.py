@@ -1,7 +1,7 @@
-"""Figures that compare the peaks and latencies that our model predicts with those of real systems.
+"""Figures that compare the model's peaks and latencies with measurements of external systems.
 
-`Point` here is that of `model_errors`, with the model's peak (`model_rps`) and, if it was measured,
-the real one (`measured_rps`).
+A `ValidationPoint` has the model's peak (`model_rps`) and, if available, the measured one
+(`measured_rps`).
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Renders the two HTML reports that compare our model of hosts with real systems.
+"""Renders the two HTML reports that compare our host model with external systems.
 
 One shows a `Calibration`. The other, the validation, sets the peaks and latencies that the model
 predicts beside measured ones.

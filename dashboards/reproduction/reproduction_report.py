@@ -93,7 +93,7 @@ class Opening(NamedTuple):
 
 
 def available_figures(folder: Path) -> list[Figure]:
-    """Return the figures whose results are in a reproduction, those of its evaluation first."""
+    """Return the figures that a reproduction has results for, its evaluation's first."""
     ordered = dict.fromkeys([*evaluation_of(folder).figures, *FIGURES])
     figures = [FIGURES[figure_id] for figure_id in ordered]
     return [figure for figure in figures if _has_results(folder, figure)]
@@ -143,7 +143,7 @@ def evaluation_of(folder: Path) -> Evaluation:
 def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()) -> Opening:
     """Return what the report and the dashboard show first. Raises ResultsError.
 
-    `others` are further reproductions, of which one may stand beside this one.
+    `others` are further reproductions, one of which may be shown beside this one.
     """
     side = Side.read(folder)
     other = claim_table.other_side(side, others)
@@ -237,7 +237,7 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 def _outdated_note(scores: Sequence[Score]) -> str:
     """Return a remark if some verdicts are from a release that did not search for peaks, or "".
 
-    Scores from those releases are recognised by their lack of `evidence`.
+    Those releases' scores have no `evidence`.
     """
     if all("evidence" in score for score in scores):
         return ""

@@ -1,7 +1,7 @@
 """Chooses the result folder of a sweep from the form, directly below the *root*.
 
 A sweep may continue an existing folder if it still has all the points of that folder's suite. So it
-can add repeats or values, but never mixes its runs with those of other settings.
+can add repeats or values, but never mixes its runs with runs of other settings.
 """
 
 import itertools
@@ -31,7 +31,7 @@ class Destination(NamedTuple):
 
     folder: str
     suite_name: str
-    """The name that the suite has there. The ids of stored runs depend on it."""
+    """The suite's name in that folder. Stored run ids depend on it."""
     finished_ids: frozenset[str] = frozenset()
     """The runs that the folder has already."""
     continued: Path | None = None
@@ -44,14 +44,14 @@ def is_plain_name(name: str) -> bool:
 
 
 def _with_marks_as_letters(text: str) -> str:
-    """Return a text with a letter for each mark, such as a vowel sign of Hindi."""
+    """Replace each combining mark, such as a Hindi vowel sign, with a letter."""
     return "".join("a" if unicodedata.category(each)[0] == "M" else each for each in text)
 
 
 def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) -> Destination:
     """Return the folder of this name for a suite. Raise InputError if the suite must not use it.
 
-    A new folder leaves the names of shipped suites to them. `reserved` are for other commands.
+    A new folder cannot take a built-in suite's name. `reserved` names belong to other commands.
     """
     if not is_plain_name(name):
         raise InputError(
@@ -118,7 +118,7 @@ def _values_by_key(suite: Suite) -> dict[str, set[Value]]:
 
 
 def _is_free(folder: Path) -> bool:
-    """Return whether nothing has this path, or only an empty folder."""
+    """Return whether the path is unused or an empty folder."""
     if not os.path.lexists(folder):
         return True
     with suppress(OSError):

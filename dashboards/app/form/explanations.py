@@ -1,4 +1,4 @@
-"""Puts the review of a form into words: how each field was read, and how large the sweep is."""
+"""Describes the review of a form: how each field was read, and how large the sweep is."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -62,7 +62,7 @@ def _describe_profile(name: Value) -> str:
 
 
 def _kept_by_search(result: Review) -> str:
-    """Return which settings a search for the peak must not choose, if there is one."""
+    """Return a note on the settings that the peak search must keep, or ""."""
     if not any(result.values.get(PEAK, [])):
         return ""
     kept = [FIELDS[key].label for key in settings_with(Trait.TUNED) if key in result.values]
@@ -72,7 +72,7 @@ def _kept_by_search(result: Review) -> str:
 
 
 def _default(result: Review, key: str) -> str:
-    """Return what an empty setting is. That may follow from a profile, a workload or a disk."""
+    """Describe an empty setting's default, which may come from a profile, workload or disk."""
     assert result.suite is not None
     cases = result.suite.cases
     points = [point for point in result.points if key not in cases.get(point.case, {})]
@@ -103,7 +103,7 @@ def runs_text(suite: Suite) -> str:
 
 
 def describe_factors(suite: Suite) -> str:
-    """Return what multiplies to the runs of a suite, or "" if it has only one."""
+    """Return the run count as a product of factors, or "" for a single run."""
     times = " \N{MULTIPLICATION SIGN} "
     if any(key in case for case in suite.cases.values() for key in suite.axes):
         factors = [
@@ -141,7 +141,7 @@ def time_text(suite: Suite, destination: Destination, time_s: float) -> str:
 
 
 def notes(origin: Origin, result: Review) -> Iterator[str]:
-    """Yield what the suite of a form has or lacks, although no field shows it."""
+    """Yield notes on aspects of the suite that no field shows."""
     suite = result.suite
     if suite is None:
         return

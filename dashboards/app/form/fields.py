@@ -16,7 +16,7 @@ from experiments.suite.self_contained import built_in_names, is_settable, read_s
 from experiments.text import format_value, setting_heading, unit_label
 
 Entry = str | Sequence[str]
-"""A typed text, or the chosen ones among some choices."""
+"""Typed text, or the selected choices."""
 
 NAME = "name"
 DESCRIPTION = "description"
@@ -24,7 +24,7 @@ CASES = "case"
 PEAK = "peak"
 
 ENTRY_LENGTH_MAX = 10_000
-"""The most characters of an entry. A table of 20 regions fits."""
+"""The maximum entry length. A table of 20 regions fits."""
 
 
 class Field(NamedTuple):
@@ -58,7 +58,7 @@ SUITE_FIELDS: Mapping[str, Field] = {
         "Loads below the peak", "number of lower client counts to measure for each peak"
     ),
 }
-"""The fields for keys of the suite as a whole. Each has one value."""
+"""The suite-wide fields. Each has one value."""
 
 FIELDS: Mapping[str, Field] = {
     **{key: _setting_field(key) for key in KINDS if key != CASES},
@@ -105,7 +105,7 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
 
 
 def entry_of(key: str, values: Sequence[Value]) -> Entry:
-    """Return the entry that is read as these values."""
+    """Return the entry that parses to these values."""
     if FIELDS[key].choices:
         return [str(value) for value in values]
     if key == PEAK:
@@ -137,7 +137,7 @@ def _split(key: str, text: str) -> list[str]:
 
 
 def _values_of(key: str, item: str) -> list[str]:
-    """Return the values that an item of a list stands for: several if it is a range."""
+    """Expand a list item into its values: several if it is a range."""
     if not ranges.is_range(key, item):
         return [item]
     try:

@@ -1,6 +1,6 @@
-"""The *origin* of a form: the suite with which it is filled in, before the user changes it.
+"""A form's *origin*: the suite that fills it in before the user changes it.
 
-That is the example, a shipped suite, or the suite of a result folder. A folder may come from
+That is the example, a built-in suite, or the suite of a result folder. A folder may come from
 anyone, so its suite is only decoded here. Its values are checked like typed ones.
 """
 
@@ -31,7 +31,7 @@ class Origin(NamedTuple):
 
     kind: Literal["example", "suite", "folder"]
     name: str
-    """The name of the shipped suite or of the folder."""
+    """The name of the built-in suite or of the folder."""
     suite: Suite
 
     @property
@@ -43,7 +43,7 @@ class Origin(NamedTuple):
 
     @property
     def kept(self) -> dict[str, Value]:
-        """What the suite sets and the form cannot edit, beside its cases."""
+        """The suite's values that the form cannot edit, apart from its cases."""
         values = {key: getattr(self.suite, key) for key in _UNEDITABLE_KEYS}
         return {key: value for key, value in values.items() if value != getattr(DEFAULTS, key)}
 
@@ -90,7 +90,7 @@ EXAMPLE = Origin(
 
 
 def built_in(name: str) -> Origin:
-    """Return a shipped suite by its name, never by a path. Raise InputError."""
+    """Return a built-in suite by its name, never by a path. Raise InputError."""
     if name not in built_in_suites():
         raise InputError(f"{name}: no such suite; `paxoscope list` shows the shipped suites")
     return Origin("suite", name, load_suite(name))
@@ -126,7 +126,7 @@ def _with_values(suite: Suite, key: str, values: list[Value]) -> Suite:
 
 def _cases_without(suite: Suite, key: str, values: list[Value]) -> dict[str, dict[str, Value]]:
     """Return the cases without a setting, under names that still describe them."""
-    # Renaming reads the values of the cases. If they are refused, the form says so at the cases.
+    # Renaming reads the cases' values. If they are invalid, the cases field shows the error.
     with suppress(InputError):
         for case in suite.cases.values():
             check_settings(case)

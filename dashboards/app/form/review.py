@@ -1,4 +1,4 @@
-"""Turns the entries of the form into a suite, or says at each field what is wrong.
+"""Turns the form's entries into a suite, or reports an error per field.
 
 Each value is read by itself, as in a file. If all are valid, the suite is counted. If it is not too
 large, its points are searched for conflicts, and its folder is chosen.
@@ -43,7 +43,7 @@ class Review:
     errors: dict[str, str] = field(default_factory=dict)
     """What is wrong, by the key of a field. That field may be empty, or absent from the form."""
     suite: Suite | None = None
-    """None if a value is wrong. A suite that is too large, or has a wrong name, is there."""
+    """None if a value is invalid. Still set if the suite is too large or has an invalid name."""
     points: Sequence[RunConfig] = ()
     """The points of the suite, unless it is too large."""
     destination: Destination | None = None
@@ -144,7 +144,7 @@ def _suite(
 
 
 def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Suite:
-    """Return the suite with its description. A new sweep of other points inherits none."""
+    """Return the suite with its description. A new sweep with other points inherits none."""
     description = str(entries.get(DESCRIPTION, "")).strip()
     if len(description) > ENTRY_LENGTH_MAX:
         raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")

@@ -1,4 +1,4 @@
-"""How large a sweep is, and how large one may be that a browser starts."""
+"""Computes a sweep's size, and limits the sweeps that a browser may start."""
 
 import math
 from collections.abc import Iterable
@@ -15,10 +15,10 @@ from experiments.text import format_duration
 RUNS_MAX = 2000
 HOURS_MAX = 6
 PEAKS_MAX = 200
-"""The most points of a suite that searches peaks. Estimating one search takes up to 0.1 s."""
+"""The maximum points in a peak-search suite. Estimating one search takes up to 0.1 s."""
 
 MEMORY_MAX_GB = 2
-"""The most memory that the clients of one run and their requests may need."""
+"""The memory limit for one run's clients and their requests."""
 
 _BYTES_PER_CLIENT = 250
 _BYTES_PER_CLIENT_AND_REPLICA = 175
@@ -36,12 +36,12 @@ def count_points(suite: Suite) -> int:
 
 
 def count_runs(suite: Suite) -> int:
-    """Return the most runs that a suite has, without the trials of its searches for peaks."""
+    """Return a suite's maximum run count, excluding peak search trials."""
     return count_points(suite) * count_loads(suite) * suite.runs_per_point
 
 
 def count_loads(suite: Suite) -> int:
-    """Return the most loads that a point is measured at. Only a search chooses several."""
+    """Return the maximum number of loads per point. Only a search chooses several."""
     has_clients = "clients" in suite.base or "clients" in suite.axes
     if not suite.peak or has_clients or suite.base.get("faults"):
         return 1

@@ -1,7 +1,7 @@
 """Shows the current run of a sweep with its metrics. The activity bar has the sweep's progress.
 
 `view` returns empty components: a head with texts, and a figure. A callback fills them whenever the
-sweep reports progress. While the actors of a run start, the metrics are those of the previous run.
+sweep reports progress. While the actors of a run start, it shows the previous run's metrics.
 
 The callback sends only new samples, so that it hardly disturbs a run on the same machine. It sends
 a whole figure only for a new run or a new event, such as a crash.
@@ -128,7 +128,7 @@ def _figure_updates(
     }
     if drawn == latest:
         return {}
-    # A run that starts again has the same id, which depends only on its settings. So its samples
+    # A retried run has the same id, which depends only on its settings. So its samples
     # must match, too.
     can_extend = (
         drawn.get("last") in sample_keys
@@ -145,7 +145,7 @@ def _figure_updates(
 
 
 def _sample_key(moment: ProgressSample) -> list[float | None]:
-    """Return a key for a sample. Its time is not enough, as another run may have the same."""
+    """Return a sample's key. The time alone could match a sample of another run."""
     latencies_ms = (moment.latency_ms_p50, moment.latency_ms_p99)
     return [moment.time_s, moment.throughput_rps, *latencies_ms]
 

@@ -47,7 +47,7 @@ SIMULATION_S_MAX = 300.0
 """The page starts no simulation that is expected to take longer."""
 
 _OUTDATED = "outdated"
-"""The CSS class that hides what does not answer the form as it is now."""
+"""The CSS class that hides an answer once the form has changed."""
 
 
 class _Computed(NamedTuple):
@@ -143,10 +143,10 @@ def connect(app: Dash, results: ResultIndex) -> None:
         running = activity.running_commands(results)
         stored = stored_advice(results.root / question.folder_name)
         advice = computed.advice if stored is None else with_stored_results(computed.advice, stored)
-        # Questions that differ only in their needs share a folder, whose report is on the last one.
+        # Questions that differ only in their needs share a folder, whose report covers the last.
         has_report = advice is stored and bool(advice) and advice.remedies is not None
         status += _simulation_status(advice, computed.expected_s, running, has_report=has_report)
-        # The query draws the figure again, which the progress of a simulation does not change.
+        # A new query redraws the figure, which does not depend on the simulation's progress.
         is_progress = ctx.triggered_prop_ids.keys() == {"design-runs.n_clicks"}
         query = no_update if is_progress and question.query == known_query else question.query
         is_button_disabled = bool(running) or has_report or is_too_long
@@ -179,7 +179,7 @@ def _computed(question_json: bytes) -> _Computed:
 
 
 def _task(question: Question) -> Task:
-    """Return the command that simulates a question, with a title that tells it from others."""
+    """Return the command that simulates a question, with a distinctive title."""
     arguments = ("advise", *question.arguments)
     return Task(shlex.join(arguments), question.folder_name, arguments)
 

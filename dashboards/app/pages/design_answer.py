@@ -26,7 +26,7 @@ _OWN_LESSONS = {
     candidates.GROUPS: {"lesson": "groups"},
     candidates.GROUPS_OF_THREE: {"lesson": "groups-of-three"},
 }
-"""The query of the lesson for each design that has one of its own."""
+"""The lesson query for each design that has its own lesson."""
 
 _IN_BARS = (PEAK.heading, LIMIT.heading)
 """The columns that the bars show."""

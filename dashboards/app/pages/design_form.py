@@ -1,4 +1,4 @@
-"""The form of the page "Design": its fields, and the `Question` that their values ask.
+"""The form of the page "Design": its fields, and the `Question` built from their values.
 
 An empty field keeps the default of `paxoscope advise`. Numbers may have the units of that command.
 """
@@ -23,7 +23,7 @@ _NOT_GIVEN = "none"
 """The choice that leaves a field of the question at its default."""
 
 _TYPING_PAUSE_MS = 300
-"""The answer follows a typed value after this pause."""
+"""How long typing must pause before the answer updates."""
 
 
 class Field(NamedTuple):
@@ -138,7 +138,7 @@ def parse_question(values: Sequence[Any]) -> Question:
 
 
 def describe_error(error: InputError) -> tuple[str, str]:
-    """Return the key of the wrong field, if there is one, and the error in the form's words."""
+    """Return the key of the invalid field, if any, and the error message for the form."""
     if isinstance(error, ArgumentError):
         return error.name, f"{FIELDS[error.name].label}: {error.reason}"
     return "", str(error)

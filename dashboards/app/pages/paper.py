@@ -67,7 +67,7 @@ def layout(results: ResultIndex, query: str) -> Any:
 def connect(app: Dash, results: ResultIndex) -> None:
     """Open another reproduction when it is chosen, and draw the figures that can be seen."""
     open_chosen_folder(app, "paper-folder", "/paper")
-    # When the place of a figure comes into view, this puts the claim's id into its store "seen".
+    # When a figure's placeholder comes into view, this puts the claim's id into its store "seen".
     app.clientside_callback(
         ClientsideFunction("paxoscope", "noteWhatIsSeen"),
         Output("claims", "className"),  # Without an output, Dash ignores new pages.
@@ -188,7 +188,7 @@ def _runs_link(name: str, score: Score) -> list[Any]:
 
 
 def _figure_places(score: Score) -> list[Any]:
-    """Return the empty places that `draw` fills when the reader opens a row."""
+    """Return the placeholders that `draw` fills when the reader opens a row."""
     if not score.get("evidence"):
         return []
     claim_id = score["id"]
@@ -212,7 +212,7 @@ def _figure_of_claim(results: ResultIndex, name: str, claim_id: str) -> Any:
 
 
 def _cost_of_claim(results: ResultIndex, name: str, claim_id: str) -> Any:
-    """Return the figure of what a request costs, if the claim has one."""
+    """Return the claim's per-request cost figure, if it has one."""
     try:
         drawn = draw_cost(results.reproduction(name), claim_id)
     except ResultsError as error:

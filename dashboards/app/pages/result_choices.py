@@ -1,4 +1,4 @@
-"""What a reader can choose on the page "Results", and the controls for that.
+"""The reader's choices on the page "Results", and their controls.
 
 The link keeps the choices, as in `?folder=mine&subject=window&where.replicas=5`. A control changes
 the link, and the page is laid out anew from that.
@@ -25,7 +25,7 @@ SHOWN_SWEEP = "shown-sweep"
 """The id of the element whose data attributes name the folder and the baseline of the page."""
 
 WHERE = "where."
-"""What the name of a setting follows in a link."""
+"""The prefix of a setting's name in a link."""
 
 
 class Choices(NamedTuple):
@@ -109,7 +109,7 @@ class Choices(NamedTuple):
         }
 
     def table(self, sweep: Sweep) -> ComparisonTable:
-        """Return the comparison table of a study that has points."""
+        """Return the comparison table of a sweep that has points."""
         usual = sweep.table()
         subject = self.subject if self.subject in usual.question.subjects else ""
         measure = self.measure if self.measure in _measures(sweep, usual.question) else ""
@@ -128,14 +128,14 @@ def table_selectors(sweep: Sweep, table: ComparisonTable) -> list[Any]:
 
 
 def selector(parameter: str, label: str, names: Mapping[str, str], shown: str) -> Any:
-    """Return a choice of the value of a parameter of the link. `names` has the text of each."""
+    """Return a dropdown for a link parameter. `names` maps each value to its label."""
     look = {"size": "xs", "className": "inline", "maxDropdownHeight": 420}
     menu = {"width": "max-content", "position": "bottom-end"}
     return select(_id(parameter, shown), label, names, shown, comboboxProps=menu, **look)
 
 
 def percentile_switch(choices: Choices) -> Any:
-    """Return the choice of the percentile that stands beside the median."""
+    """Return the switch for the percentile shown beside the median."""
     shown = choices.percentile
     names = {name: name for name in percentiles(shown)}
     return switch(_id("percentile", shown), "Latency percentile", names, shown)
@@ -165,7 +165,7 @@ def _id(parameter: Any, shown: Any) -> dict[str, Any]:
 
 
 def _measures(sweep: Sweep, question: Question) -> list[str]:
-    """Return the main measures that say something about the points of a study."""
+    """Return the main measures that are meaningful for a sweep's points."""
     points = sweep.points
     is_known = points[list(MAIN_MEASURES)].notna().any()
     is_known[list(PHASE_COLUMNS)] = (points[list(PHASE_COLUMNS)] > 0).any()

@@ -33,7 +33,7 @@ class Drawn(NamedTuple):
 
     @property
     def printed(self) -> Sequence[Mapping[str, Any]]:
-        """The `Printed` settings of the figure that have other values, too."""
+        """The figure's `Printed` settings that have other values to choose from."""
         if isinstance(self.figure, Failure):
             return []
         return [each for each in facts_of(self.figure)["printed"] if len(each["values"]) > 1]

@@ -112,7 +112,7 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
     warnings = screen.unstated(sweep.shown(sweep.warnings))
     is_error = warnings["severity"] == "error"
     yield warnings_alert(warnings[is_error], sweep.all_runs)
-    # They come with a request of their own, so that they do not delay the first screen.
+    # They load in a separate request, so that they do not delay the first screen.
     yield dcc.Store(id="further-query", data=query)
     yield html.Div(id="further-figures")
     yield from point_panel.layout(results, choices)

@@ -1,7 +1,7 @@
 """The page "Run", which shows everything about one run.
 
-From top to bottom, `_page` yields a heading, links to related runs, what limited the throughput (or
-why the run does not count), a tile for each main measure, figures, and tables of the settings.
+From top to bottom, `_page` yields a heading, links to related runs, the bottleneck (or why the run
+does not count), a tile for each main measure, figures, and tables of the settings.
 
 A `run` is a row of the result folder's table of runs. `tables_over_time` holds the detailed
 `_TABLES` of the run, by name.
@@ -167,7 +167,7 @@ def _other_protocols(runs: pd.DataFrame, one_run: pd.DataFrame) -> Iterator[tupl
 def _bottleneck_or_failure(
     one_run: pd.DataFrame, tables_over_time: Mapping[str, pd.DataFrame]
 ) -> Iterator[Any]:
-    """Yield the reason why a run is not valid or, if it is, what limited its throughput."""
+    """Yield the run's bottleneck, or the reason why the run is not valid."""
     run = one_run.iloc[0]
     if not is_valid(one_run).iloc[0]:
         failed = run["outcome"] != "ok"
@@ -187,7 +187,7 @@ def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
     measures: list[str] = list(_TILES)
     if run["faults"]:
         measures += _TILES_OF_FAULTS
-    # After a failover, the longest wait is split into parts, such as the time without a leader and
+    # After a failover, the downtime is split into parts, such as the time without a leader and
     # the time until the client retries. Otherwise these are nan, and the comparison is False.
     has_downtime_parts = run["retry_wait_s"] >= 0
     if has_downtime_parts:
@@ -236,7 +236,7 @@ def _figures(
     events = tables_over_time["events"]
 
     def graph_of(name: str, plot: theme.FigureType[...], *arguments: object) -> Any:
-        """Return the graph of a plot with its Python code, or an alert if drawing fails."""
+        """Return a figure's graph with its Python code, or an alert if drawing fails."""
         label_by_folder = {path: ""}  # Labels tell folders apart, so a single one needs none.
         code = figure_code(label_by_folder, plot.__name__, [run["run_id"]])
         return explained_graph(name, plot, attempt(plot, lambda: plot(*arguments)), code)

@@ -36,7 +36,7 @@ class RunsState:
     x_scale: str = ""
     y_scale: str = ""
     where: tuple[str, ...] = ()
-    """The values to draw of some settings, each as in "replicas=5"."""
+    """The setting values to draw, each as in "replicas=5"."""
     filters: str = ""
     """The filters of the table's columns, as JSON."""
     ticked: tuple[str, ...] = ()
@@ -81,7 +81,7 @@ class RunsState:
 
     @property
     def filter_model(self) -> dict[str, Any]:
-        """The filters as the table, an AG Grid, takes them. Empty if they are no JSON object."""
+        """The filters in AG Grid's format. Empty if they are not a JSON object."""
         try:
             model = json.loads(self.filters or "{}")
         except ValueError:

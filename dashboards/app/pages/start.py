@@ -1,7 +1,7 @@
 """Two pages from which a reader starts measurements: the welcome, and the page "New sweep".
 
 `welcome` is the first page of a dashboard without results. `layout` is the page "New sweep", which
-also has the form of `start_form` and lists the shipped suites. Both have cards. The card of a
+also has the form of `start_form` and lists the built-in suites. Both have cards. The card of a
 `Task` has its duration, a button and its command line.
 """
 
@@ -61,7 +61,7 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
 
 
 def layout(results: ResultIndex, query: str) -> Any:
-    """Return the page with the form, the two ready-made tasks, and the shipped suites."""
+    """Return the page with the form, the two ready-made tasks, and the built-in suites."""
     has_form = activity.can_start_suites(results)
     parts = [
         html.H1("New sweep"),
@@ -110,7 +110,7 @@ def _subjects(*, has_form: bool) -> Iterator[Any]:
 def reproduction_card(
     results: ResultIndex, running: Sequence[RunningCommand], variant: str = "filled"
 ) -> Any:
-    """Return the card that offers the quick reproduction. `variant` is that of its button."""
+    """Return the card that offers the quick reproduction. `variant` styles its button."""
     return _task_card(
         results,
         running,
@@ -145,7 +145,7 @@ def _task_card(
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
     task = tasks.task_named(name)
-    if tasks.has_built_in_points(results.root / name):  # It may have got more repeats.
+    if tasks.has_built_in_points(results.root / name):  # It may have extra repeats.
         with suppress(InputError):
             task = tasks.task_of_folder(name, results.root)
     if conflict := tasks.conflict(task, results.root):

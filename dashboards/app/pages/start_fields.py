@@ -51,7 +51,7 @@ _SHORT_DESCRIPTIONS = {
     "request_bytes": "Payload of a request, such as 100 B, 4 kB",
     "arrival_rate_rps": "Rate of open-loop clients; 0 = closed loop",
 }
-"""Descriptions in place of those that are long, or name values that the form refuses."""
+"""Replacements for descriptions that are long, or that name values the form rejects."""
 
 
 def sections(origin: Origin, entries: Mapping[str, Entry], marked: Collection[str]) -> list[Any]:
@@ -78,7 +78,7 @@ def lists_help() -> Any:
 
 
 def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
-    """Return the input for a key of `FIELDS`, with the place for its reading."""
+    """Return the input for a key of `FIELDS`, with a placeholder for its reading."""
     declared = FIELDS[key]
     description = _SHORT_DESCRIPTIONS.get(key, declared.description)
     if key not in COMMON_KEYS:  # Error messages and the manual use this name.
@@ -95,7 +95,7 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
             value=["true"] if entry else [],
         )
     elif declared.choices:
-        # A value that is no choice stays, so that its error is shown and the user removes it.
+        # An unknown value stays, so that its error is shown and the user removes it.
         values = dict.fromkeys([*declared.choices, *entry])
         data = [{"value": value, "label": _choice_label(key, value)} for value in values]
         control = dmc.MultiSelect(
@@ -107,7 +107,7 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
 
 
 def reading_parts(reading: Reading) -> list[Any]:
-    """Return the content of the place below a field."""
+    """Return the content shown below a field."""
     parts: list[Any] = []
     if reading.values:
         parts = ["Read as", *(html.Span(value, className="value") for value in reading.values)]
@@ -142,7 +142,7 @@ def _section(title: str, *content: Any) -> Any:
 
 
 def _search() -> Any:
-    keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing a field that is there already leads to it.
+    keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing an existing field jumps to it.
     data = [
         {"value": key, "label": f"{FIELDS[key].label} ({key}): {FIELDS[key].description}"}
         for key in keys

@@ -40,7 +40,7 @@ from experiments.suite.subjects import suites_by_subject
 
 _ENTRIES = {"entry": ALL}
 _FORM = (State("form-origin", "data"), State(_ENTRIES, "id"), State(_ENTRIES, "value"))
-"""All that the server needs to know of a form."""
+"""The form state that the server needs."""
 
 _OTHER_LABELS = {NAME: "Folder name", CASES: "Cases"}
 
@@ -112,7 +112,7 @@ def layout(results: ResultIndex, query_text: str) -> Any:
 
 
 def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
-    """Return the choice of what to start from. The value of each option is its address."""
+    """Return the dropdown of origins. Each option's value is its address."""
     chosen = FormQuery(suite=query.suite, folder=query.folder).address
     groups = {"New": {FormQuery().address: "A new comparison"}}
     groups["Your sweeps"] = {FormQuery(folder=name).address: name for name in results.names()}
@@ -314,7 +314,7 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
 
 
 def _reading(results: ResultIndex, form: _Form, key: str) -> list[Any]:
-    """Return what stands below a field."""
+    """Return the content shown below a field."""
     result = form.review
     if key in result.errors:
         return []
@@ -344,7 +344,7 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
 
 
 def _hardware_alert(results: ResultIndex, form: _Form) -> Iterator[Any]:
-    """Yield a warning if the sweep would not get the hardware of the sweep that it reruns."""
+    """Yield a warning if a rerun would not get the original sweep's hardware."""
     result, origin = form.review, form.query.folder
     if not (origin and result.suite and result.points):
         return

@@ -18,7 +18,7 @@ from experiments.schema import THROUGHPUT, Point, cell, points_in, with_variants
 from experiments.text import figure_text, format_si, shorten_apart
 
 ROOM_FOR_LABELS = 1.15
-"""The axis is this many times as high as the highest error bar."""
+"""The axis height relative to the highest error bar."""
 
 _GROUP_NAME_MAX = 36
 """Longer names of groups are shortened to this many characters."""

@@ -50,7 +50,7 @@ class Axis:
 
     @property
     def in_two_lines(self) -> Self:
-        """This axis with a line break before the unit of its title, for a low panel."""
+        """This axis with a line break before the unit of its title, for a short panel."""
         return replace(self, title=self.title.replace(" (", "<br>("))
 
     def layout(self, points: pd.DataFrame) -> dict[str, Any]:
@@ -79,7 +79,7 @@ class Axis:
             axis = theme.log_axis(self.title, positive, self.ticks)
         else:
             axis = theme.padded_log_axis(self.title, positive, self.ticks)
-        axis["tickangle"] = 0  # Pages leave out level ticks that would overprint.
+        axis["tickangle"] = 0  # Pages drop horizontal tick labels that would overlap.
         distinct = np.unique(positive if is_log else values)
         if is_setting and are_apart(np.log(distinct) if is_log else distinct):
             if is_log and len(distinct) < theme.LOG_TICKS_MIN and theme.spans_widely(distinct):

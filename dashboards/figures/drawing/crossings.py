@@ -27,7 +27,7 @@ class _Polyline(NamedTuple):
 def marks(
     one: Mapping[float, Cell], other: Mapping[float, Cell], x_axis: Json, y_axis: Json
 ) -> Iterator[Json]:
-    """Yield a cross between each two clear leads of different lines, given by their x."""
+    """Yield a cross wherever the clear lead changes between two lines. Cells are keyed by x."""
     compared = ((x, Ratio.if_measured(cell, other[x])) for x, cell in one.items() if x in other)
     ratios = [(x, ratio) for x, ratio in compared if ratio and _is_comparable(ratio)]
     leads = [(x, ratio.verdict) for x, ratio in ratios if ratio.verdict.is_clear]

@@ -3,9 +3,8 @@
 A *curve* has the points of one protocol that differ in only one setting, usually the number of
 clients.
 
-A search for the peak chooses the clients and some other settings itself, and also measures a few
-lower loads. `as_asked` masks what it has chosen, so that only the settings that the user has varied
-remain.
+A peak search chooses the clients and some other settings itself, and also measures a few lower
+loads. `as_asked` masks its choices, leaving only the settings that the user varied.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -68,7 +67,7 @@ class Curve:
     percentile: str = "p99"
     """The latency that hover labels show beside the median."""
     is_baseline: bool = False
-    """Whether it belongs to the sweep with which another one is compared."""
+    """Whether it belongs to the baseline sweep."""
 
     @classmethod
     def of(cls, protocol: str, rows: pd.DataFrame, label: str = "", rank: int = 0) -> Self:
@@ -97,7 +96,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
     if along != "clients":
         table = without_lower_loads(table)
 
-    # A search for the peak may choose other settings at each point. That does not split a curve.
+    # A peak search may choose other settings at each point. That does not split a curve.
     asked = as_asked(table)
     swept = swept_settings(asked, keys)
 
@@ -157,7 +156,7 @@ def busiest(runs: pd.DataFrame) -> pd.DataFrame:
 def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs or points with the fewest clients.
 
-    A search for the peak gives each curve its own loads, so then each has its own fewest clients.
+    A peak search gives each curve its own loads, so the minimum is then taken per curve.
     """
     if not has_peaks(table):
         fewest: pd.DataFrame = table[table["clients"] == table["clients"].min()]
@@ -192,7 +191,7 @@ def has_curves_by_clients(points: pd.DataFrame) -> bool:
 
 
 def has_few_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are so few curves that each can have a line."""
+    """Return whether there are few enough curves to give each a line."""
     return len(split_into_curves(points)) <= _LINES_MAX
 
 

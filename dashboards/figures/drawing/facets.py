@@ -33,7 +33,7 @@ Draw = Callable[[Curve, str, str], Sequence[Json]]
 _CAPACITY_STYLE = {"dash": "dot", "width": 1.2}
 _CAPACITY_MARK = {"symbol": "line-ew-open", "size": 18}
 _CAPACITY_TIMES_MAX = 5
-"""A limit is left out if it is more than this many times the highest throughput of its panel."""
+"""A capacity line is omitted above this multiple of its panel's highest throughput."""
 
 _BOUND_MEANING = (
     f"{AT_LEAST} marks a lower bound: requests were still pending when the load stopped."
@@ -44,15 +44,15 @@ _COVERING_SHARE = 0.02
 _MARKER_SIZE_MAX = 16
 
 _TICK_CHARACTERS = 110
-"""The characters of names that fit side by side below all panels."""
+"""How many characters of tick labels fit across all panels."""
 
 
 class Shown(NamedTuple):
-    """A measure on the y axis. Those whose axes have the same title may share their scale."""
+    """A measure on the y axis. Measures with the same axis title may share a scale."""
 
     y: Axis
     label: str = ""
-    """What the titles of its panels call it, as plain text."""
+    """Its name in panel titles, as plain text."""
     further: Sequence[str] = ()
     """Other columns that are drawn on this axis."""
     layout: Layout | None = None
@@ -93,7 +93,7 @@ def lines(
     """Plot measures vs. setting `layout.x`, or against the measure `x`.
 
     Against a measure, numbers beside the markers give the value of the setting. Markers are not
-    joined if the setting has no scale. With `has_capacity`, throughputs have their computed limit.
+    joined if the setting has no scale. With `has_capacity`, throughputs get a capacity line.
 
     `marks` has an entry of the legend and a sentence for each kind of mark that `draw` may add. A
     trace names its kind in `meta`, and only the kinds that were drawn are explained.
@@ -218,7 +218,7 @@ def setting_axis(layout: Layout) -> Axis:
 
 
 def _least_gap(places: Any) -> float:
-    """Return the least distance of ascending places, as a share of their span."""
+    """Return the smallest gap between ascending positions, as a share of their span."""
     return float(np.diff(places).min() / np.ptp(places)) if len(places) > 1 else 1.0
 
 
@@ -277,9 +277,9 @@ def _telling_values(layout: Layout, column: str) -> Any:
 
 
 def _even_steps(layout: Layout) -> dict[float, str]:
-    """Return the tick of each value of `layout.x` if they get equal distances, or else none.
+    """Return a tick per value of `layout.x` if the values must be evenly spaced, or else none.
 
-    That is for 0 beside values that need a logarithmic axis, because no scale shows them all.
+    That happens if 0 occurs with values that need a logarithmic axis: no scale shows them all.
     """
     values = np.unique(_numbers(layout.points, [layout.x]))
     if layout.view.log_x is None and values[0] == 0 and theme.spans_widely(values[1:]):
@@ -288,7 +288,7 @@ def _even_steps(layout: Layout) -> dict[float, str]:
 
 
 def _numbers(points: pd.DataFrame, columns: Iterable[str]) -> Any:
-    """Return the finite values in those of the columns that the points have."""
+    """Return the finite values of the columns, skipping any that the points lack."""
     values = np.concatenate([points[key].to_numpy(float) for key in columns if key in points])
     return values[np.isfinite(values)]
 
@@ -302,7 +302,7 @@ def _y_values(each: _Cell, *, has_capacity: bool) -> Any:
 
 
 def _by_capacity(panel: Panel) -> tuple[list[Curve], list[Curve]]:
-    """Return the curves whose limit is drawn, and those whose limit would flatten the panel."""
+    """Split the curves by whether their capacity is drawn or would flatten the panel."""
     highest_rps = _numbers(panel.points, [THROUGHPUT]).max(initial=0.0)
     near: list[Curve] = []
     distant: list[Curve] = []
@@ -315,7 +315,7 @@ def _by_capacity(panel: Panel) -> tuple[list[Curve], list[Curve]]:
 def _x_axes(
     layout: Layout, x: Axis, cells: Sequence[_Cell], ticks: Mapping[Any, str]
 ) -> list[tuple[Json, str]]:
-    """Return the x axis of each cell, and the name of its scale. `ticks` get equal distances."""
+    """Return each cell's x axis and the name of its scale. `ticks` are evenly spaced."""
     if x.column != layout.x:
         return _scales(x, cells, [_numbers(each.panel.points, [x.column]) for each in cells])
     if not layout.is_x_numeric:
@@ -347,7 +347,7 @@ def _y_axes(cells: Sequence[_Cell], values_of: Callable[[_Cell], Any]) -> list[t
 def _scales(axis: Axis, cells: Sequence[_Cell], values: Sequence[Any]) -> list[tuple[Json, str]]:
     """Return an axis for the values of each cell, and the name of its scale.
 
-    All cells share it if they stay readable, or else those of a column, or of a row, or none.
+    It is shared as widely as readability allows: by all cells, per column, per row, or not at all.
     """
     groupings = (
         [""] * len(cells),
@@ -421,7 +421,7 @@ def _uncover(traces: Sequence[Json]) -> None:
 
 
 def _leave_out_zeros(trace: Json, x_axis: Json, y_axis: Json) -> None:
-    """Remove the values that a logarithmic axis has no place for. A line would run off to them."""
+    """Remove values that a logarithmic axis cannot show. A line would run off towards them."""
     for letter, axis in (("x", x_axis), ("y", y_axis)):
         if axis.get("type") == "log":
             trace[letter] = [np.nan if each == 0 else each for each in trace[letter]]
@@ -444,7 +444,7 @@ def _separate_markers(curve: Curve, traces: Sequence[Json], ticks: Mapping[str, 
 
 
 def _capacity_line(curve: Curve, x: str) -> Json:
-    """Return the computed limit of a curve. The legend shows and hides both together."""
+    """Return a curve's capacity line. The legend toggles both together."""
     return {
         "type": "scatter",
         "x": curve.rows[x].tolist(),

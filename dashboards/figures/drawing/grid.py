@@ -9,7 +9,7 @@ The figure is built from dicts in one step, because Plotly validates all of it a
   `y_title`. The texts are plain.
 - `notes`: the lines of plain text above the panels, which are one annotation named `NOTES`.
 - `marks`: sentences that explain the marks that were drawn.
-- `where`, in some figures: the drawn values of settings of which the figure may leave out others.
+- `where`, in some figures: the drawn values of settings whose other values may be left out.
 """
 
 import textwrap
@@ -41,12 +41,12 @@ _GAP = 14
 _MARGIN_BELOW = 64
 _PANEL_HEIGHTS = {1: 300, 2: 210}
 _LOW_PANEL_HEIGHT = 160
-"""The height of a panel by the number of rows, and with more rows."""
+"""The panel height by row count, and the fallback for more rows."""
 
 _COLUMN_GAP, _COLUMN_GAP_WITH_TICKS, _COLUMN_GAP_WITH_TITLE = 0.03, 0.06, 0.1
 """Shares of the figure's width."""
 _LINE_LENGTH = 100
-"""The characters of a line that fit across all panels."""
+"""How many characters fit in a line across all panels."""
 
 _BAR_PIXELS = 26
 
@@ -150,7 +150,7 @@ def draw_grid(
 
 
 def height_for_bars(subplots: Sequence[Subplot], bar_pixels: int = _BAR_PIXELS) -> int:
-    """Return the height of a panel that has room for the most horizontal bars of any subplot."""
+    """Return a panel height that fits the subplot with the most horizontal bars."""
     most_bars = max(len(subplot.y["categoryarray"]) for subplot in subplots)
     return bar_pixels * (most_bars + 1)
 
@@ -186,7 +186,7 @@ def wrapped(text: str, length: int) -> str:
 
 
 def _lines(text: str, length: int) -> list[str]:
-    if _length(text) > len(text):  # Such scripts have no spaces, and break anywhere.
+    if _length(text) > len(text):  # CJK scripts have no spaces, and break anywhere.
         return textwrap.wrap(text, max(length * len(text) // _length(text), 1))
     return textwrap.wrap(text, length, break_long_words=False, break_on_hyphens=False)
 
@@ -239,7 +239,7 @@ def _axes(subplots: Sequence[Subplot]) -> list[tuple[Json, Json]]:
 def _fix_shared_ranges(axes: Sequence[Json], subplots: Sequence[Subplot], letter: str) -> None:
     """Give a range to the numeric "x" or "y" axes that are shared and have none.
 
-    Plotly finds none for them if another shared axis has one, and then draws empty panels.
+    Plotly computes no range for them if another shared axis has one, and draws empty panels.
     """
     sharing = defaultdict(list)
     for index, axis in enumerate(axes):

@@ -1,4 +1,4 @@
-"""Traces that help to read a figure but are no data: guide lines, marks and entries of legends."""
+"""Traces that are reading aids, not data: guide lines, marks and legend entries."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any

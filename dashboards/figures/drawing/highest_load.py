@@ -26,7 +26,7 @@ def has_points(points: pd.DataFrame) -> bool:
 def at_highest_load(runs: pd.DataFrame, loads: Collection[str] = LOADS) -> pd.DataFrame:
     """Return the runs with the highest offered load of each case, and most clients of each curve.
 
-    Of the two, only the settings among `loads` select runs.
+    Each of these two filters applies only if its setting is in `loads`.
     """
     if "arrival_rate_rps" in loads:
         rates = runs["arrival_rate_rps"].to_numpy()
@@ -38,7 +38,7 @@ def at_highest_load(runs: pd.DataFrame, loads: Collection[str] = LOADS) -> pd.Da
 def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str] = LOADS) -> Layout:
     """Return the layout of valid runs. It has no x axis, and leaves the columns to the figure.
 
-    Of the settings `loads`, it has only the highest values, unless the view gives them panels.
+    It keeps only the highest value of each setting in `loads`, unless the view gives it panels.
     """
     without_panels = {*loads} - {view.rows, view.columns}
     runs = at_highest_load(runs[view.is_shown(runs)], without_panels)
@@ -55,7 +55,7 @@ def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
 
 
 def load_notes(layout: Layout) -> Iterator[str]:
-    """Yield the loads in words, unless a printed value, a title or the legend has them."""
+    """Yield notes on the loads, unless a printed value, a title or the legend states them."""
     if layout.tuning:
         return
     is_shared = len({*map(_load_phrase, records_of(layout.points))}) == 1

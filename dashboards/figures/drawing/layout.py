@@ -66,10 +66,10 @@ AUTOMATIC = View()
 _PANELS_MAX = 25
 _VALUES_MAX = 12
 _IN_ONE_DIRECTION_MAX = 6
-"""A setting gets a printed value instead of more panels than these, unless the user asks."""
+"""A setting that needs more panels than this gets a printed value, unless the user asks."""
 _CHOSEN_PANELS_MAX = 64
 _COLUMNS_MAX = 5
-"""More panels of a row continue in the next one."""
+"""A row with more panels wraps."""
 
 _FIRST_IN_PANELS = (*NAMES, "folder", "faults", "request_bytes", "replicas")
 _FIRST_ON_X = (*LOADS, "replicas", "request_bytes", "batch_bytes_max", "window")
@@ -83,14 +83,14 @@ _AT_SOME_LOADS = "with settings tuned for each peak"
 
 
 class Printed(NamedTuple):
-    """A setting of which the figure shows one value."""
+    """A setting that the figure fixes at one value."""
 
     setting: str
     value: Any
     values: Sequence[Any]
     """All values that a selector can offer, for `View.where`."""
     text: str
-    """The value in words, as plain text."""
+    """The value's label, as plain text."""
 
 
 class Panel(NamedTuple):
@@ -101,7 +101,7 @@ class Panel(NamedTuple):
     """Both count from 0, at the top left."""
     settings: Mapping[str, Any]
     labels: Sequence[str]
-    """These settings in words, as plain text."""
+    """The labels of these settings, as plain text."""
     points: pd.DataFrame
     """Empty where the sweep has a gap."""
     curves: Sequence[Curve]
@@ -119,13 +119,13 @@ class Layout:
     panels: Sequence[Panel]
     """Row by row."""
     points: pd.DataFrame
-    """The points of all panels. The column `x_label` has their value of `x` in words."""
+    """The points of all panels. The column `x_label` describes their value of `x`."""
     x_labels: Sequence[str]
     """The values of `x_label`, in order."""
     is_x_numeric: bool
     """Whether `x` has a scale, along which a line can join points."""
     tuning: str
-    """What a search for peaks has chosen, in words, or ""."""
+    """A description of what a peak search has chosen, or ""."""
     view: View
     colour: str = PROTOCOL
     in_legend: Sequence[str] = ()
@@ -238,7 +238,7 @@ def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
 
 
 class _Sweep:
-    """The settings of some rows as the user has asked for them. Rows are known by position."""
+    """The settings of some rows as the user requested them. Rows are identified by position."""
 
     def __init__(
         self, asked: pd.DataFrame, dimensions: Mapping[str, Dimension], baseline: str = ""
@@ -265,7 +265,7 @@ class _Sweep:
         return sorted({column[position] for position in positions}, key=self.order(key))
 
     def labels(self, key: str) -> Mapping[Any, str]:
-        """Return each value of a setting in words, with its companions. No two are equal."""
+        """Return a unique label for each value of a setting, including its companions."""
         if key not in self._labels:
             keys = self.dimensions.get(key, Dimension(key)).keys if key != PROTOCOL else [key]
             a_row_with = {value: position for position, value in enumerate(self.column(key))}
@@ -349,9 +349,9 @@ def _overlaid_settings(table: pd.DataFrame) -> list[str]:
 def _loads_of_searches(
     table: pd.DataFrame, is_shown: Any, x: str, at_load: Load | None
 ) -> tuple[pd.DataFrame, Any, str]:
-    """Keep the loads of searches for peaks that a figure needs, and say which these are.
+    """Keep the peak search loads that a figure needs, and describe them.
 
-    Return the remaining rows, whether each of them is shown, and the words.
+    Return the remaining rows, whether each of them is shown, and the description.
     """
     if "tuned" not in table or not has_peaks(table) or x == "clients":
         return table, is_shown, _AT_SOME_LOADS
@@ -376,7 +376,7 @@ def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
 
 
 def _usual_x(table: pd.DataFrame, taken: Sequence[str]) -> str:
-    """Return the dimension that suits the x axis best: the load, another number, or a name."""
+    """Return the best dimension for the x axis: the load, another number, or a name."""
     if "peak_role" in table and (table["peak_role"] != BELOW).any():
         table = without_lower_loads(table)
     asked = _as_asked(table, has_own_clients=False)
@@ -431,7 +431,7 @@ def _choose_panels(
 
 
 def _choose_value(sweep: _Sweep, key: str, shown: Sequence[int], at_load: Load | None) -> Any:
-    """Return the value with the most points: of equal ones the first, or the highest load."""
+    """Return the value with the most points. Ties go to the first value, or the highest load."""
     column = sweep.column(key)
     counts = Counter(column[position] for position in shown)
     values = sweep.values(key, shown)
@@ -485,7 +485,7 @@ def _panels(
 
 
 def _styles(sweep: _Sweep, shown: Sequence[int]) -> dict[tuple[Any, ...], tuple[str, int]]:
-    """Return each contender's name as HTML, and its rank among those of its protocol."""
+    """Return each contender's name as HTML, and its rank within its protocol."""
     a_row_of = {sweep.contenders[position]: position for position in shown}
     orders = [*map(sweep.order, sweep.dimensions[PROTOCOL].keys)]
     contenders = sorted(

@@ -12,7 +12,7 @@ from dashboards.figures.style import theme
 from experiments.text import figure_text, format_value, setting_noun, unit_label
 
 _CHARACTER_WIDTH, _LINE_HEIGHT = 0.016, 0.06
-"""The size of a label as shares of a panel that fills the figure, if that is small."""
+"""The size of a label, as shares of a small single-panel figure's panel."""
 
 _SIDES = {
     "top left": (-1, 1),
@@ -20,7 +20,7 @@ _SIDES = {
     "top right": (1, 1),
     "bottom left": (-1, -1),
 }
-"""Where a label may stand, by preference, with its direction from the marker."""
+"""Label positions in order of preference, each with its direction from the marker."""
 
 _Box = tuple[float, float, float, float]
 """The middle of a label, its width and its height, as shares of its panel."""
@@ -44,7 +44,7 @@ def label_markers(
 ) -> None:
     """Add labels to the trace of each curve of a panel.
 
-    A label that would overprint something is left out if it can be counted along its line.
+    An overlapping label is dropped if it can be inferred by counting along its line.
     """
     if len(layout.x_labels) == 1 or not traces:
         return

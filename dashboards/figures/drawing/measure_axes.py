@@ -1,4 +1,4 @@
-"""The two axes of a figure of the first screen. Their ticks and titles are words and units."""
+"""The two axes of a first-screen figure, with readable labels and units."""
 
 import math
 from collections.abc import Mapping, Sequence
@@ -26,7 +26,7 @@ _LOG_STEPS = ((1,), (1, 3), (1, 2, 5), (1, 1.5, 2, 3, 4, 5, 7))
 """The ticks of a power of ten, from the fewest to the most."""
 
 _TICK_CHARACTERS = 70
-"""The characters of names that fit side by side below all panels."""
+"""How many characters of tick labels fit across all panels."""
 
 _GRID_ONLY = {"tickformat": ",~r", "showline": False, "ticks": "", "ticklabelstandoff": 4}
 
@@ -89,7 +89,8 @@ def measure_axes(
 ) -> list[tuple[Json, str]]:
     """Return the y axis of each panel for some measures, and the name of its scale.
 
-    All panels share it, unless they do not differ in the subject and some bars would be too small.
+    All panels share it, unless that makes bars too small. Then only panels that differ in just the
+    subject do.
     """
     panels = layout.panels
     values = [_values(panel.points, columns) for panel in panels]

@@ -22,10 +22,10 @@ from experiments.text import OVERLOADED, cell_text
 
 _PANEL_HEIGHTS_PIXELS = {1: 220, 2: 150}
 _LOW_PANEL_HEIGHT_PIXELS = 130
-"""The height of a panel by the number of rows, and with more rows."""
+"""The panel height by row count, and the fallback for more rows."""
 
 _CHARACTERS_ABOVE_BARS_MAX = 48
-"""The characters of numbers that fit side by side above the bars in a row of panels."""
+"""How many characters of numbers fit above the bars in a row of panels."""
 
 _LIGHTEST, _DARKEST = 0.5, -0.3
 """The shares of white and of black in the first and the last shade of a protocol."""
@@ -36,7 +36,7 @@ _FURTHER_MARK = {"symbol": "line-ew", "size": 12}
 _BAR_IN_LEGEND = {"symbol": "square", "size": 11}
 _OVERLOAD_MARK = {"symbol": "arrow-up", "size": 10}
 _OVERLOAD_STEP_SHARE = 0.04
-"""How far the arrow of each further curve stands below the last, as a share of the axis."""
+"""The offset between the overload arrows of successive curves, as a share of the axis."""
 
 _ONLY_A_MARK = {"hoverinfo": "skip", "showlegend": False, "cliponaxis": False}
 
@@ -46,7 +46,7 @@ def measure_panels(
 ) -> go.Figure:
     """Plot a measure of points with the column `BELOW_PEAK`.
 
-    `further` has the name and the column of percentiles that stand above it.
+    `further` has the name and the column of each percentile drawn above it.
     """
     x = SettingAxis(layout)
     columns = [measure, *further.values()]
@@ -110,7 +110,7 @@ class _Drawing:
             yield from crossings.marks(one, other, self._x.layout, y)
 
     def legend(self) -> Iterator[go.Scatter]:
-        """Yield an entry for each name of curves. It never has the look of a bound."""
+        """Yield a legend entry per curve name, never styled as a bound."""
         for name, curve in self._by_name.items():
             colour = {"color": self._colour(curve)}
             look = {"marker": (_BAR_IN_LEGEND if self._has_bars else self._marker(curve)) | colour}
@@ -225,7 +225,7 @@ class _Drawing:
         }
 
     def _overloads(self, curve: Curve, cells: Sequence[Cell], y: Json) -> Json:
-        """Return arrows at the upper edge. Those of several curves stand below each other."""
+        """Return overload arrows at the upper edge, stacked if several curves have them."""
         pairs = zip(self._x.places(curve), cells, strict=True)
         places = [place for place, cell in pairs if cell.estimate.is_overloaded]
         low, high = y["range"]
@@ -242,7 +242,7 @@ class _Drawing:
         }
 
     def _colour(self, curve: Curve) -> str:
-        """Return the colour of a protocol. Several curves of one go from light to dark."""
+        """Return the protocol's colour. Several curves of one protocol go from light to dark."""
         last_rank = max(each.rank for each in self._curves if each.protocol == curve.protocol)
         if not last_rank:
             return theme.colour(curve.protocol)

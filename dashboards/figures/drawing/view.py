@@ -21,7 +21,7 @@ PERCENTILES = tuple(sorted([*LATENCIES, "p90"]))
 
 @dataclass(frozen=True)
 class View:
-    """The choices of a user. A figure makes those that are left out.
+    """A user's choices. The figure decides any that are left out.
 
     Raises InputError for a choice that no results could allow.
     """
@@ -33,7 +33,7 @@ class View:
     columns: str = ""
     """The setting with a column of panels for each of its values."""
     where: Mapping[str, Any] = field(default_factory=dict)
-    """The value, or the values, to draw of some settings. They are kept as tuples.
+    """The value or values to draw, per setting. They are stored as tuples.
 
     A number may be given as text, and "auto" stands for what a search has chosen.
     """
@@ -94,7 +94,7 @@ class View:
 
 
 def such_as(wrong: object, known: Iterable[str]) -> str:
-    """Return the end of an error message, with the names that are most like a wrong one."""
+    """Return the end of an error message, suggesting the names closest to `wrong`."""
     return f"such as {' or '.join(get_close_matches(str(wrong), list(known), n=2, cutoff=0))}"
 
 
@@ -105,7 +105,7 @@ def _as_tuple(values: object) -> tuple[Any, ...]:
 
 
 def _has_value(key: str, column: "pd.Series[Any]", wanted: object) -> Any:
-    """Return where a column has the wanted value. Raises InputError if it has it nowhere."""
+    """Return a mask of the rows with the wanted value. Raises InputError if there are none."""
     known = sorted(column.unique().tolist())
     equal = [value for value in known if _is_spelled(value, wanted)]
     if not equal and key == "protocol":

@@ -88,8 +88,8 @@ class _View(NamedTuple):
 def labelled_map(title: str, labels: Mapping[str, str]) -> go.Figure:
     """Return a map of some `PLACES`, each with its name and its label, which is HTML.
 
-    The labels stand in one row above the map and in one below it, so that those of neighbours
-    cannot overlap. A line leads from each to its region.
+    The labels form one row above the map and one below it, so that neighbours cannot overlap. A
+    line leads from each label to its region.
     """
     view = _view_of([PLACES[region] for region in labels])
     axis = {"visible": False, "constrain": "domain"}

@@ -1,4 +1,4 @@
-"""Chooses the figures of a sweep for its page, its report and its paper: first, and further."""
+"""Chooses a sweep's first-screen and further figures for its page, report and paper."""
 
 import math
 from collections.abc import Iterator, Mapping
@@ -36,7 +36,7 @@ class FigureChoice(NamedTuple):
         return self._replace(options={**self.options, **options})
 
     def draw(self, sweep: Sweep) -> go.Figure | Failure:
-        """Draw the figure from the runs of a study that count. It must have a folder."""
+        """Draw the figure from a sweep's counted runs. The sweep must have a folder."""
         return attempt(self.plot, partial(self._figure, sweep))
 
     def _figure(self, sweep: Sweep) -> go.Figure:
@@ -46,7 +46,7 @@ class FigureChoice(NamedTuple):
 
 
 def first_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
-    """Return the two figures of the first screen, that of the main measure first."""
+    """Return the two first-screen figures, the main measure's first."""
     is_usual = question.subject == Question.of(sweep.points).subject
     options = {} if is_usual else {"subject": question.subject}
     throughput = FigureChoice(headline.throughput, options)
@@ -78,7 +78,7 @@ def further_figures(
 def card_figures(
     sweep: Sweep, table: ComparisonTable, percentile: str = ""
 ) -> Iterator[FigureChoice]:
-    """Yield the `CARDS` that apply to a study. `percentile` defaults to its suite's."""
+    """Yield the `CARDS` that apply to a sweep. `percentile` defaults to its suite's."""
     if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
     if has_latency(sweep.points) and any(row.loads for row in table.folded):

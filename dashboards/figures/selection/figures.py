@@ -32,7 +32,7 @@ BY_NAME_ONLY = (
 
 
 def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
-    """Return the names of the figures that suit a result folder, or some of its runs.
+    """Return the names of the figures that apply to a result folder, or some of its runs.
 
     The figures of the first screen come first, and then the others of the report. The list is
     empty if no run is valid. Raises ResultsError if the runs cannot be read.
@@ -66,7 +66,7 @@ def figure(
     """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
 
     Without a `view`, its fields can be among the `options`. Raises InputError if the figure or the
-    view does not suit the runs, or ResultsError if a table cannot be read.
+    view does not apply to the runs, or ResultsError if a table cannot be read.
     """
     if runs is None:
         runs = read_runs(folder)
@@ -90,14 +90,14 @@ def draw(plot: theme.FigureType[...], folder: Path, runs: pd.DataFrame) -> go.Fi
 
 
 def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
-    """Return today's name of a figure that suits some runs. Raises InputError for any other."""
+    """Return a figure's current name. Raises InputError if it does not apply to the runs."""
     if not is_valid(runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
     if name in BY_NAME_ONLY:
         return name
     points = aggregate_repeats(runs)
     if name in CATALOGUE and CATALOGUE[name].applies_to(points):
-        return name  # This saves the comparison table.
+        return name  # This avoids computing the comparison table.
     suitable = names(folder, runs)
     name = current_name(name, suitable) or suitable[0]  # It may be of an earlier release.
     # Empty figures are not offered, but a program that names one still gets it.

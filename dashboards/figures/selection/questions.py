@@ -1,8 +1,8 @@
 """Chooses the figures that follow the first screen, from a table of questions.
 
-Each figure has a test `suits(points)`, such as whether there were faults. `of_report` collects the
-figures of all `QUESTIONS` that suit, and `of_paper` adapts that list to a paper. Results without a
-specific question get the `GENERAL` figures.
+Each figure has a test `applies_to(points)`, such as whether there were faults. `of_report` collects
+the applicable figures of all `QUESTIONS`, and `of_paper` adapts that list to a paper. Results
+without a specific question get the `GENERAL` figures.
 """
 
 import math
@@ -36,9 +36,9 @@ class FigureQuestion(NamedTuple):
     text: str
     """The question itself. It documents the table, and is not shown to users."""
     figures: FigureTypes = ()
-    """The main figures. A study asks this question if one of them suits its points."""
+    """The main figures. A sweep asks this question if one of them applies to its points."""
     asides: FigureTypes = ()
-    """Further figures. A report shows those that suit, even if the question is not asked."""
+    """Further figures. A report shows any that apply, even if the question is not asked."""
 
 
 QUESTIONS = (
@@ -100,10 +100,10 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
     A comparison of designs gets only its own figure, which covers its faults and regions, too. Any
     other report has up to three parts:
 
-    1. The figures of all `QUESTIONS` that suit the points.
+    1. The figures of all `QUESTIONS` that apply to the points.
     2. The figure of the best settings, if the experiment looked for them.
     3. The `GENERAL` figures, if the parts above leave results unshown. Or else only the latency
-       against the throughput, if a search for the peak has also measured lower loads.
+       against the throughput, if a peak search has also measured lower loads.
 
     `p99_ms_max` is the bound on the latency that the user gave to `paxoscope tune`, or inf. Only
     whether there is a bound matters here.
@@ -135,7 +135,7 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
 
 
 def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.FigureType[...]]:
-    """Return the figures for a paper. The arguments are those of `of_report`.
+    """Return the figures for a paper. Arguments are as for `of_report`.
 
     A paper has the figures of a report, with two changes if these include the `GENERAL` ones. It
     adds the latency breakdown and distribution. And if the sweep varied the hosts or request size
@@ -164,19 +164,19 @@ def _has_unshown_settings(points: pd.DataFrame, main: FigureTypes) -> bool:
 def _has_curves_beside_faults(points: pd.DataFrame) -> bool:
     """Return whether some points have faults, and the rest vary the number of clients.
 
-    The figures of faults do not show that rest.
+    The fault figures do not show the rest.
     """
     fault_free = points[points["faults"] == ""]
     return 0 < len(fault_free) < len(points) and has_curves_by_clients(fault_free)
 
 
 def _has_loads_below_peak(points: pd.DataFrame) -> bool:
-    """Return whether a search for the peak throughput has also measured some lower loads."""
+    """Return whether a peak search has also measured some lower loads."""
     return bool((points["peak_role"] == BELOW).any())
 
 
 def _figures_by_hosts_or_request_size(points: pd.DataFrame) -> list[theme.FigureType[...]]:
-    """Return the one figure along both settings if it suits, or else those along one of them."""
+    """Return the combined figure if it applies, or else the figures along each setting."""
     if throughput.landscape.applies_to(points):
         return [throughput.landscape]
     by_one_setting = [throughput.throughput_by_replicas, throughput.throughput_by_request_size]

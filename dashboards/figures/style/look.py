@@ -10,7 +10,7 @@ _RULES = "".join(
 )
 
 RESULT_RULES = Path(__file__).with_name("result.css").read_text(encoding="utf-8")
-"""The rules for the first screen of a sweep, which a notebook needs by themselves."""
+"""The rules for a sweep's first screen, which notebooks need separately."""
 
 
 def style_sheet() -> str:

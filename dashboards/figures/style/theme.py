@@ -127,7 +127,7 @@ WHOLE_TICKS = "d"
 """The tick format for small counts."""
 
 PROTOCOLS = {name: (look.label, look.colour) for name, look in built_in_protocols().items()}
-"""The label and the colour of each protocol that comes with Paxoscope, by its name.
+"""The label and the colour of each built-in protocol, by name.
 
 The first colours are of Okabe and Ito's palette, which readers with colour vision deficiencies can
 distinguish. Its yellow and its light blue are too faint on white paper.
@@ -449,7 +449,7 @@ def interval(rows: pd.DataFrame, measure: str) -> dict[str, Any]:
         # A missing value has no interval. With nan, a figure would not even equal itself.
         "array": np.nan_to_num(high - middle).tolist(),
         "arrayminus": np.nan_to_num(middle - low).tolist(),
-        # A single repeat has no interval. Its error bars would look like a very small one.
+        # A single repeat has no interval. Its error bars would look like a tiny interval.
         "visible": bool((high > low).any()),
         "symmetric": False,
         "thickness": 1.2,

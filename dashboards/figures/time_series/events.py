@@ -16,7 +16,7 @@ from experiments.schema import Run, is_valid, runs_in
 from experiments.text import figure_text
 
 MAX_RUNS = 12
-"""With more runs than these, a figure has rows for only one setting."""
+"""With more runs than this, a figure has rows for only one setting."""
 
 _PHRASES = {
     "kill": "{} killed",
@@ -69,7 +69,7 @@ def select_runs(runs: pd.DataFrame) -> list[FaultyRun]:
 
 
 def worst_repeats(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return the valid repeat with the longest wait of each point with faults."""
+    """Return the valid repeat with the most downtime for each point with faults."""
     faulty = runs[is_valid(runs) & has_faults(runs)]
     worst_first = faulty.sort_values("unavailability_s", ascending=False, kind="stable")
     return worst_first.drop_duplicates(["protocol", *SETTINGS, "clients"])
@@ -89,7 +89,7 @@ def events_in_window(run: Run, events: pd.DataFrame, *, names_leader: bool = Tru
     all_events = []
     for index, row in enumerate(rows):
         if row["event"] == "view":
-            _, _, leader = row["target"].rpartition("-")  # The target is such as "replica-1".
+            _, _, leader = row["target"].rpartition("-")  # For example, "replica-1".
         is_fault = row["event"] in FAULTS
         hits_leader = row["target"] in (f"host-{leader}", f"replica-{leader}", f"node-{leader}")
         event = Event(

@@ -113,9 +113,9 @@ def runs_with_faults(
 
 
 def _place_in_rows(runs: pd.DataFrame, view: View) -> Layout:
-    """Return a layout whose runs can stand below each other.
+    """Return a layout whose runs can be stacked in rows.
 
-    Settings that only have room for a printed value get that of the run with the longest wait.
+    A printed setting takes its value from the run with the most downtime.
     """
     layout = place_settings(runs, view, x="")
     is_too_long = len(layout.points) > MAX_RUNS and layout.rows and layout.columns

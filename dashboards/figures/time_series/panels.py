@@ -60,7 +60,7 @@ def line_over_time(x: Any, y: Any, name: str, look: Mapping[str, Any]) -> go.Sca
 
 
 def line_with_gaps(y: Any) -> dict[str, Any]:
-    """Return how to draw a line. A value between two gaps joins no other, so it gets a dot."""
+    """Return a line's style. An isolated value between two gaps gets a dot."""
     is_known = np.pad(np.isfinite(np.asarray(y, dtype=float)), 1)
     is_alone = is_known[1:-1] & ~is_known[:-2] & ~is_known[2:]
     if not is_alone.any():

@@ -1,4 +1,4 @@
-"""Plots the effect of partial partitions: leader changes, waits of clients, and throughput.
+"""Plots the effect of partial partitions: leader changes, downtime, and throughput.
 
 In a partial partition, only some links between hosts are cut. Each case of the experiment cuts
 other links, and becomes a group of bars with one bar for each protocol.
@@ -60,7 +60,7 @@ def costs_of_broken_links(
 
 
 def _throughput_after(run: Run, timeline: pd.DataFrame, events: pd.DataFrame) -> float:
-    """Return the throughput at the end of the window, as a share of that before the first fault."""
+    """Return the throughput at the end of the window, relative to before the first fault."""
     run_timeline = timeline[timeline["run_id"] == run["run_id"]]
     replies = replies_by_bin(run_timeline, *measured_window(run))
     fault_times_s = [event.time_s for event in events_in_window(run, events) if event.is_fault]

@@ -163,7 +163,7 @@ def _unanswered_lines(
 
 
 def _backlog_lines(run: "pd.Series[Any]", counters: pd.DataFrame) -> list[go.Scatter]:
-    """Return lines with the backlog of ordering and execution, on the host with the highest."""
+    """Return lines for the ordering and execution backlogs, as the maximum over hosts."""
     names = {
         "open_instances": "open instances",
         "unstable_batches": "batches not yet stable",
@@ -190,7 +190,7 @@ def _bin_to_time_s(number: int) -> float:
 
 
 def _host_counters(counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the counters of the actors on hosts. Those of clients have a negative `host`."""
+    """Return the counters of the actors on hosts. Client counters have a negative `host`."""
     return counters[counters["host"] >= 0]
 
 
@@ -249,7 +249,7 @@ def _group_panels(
 def _rates_by_host(
     counters: pd.DataFrame, column: str, factor: float, end_s: float
 ) -> dict[int, "pd.Series[float]"]:
-    """Return by how much a counter of each host grows per second in each bin, times `factor`."""
+    """Return each host's counter rate per second in each bin, times `factor`."""
     edges_s: _Floats = np.arange(round(end_s / BIN_S) + 1) * np.float64(BIN_S)
     middles_s = edges_s[1:] - BIN_S / 2
     rates = {}

@@ -26,7 +26,7 @@ CODE_MIRROR = "https://cdn.jsdelivr.net/npm/codemirror@5.65.21/"
 """The official addresses of the tested versions."""
 
 PYODIDE_BYTES = 17_000_000
-"""The size of Pyodide's files, before their compression on the way."""
+"""The size of Pyodide's files before transfer compression."""
 
 FOLDER_VARIABLE = "PAXOSCOPE_PYODIDE"
 """The environment variable that names a folder with the files of `PYODIDE`.

@@ -1,4 +1,4 @@
-"""Finds and packs those of our modules that the playground needs to simulate in a browser.
+"""Finds and packs the modules that the playground needs to simulate in a browser.
 
 `needed` starts at `_ENTRIES` and `_FOUND_BY_NAME`, and follows the import statements in their
 source. `archive` packs the result, which the browser's Python unpacks and imports.

@@ -1,8 +1,7 @@
-"""The controls above the figure of the page "Runs": which figure, and the view of it.
+"""The controls above the figure of the page "Runs", which choose the figure and its view.
 
 Each control sets one field of `RunsState`. The function `choose` of `assets/view.js` collects them
-in the store `runs-choices`. A setting of which the figure prints one value has a further selector,
-which changes the filter.
+in the store `runs-choices`. Each printed setting has an extra selector, which changes the filter.
 """
 
 import json
@@ -114,7 +113,7 @@ def choices_of(state: RunsState) -> dict[str, Any]:
 
 
 def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]:
-    """Return what each of the `CHOICES` offers: the text of each value."""
+    """Return the label of each value, for each of the `CHOICES`."""
     points, swept = swept_points(results, state.folders)
     if swept is None:
         return {key: {} for key in CHOICES}
@@ -123,7 +122,7 @@ def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]
     numbers = {key: axis.title for key, axis in SETTINGS.items() if key in (*settings, state.y)}
 
     def places(chosen: str) -> dict[str, str]:
-        """Return the settings for a place. A link may name one that does not vary."""
+        """Return the settings offered for an axis or panels. A link may name a constant one."""
         return (
             _AUTOMATIC
             | settings
@@ -164,7 +163,7 @@ def adapted(results: ResultIndex, state: RunsState, name: str) -> dict[str, dict
 
 
 def selectors(chosen: Selection, figure: go.Figure) -> Iterator[Any]:
-    """Yield a selector for each setting of which the figure prints one of several values."""
+    """Yield a selector for each printed setting that has several values."""
     assert chosen.swept is not None
     for printed in facts_of(figure).get("printed", ()):
         key = printed["setting"]
@@ -198,7 +197,7 @@ def _rerun_first(results: ResultIndex, folders: Sequence[str]) -> list[str]:
 
 
 def _report_button(results: ResultIndex, names: Sequence[str]) -> list[Any]:
-    """Return one report for one or two folders. Any that no report can combine get a menu."""
+    """Return a report button for one folder or a comparable pair, or else a menu of reports."""
     if len(names) < 2:
         return [report_link(name, "button") for name in names]
     name, baseline, *others = names

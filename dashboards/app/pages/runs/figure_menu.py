@@ -1,4 +1,4 @@
-"""Chooses and draws the figure of the page "Runs", and gives the `Recipe` that draws the same.
+"""Chooses and draws the figure of the page "Runs", and builds the `Recipe` that reproduces it.
 
 The page makes a `Selection` of points, calls `select_figure` to choose a figure of the `CATALOGUE`,
 and then `draw` and `code`. The settings get their places from `dashboards.figures.drawing.layout`.
@@ -38,11 +38,11 @@ class Selection:
     results: ResultIndex
     state: RunsState
     all_points: pd.DataFrame
-    """Those of the chosen folders, with whose names their cases begin if there are several."""
+    """The chosen folders' points. With several folders, each case starts with its folder's name."""
     swept: SweptValues | None
     """Their settings, or None if there are no points."""
     is_in_table: NDArray[np.bool_]
-    """Whether the filters and ticks of the table select each of them."""
+    """Whether the table's filters and ticks select each point."""
 
     @classmethod
     def of(cls, results: ResultIndex, state: RunsState, shown: Collection[str]) -> "Selection":
@@ -57,13 +57,13 @@ class Selection:
 
     @cached_property
     def where(self) -> Where:
-        """The selection by settings, so that a figure prints each one that has only one value."""
+        """The selection as a filter on settings, so that a figure prints the single-valued ones."""
         assert self.swept is not None
         return self.swept.narrowest(self._is_selected, self.swept.where(self.state.where))
 
     @cached_property
     def is_by_settings(self) -> bool:
-        """Whether `where` lets no other points pass."""
+        """Whether `where` matches only the selected points."""
         return bool((View(where=self.where).is_shown(self.all_points) == self._is_selected).all())
 
     @cached_property
@@ -184,7 +184,7 @@ def draw(chosen: Selection, name: str) -> go.Figure:
 
 
 def recipe(chosen: Selection, name: str) -> Recipe:
-    """Return what draws the same figure from the files."""
+    """Return the recipe that draws the same figure from the files."""
     run_ids = {}
     if _needs_run_ids(chosen, name):
         runs = _runs_of(chosen, chosen.points)
@@ -202,18 +202,18 @@ def code(chosen: Selection, name: str) -> str:
 
 
 def _needs_run_ids(chosen: Selection, name: str) -> bool:
-    """Return whether a figure must be drawn from the selected runs, and not from all by `where`."""
+    """Return whether a figure needs explicit run ids instead of a `where` filter."""
     return not (chosen.is_by_settings and can_draw(name, chosen.all_points))
 
 
 def _runs_of(chosen: Selection, points: pd.DataFrame) -> pd.DataFrame:
-    """Return the runs of some points. Those of all points include points that always failed."""
+    """Return the runs of some points. Selecting all also includes points that always failed."""
     runs = chosen.results.runs(chosen.folders)
     return runs if points is chosen.all_points else runs[runs["point"].isin(points.index)]
 
 
 def _options(chosen: Selection, name: str) -> dict[str, Any]:
-    """Return those choices of the reader that apply to a figure, as `Results.figure` takes them."""
+    """Return the reader's choices that apply to a figure, as `Results.figure` takes them."""
     state = chosen.state
     options: dict[str, Any] = {}
     if name == CUSTOM:

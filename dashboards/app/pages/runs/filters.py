@@ -33,23 +33,23 @@ class SweptValues:
 
     @property
     def settings(self) -> list[str]:
-        """Those that tell the points apart come first, and then those that follow from them."""
+        """Swept settings first, then derived ones."""
         return list(self._columns)
 
     def values(self, key: str, among: NDArray[np.bool_] | None = None) -> list[Any]:
-        """Return the distinct values of a setting in order, by default those of all points."""
+        """Return a setting's distinct values in order, by default over all points."""
         column = self._columns[key] if among is None else self._columns[key][among]
         return sorted(set(column), key=lambda value: (isinstance(value, str), value))
 
     def options(self, key: str, among: NDArray[np.bool_] | None = None) -> dict[str, str]:
-        """Return `values` in words, by their texts for the control "Filter"."""
+        """Return the labels of `values`, keyed by `filter_text`."""
         return {
             filter_text(key, value): setting_phrase(key, value, self._services)
             for value in self.values(key, among)
         }
 
     def where(self, texts: Iterable[str]) -> Where:
-        """Return what the texts of the control "Filter" mean. Unknown ones are left out."""
+        """Parse the texts of the control "Filter", ignoring unknown ones."""
         wanted = set(texts)
         passing = {
             key: [value for value in self.values(key) if filter_text(key, value) in wanted]
@@ -58,7 +58,7 @@ class SweptValues:
         return {key: values for key, values in passing.items() if values}
 
     def passes(self, where: Mapping[str, Sequence[Any]]) -> NDArray[np.bool_]:
-        """Return whether each point has one of the values of each setting."""
+        """Return whether each point matches `where`."""
         passing = np.ones(self._count, bool)
         for key, values in where.items():
             passing &= np.array([value in values for value in self._columns[key]], bool)
@@ -67,7 +67,7 @@ class SweptValues:
     def narrowest(self, is_selected: NDArray[np.bool_], first: Iterable[str]) -> Where:
         """Return a `where` that lets the selected points pass, and as few others as possible.
 
-        It has the settings `first`, and then only those that exclude further points.
+        It has the settings in `first`, then only settings that exclude more points.
         """
         where = {key: self.values(key, is_selected) for key in first}
         for key in self._columns:

@@ -1,4 +1,4 @@
-"""The dialog that takes the view of the page "Runs" into a paper.
+"""The dialog that exports the figure of the page "Runs" for a paper.
 
 It shows the figure as it will be printed, with its caption, its command and its Python code, and
 downloads it as PDF, SVG or PNG. The server draws these from the figure's `Recipe`, as the command
@@ -30,7 +30,7 @@ _rendering = Lock()
 """Each image starts a browser, so they are drawn one at a time."""
 
 _WAIT_MAX_S = 2
-"""A request waits no longer for its turn, because it holds one of the server's few threads."""
+"""The longest wait for the lock. A waiting request holds one of the server's few threads."""
 
 _PIXELS_MAX = 30_000_000
 """The largest PNG that a visitor can ask for. A whole page of a paper has fewer."""
@@ -86,7 +86,7 @@ def connect(app: Dash, select: Callable[..., Selection], view: Mapping[str, Stat
     )
     def show(is_open: bool, width: str, **shown: Any) -> list[Any]:
         if not is_open:
-            return []  # Or the next view would open with this one.
+            return []  # Otherwise the dialog would next open with this figure.
         try:
             return content(select(**shown), width)
         except InputError as error:

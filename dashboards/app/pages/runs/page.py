@@ -45,7 +45,7 @@ _VIEW = {
     "choices": State("runs-choices", "data"),
     "folders": State("runs-folders", "value"),
 }
-"""All that determines the figure."""
+"""The inputs that determine the figure."""
 
 
 def layout(results: ResultIndex, query: str) -> Any:

@@ -99,13 +99,13 @@ def parts(chosen: Selection) -> dict[str, Any]:
 
 
 def _conditions(points: pd.DataFrame, runs: pd.DataFrame) -> str:
-    """Return what some points share, and where their runs took place."""
+    """Describe the conditions that some points share, and where they ran."""
     own = runs[runs["point"].isin(points.index) & is_valid(runs)]
     return "; ".join([*tags.conditions(points), *tags.places(own)])
 
 
 def _without_figure(chosen: Selection, reason: str) -> dict[str, Any]:
-    """Return `parts` that are all empty, but for a notice with the reason."""
+    """Return empty `parts`, except for a notice with the reason."""
     texts = ("code", "description", "conditions", "selectors", "comparison", "command", "warnings")
     name = chosen.state.figure if chosen.state.figure in CATALOGUE else ""
     return {

@@ -134,7 +134,7 @@ def _notes(warnings: pd.DataFrame, point_count: int) -> Mapping[Any, str]:
 
 
 def running_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
-    """Return the rows of all running sweeps, and of the killed ones in these folders.
+    """Return the rows of all running sweeps, and of killed sweeps in these folders.
 
     The row of another folder has no settings or metrics, which would be mistaken for results.
     """
@@ -248,7 +248,7 @@ _CSV_SUFFIXES = {
     "_is_lower_bound": ", is lower bound",
     "_is_upper_bound": ", is upper bound",
 }
-"""For each ending of a field's name, the ending of its column's title in CSV."""
+"""The CSV title suffix for each field name suffix."""
 
 
 def as_text(
@@ -285,7 +285,7 @@ def as_text(
 
 
 def _as_csv(frame: pd.DataFrame, titles: Mapping[str, str]) -> str:
-    """Return the fields that have `titles` as CSV, each followed by those of its interval."""
+    """Return the fields in `titles` as CSV, each followed by its interval fields."""
     csv_titles = {}
     for key, title in titles.items():
         for ending, title_ending in _CSV_SUFFIXES.items():
