@@ -56,7 +56,7 @@ class Declared(NamedTuple):
     traits: Trait
     label: Label
     description: str
-    words: str
+    phrase: str
     """The template of `MethodsPhrase`, or empty."""
 
 
@@ -66,9 +66,9 @@ def declared(settings: type) -> dict[str, Declared]:
     declarations = {}
     for key, annotation in get_type_hints(settings, include_extras=True).items():
         marks = {type(mark): mark for mark in annotation.__metadata__}
-        words = marks.get(MethodsPhrase, MethodsPhrase("")).template
+        phrase = marks.get(MethodsPhrase, MethodsPhrase("")).template
         meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
-        declarations[key] = Declared(traits, marks[Label], meta.description, words)
+        declarations[key] = Declared(traits, marks[Label], meta.description, phrase)
     return declarations
 
 

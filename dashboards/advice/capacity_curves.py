@@ -53,8 +53,8 @@ def capacity_curves(advice: Advice, along: str) -> go.Figure:
             name=figure_text(design.name),
             mode="lines+markers",
             line=theme.line(design.variant, theme.dash(advice.designs.index(design))),
-            marker={"symbol": [_SYMBOLS[peak.limit.cause] for peak in peaks], "size": 8},
-            text=[short_name(peak.limit) for peak in peaks],
+            marker={"symbol": [_SYMBOLS[peak.bottleneck.cause] for peak in peaks], "size": 8},
+            text=[short_name(peak.bottleneck) for peak in peaks],
             hovertemplate="%{y:,.3r} requests/s, bottleneck: %{text}",
         )
     figure.add_vline(asked_value, line={"color": theme.MUTED, "width": 6}, opacity=0.3)

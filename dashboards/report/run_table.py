@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from experiments.analysis import SETTINGS, are_real, medians, swept_settings
+from experiments.analysis import SETTINGS, are_external, medians, swept_settings
 from experiments.schema import (
     AT,
     MEAN_LATENCY,
@@ -122,7 +122,7 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
     # An external system, such as etcd, ignores our protocol and host model settings.
-    if are_real(runs).all():
+    if are_external(runs).all():
         our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_EXTERNAL_SYSTEMS
         unused = {key for key in our_settings if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
@@ -144,7 +144,7 @@ def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     versions = [key for key in runs.columns if key.endswith("_version") and key != _SYSTEM_VERSION]
     keys = [*MACHINE_COLUMNS, "commit", *versions]
     facts = [(key, _distinct_values(key, runs[key])) for key in keys]
-    for system, system_runs in runs[are_real(runs)].groupby("protocol"):
+    for system, system_runs in runs[are_external(runs)].groupby("protocol"):
         version = _distinct_values(_SYSTEM_VERSION, system_runs[_SYSTEM_VERSION])
         facts.append((f"{system}_version", version))
     return facts

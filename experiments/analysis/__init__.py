@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from experiments.analysis.warnings.result_checks import group_by_rule
     from experiments.metrics.bottlenecks.host_resources import (
         RESOURCE_OF_USAGE,
-        are_real,
+        are_external,
         has_real_hosts,
         limits_of,
         own_capacities,

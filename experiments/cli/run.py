@@ -23,7 +23,7 @@ from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
 from experiments.runner.rerun import record_parent, warn_of_other_hardware
-from experiments.runner.suite_run import SuiteResults, load_runnable, run_suite
+from experiments.runner.suite_run import FinishedSuite, load_runnable, run_suite
 from experiments.storage import store
 from experiments.suite import Suite, describe_point, run_of
 from experiments.suite.definition import split_description
@@ -85,7 +85,7 @@ def dry_run(
     return 0
 
 
-def print_outcome(console: Terminal, finished: SuiteResults) -> Sweep:
+def print_outcome(console: Terminal, finished: FinishedSuite) -> Sweep:
     """Print the warnings and the result of a suite that has stored runs; return its sweep."""
     # The folder may also hold runs with earlier settings, which its report lists, too.
     sweep = Sweep(store.read_runs(finished.folder), finished.folder)
@@ -103,7 +103,7 @@ def _print_peaks(console: Terminal, suite: Suite) -> None:
         console.print(Text("\n  ".join(["Settings at the peaks:", *peaks])), "", soft_wrap=True)
 
 
-def _print_shortfalls(console: Terminal, finished: SuiteResults) -> None:
+def _print_shortfalls(console: Terminal, finished: FinishedSuite) -> None:
     """Print why points fall short of the suite's precision."""
     suite = finished.suite
     if not suite.precision:

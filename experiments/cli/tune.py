@@ -19,7 +19,7 @@ from experiments.errors import EXIT_FAILED
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import brief
 from experiments.runner.suite_run import Command, print_nothing_to_run
-from experiments.runner.tuning import Trial, TuningPlan, TuningSearch, searches_of
+from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite
@@ -77,7 +77,7 @@ def _search_name(suite: Suite) -> str:
     return f"{point.protocol}, {point.case}" if point.case else point.protocol
 
 
-def _describe_trial(trial: Trial) -> str:
+def _describe_trial(trial: TuningTrial) -> str:
     settings = " ".join(f"{key}={format_value(value)}" for key, value in trial.settings.items())
     if Estimate.of(trial.point, "latency_ms_p99").is_overloaded:
         latency = "overloaded"

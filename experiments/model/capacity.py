@@ -68,13 +68,13 @@ class Capacity(NamedTuple):
 
     throughput_rps: float
     """inf if nothing is limited, or if the cost of the protocol is not known."""
-    limit: Bottleneck
+    bottleneck: Bottleneck
 
     @property
-    def bottleneck(self) -> str:
+    def stored_name(self) -> str:
         """The value of the column `bottleneck`, which names links by their settings."""
-        resource = _STORED_RESOURCES.get(self.limit.cause, self.limit.cause)
-        host = "the follower" if self.limit.place is Place.FOLLOWER else self.limit.where
+        resource = _STORED_RESOURCES.get(self.bottleneck.cause, self.bottleneck.cause)
+        host = "the follower" if self.bottleneck.place is Place.FOLLOWER else self.bottleneck.where
         return f"{resource} of {host}"
 
 
@@ -191,7 +191,7 @@ def _capacity_at_full_speed(
         for resource, rate_rps in _rates_rps(config, usage).items()
     ]
     lowest = min(capacities, key=lambda candidate: candidate.throughput_rps)
-    resource = lowest.limit.cause
+    resource = lowest.bottleneck.cause
     rates_of_resource = [rate_rps for rate_rps, limit in capacities if limit.cause is resource]
     is_balanced = max(rates_of_resource) <= BALANCE_TOLERANCE * lowest.throughput_rps
     if config.replicas > 1 and is_balanced:

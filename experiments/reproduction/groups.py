@@ -7,7 +7,7 @@ from typing import NamedTuple, get_args
 from experiments.storage.reproduction_files import Score, Verdict
 
 
-class Source(NamedTuple):
+class ClaimSource(NamedTuple):
     """A text that claims are taken from."""
 
     title: str
@@ -20,7 +20,7 @@ class Group(NamedTuple):
     title: str
     about: str
     """Where its claims come from, in a sentence or two."""
-    sources: tuple[Source, ...]
+    sources: tuple[ClaimSource, ...]
     claimant: str
     """The label of the claimed value."""
     success: str
@@ -67,15 +67,15 @@ def remark_on(score: Score) -> str:
     return score.get("caveat", "")
 
 
-_PAPER = Source("the S-Paxos paper (SRDS 2012)", "https://infoscience.epfl.ch/record/179912")
-_NOTES = Source(
+_PAPER = ClaimSource("the S-Paxos paper (SRDS 2012)", "https://infoscience.epfl.ch/record/179912")
+_NOTES = ClaimSource(
     "Heidi Howard's notes on it",
     "https://hh360.user.srcf.net/blog/2016/07/paper-notes-on-s-paxos-srds12/",
 )
-_README = Source(
+_README = ClaimSource(
     "the authors' README", "https://github.com/nfsantos/S-Paxos/blob/915a994/README.md"
 )
-_EXCERPT = Source(
+_EXCERPT = ClaimSource(
     "a reader's excerpt",
     "https://github.com/6uoMycop/notes/blob/49b91f939ef9adc044de37ab76a320a651df9880/"
     "paxos_scalability.md",

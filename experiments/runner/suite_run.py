@@ -48,7 +48,7 @@ from experiments.suite.run_config import RunConfig, has_peak
 from experiments.terminal import Terminal
 
 
-class SuiteResults(NamedTuple):
+class FinishedSuite(NamedTuple):
     """A suite whose runs have ended."""
 
     suite: Suite
@@ -95,7 +95,7 @@ def run_suite(
     address: str | None = None,
     parallel: int | None = None,
     command: str | None = None,
-) -> SuiteResults:
+) -> FinishedSuite:
     """Run the missing runs of a suite into a folder, by default its own, and show the progress.
 
     They run on the cluster that `find_cluster(address)` returns, or else on this machine. At most
@@ -196,7 +196,7 @@ class Command:
 
     def run(
         self, suite: Suite, folder: Path, observers: Sequence[SweepObserver] = ()
-    ) -> SuiteResults:
+    ) -> FinishedSuite:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
         with ResultsWriter(folder, suite) as results:
             plan = self.drive_until_placed_alike(
@@ -209,7 +209,7 @@ class Command:
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
             stored = store.all_runs(folder) if results.outcomes() else results.table()
-            return SuiteResults(plan.suite, folder, stored, rows, is_complete)
+            return FinishedSuite(plan.suite, folder, stored, rows, is_complete)
 
     def drive(
         self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver] = ()

@@ -279,5 +279,5 @@ def _capacity_columns(config: RunConfig) -> dict[str, Any]:
             _log.warning("cannot compute the capacity: %s", error)
         else:
             if math.isfinite(bound.throughput_rps):
-                return {"capacity_rps": bound.throughput_rps, "bottleneck": bound.bottleneck}
+                return {"capacity_rps": bound.throughput_rps, "bottleneck": bound.stored_name}
     return {"capacity_rps": math.nan, "bottleneck": ""}

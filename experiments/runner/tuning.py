@@ -45,7 +45,7 @@ ROUNDS_MIN = 10
 _LATENCY: Final = "latency_ms_p99"
 
 
-class Trial(NamedTuple):
+class TuningTrial(NamedTuple):
     """A point that was tried, with the medians of its valid runs. They are nan if it has none."""
 
     settings: dict[str, Value]
@@ -63,7 +63,7 @@ class TuningSearch(NamedTuple):
     """The trials of one protocol in one case. The axes of its suite are the choices."""
 
     suite: Suite
-    trials: list[Trial]
+    trials: list[TuningTrial]
     trials_max: int
 
     @property
@@ -73,7 +73,7 @@ class TuningSearch(NamedTuple):
         return max(1, min(cores, self.trials_max // ROUNDS_MIN))
 
     @property
-    def best(self) -> Trial | None:
+    def best(self) -> TuningTrial | None:
         """The trial with the highest throughput among those within the latency limit."""
         allowed = [trial for trial in self.trials if trial.is_within(self.suite.p99_ms_max)]
         return max(
@@ -136,7 +136,7 @@ class TuningPlan(StagedPlan):
                 named = replace(suite, axes={"protocol": [points[0].protocol], **suite.axes})
                 yield plan_of(with_points(named, points), self._results)
                 for settings, point in zip(choices, self._medians(suite, points), strict=True):
-                    trial = Trial(settings, point[THROUGHPUT], point[_LATENCY], point)
+                    trial = TuningTrial(settings, point[THROUGHPUT], point[_LATENCY], point)
                     sampler.learn(trial)
                     search.trials.append(trial)
                     self._on_trial(search)
@@ -223,7 +223,7 @@ class _Sampler:
         untried = (choice for choice in grid if choice not in self._tried)
         return min(untried, key=partial(math.dist, indexes))
 
-    def learn(self, measured: Trial) -> None:
+    def learn(self, measured: TuningTrial) -> None:
         """Tell the sampler the result of the oldest choice that has no result yet."""
         optuna_trial = self._under_way.popleft()
         if math.isnan(measured.throughput_rps):

@@ -22,11 +22,12 @@ from experiments.analysis.comparison_table.marks import (
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST
+from experiments.analysis.estimates.precision import REPEATS_MIN
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
-from experiments.analysis.warnings.rules import ABOUT_LAG, REPEATS_MIN, RULES, RUN_LONGER
+from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.points import FOLDER

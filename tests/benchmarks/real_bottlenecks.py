@@ -32,7 +32,7 @@ from experiments.testbed.testbed import Testbed
 from tests.support.on_testbed import run_on_new_bed
 
 HOSTS = 3
-GAIN_MIN = 1.15
+SPEEDUP_MIN = 1.15
 STATED_MBIT_S = 10_000
 
 _BASE = RunConfig(
@@ -155,9 +155,9 @@ def measure(bed: Testbed, seeds: range, *, raises_others: bool = False) -> int:
             drawn = draw(seed)
             run = bench.run(drawn)
             gain = bench.gain(drawn, run, cause_of(run))
-            true_bottlenecks += gain >= GAIN_MIN
+            true_bottlenecks += gain >= SPEEDUP_MIN
             line = f"{seed:3} {drawn}: {run['throughput_rps']:6,.0f} requests/s, "
-            line += f"{bottleneck_name(run)}, {gain:.2f} times, {gain >= GAIN_MIN}"
+            line += f"{bottleneck_name(run)}, {gain:.2f} times, {gain >= SPEEDUP_MIN}"
             line += f" ({_evidence(drawn, run)})"
             for other in _GUESSES if raises_others else ():
                 if other is not cause_of(run):

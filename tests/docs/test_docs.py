@@ -235,7 +235,7 @@ def test_the_documented_capacities_are_correct() -> None:
             )
             found = capacity(config)
             assert float(thousands) == pytest.approx(found.throughput_rps / 1e3, abs=0.05)
-            assert bound_by == found.limit.name
+            assert bound_by == found.bottleneck.name
 
 
 def test_every_figure_of_the_evaluation_is_listed_with_its_suites() -> None:

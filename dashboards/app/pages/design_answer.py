@@ -14,7 +14,7 @@ from dashboards.figures.style import theme
 from experiments.extras.advice import candidates
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import Design
-from experiments.extras.advice.design_table import LIMIT, PEAK, DesignTable
+from experiments.extras.advice.design_table import BOTTLENECK, PEAK, DesignTable
 from experiments.extras.advice.phrases import explain
 from experiments.schema import Variant
 
@@ -28,7 +28,7 @@ _OWN_LESSONS = {
 }
 """The lesson query for each design that has its own lesson."""
 
-_IN_BARS = (PEAK.heading, LIMIT.heading)
+_IN_BARS = (PEAK.heading, BOTTLENECK.heading)
 """The columns that the bars show."""
 
 

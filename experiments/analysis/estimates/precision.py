@@ -42,7 +42,7 @@ from experiments.metrics.window_latency import is_lower_bound
 from experiments.schema.rows import Run, cell
 
 REPEATS_MIN = 3
-"""Fewest repeats that have a variance."""
+"""The fewest repeats that show run-to-run noise."""
 
 REPEATS_FOR_CONFIDENCE = 6
 """With fewer repeats, not even their range contains the median with 95% confidence."""

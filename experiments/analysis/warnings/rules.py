@@ -2,19 +2,7 @@
 
 After an experiment, each rule looks for runs whose numbers may mislead. It reads the table of runs,
 with the columns that the module `run_facts` adds. `RULES`, at the end, collects all rules, and the
-manual's page of warnings is generated from it. The fields of a `Rule` are:
-
-- `condition`: when the rule applies, as text for that page.
-- `finds`: the same condition as a function, which selects rows of the table.
-- `scope`: the rows that `finds` is given. By default these are the valid runs.
-- `message`: the template of the warning. `{column:format}` is a value of the selected runs,
-  `{column.first}` the first run's value, `{runs}` is "the run" or "3 runs", and `{column:one|many}`
-  picks the singular or the plural. The module `templates` has the details.
-- `fix_recipe`: the settings that fix the cause. `manual_fix` is any advice that no option
-  expresses.
-- `concerns`: the prefixes of the columns that may mislead.
-
-The column `limited_by` names a run's bottleneck.
+manual's page of warnings is generated from it. The module `templates` has the syntax of messages.
 """
 
 from collections.abc import Callable, Mapping
@@ -22,12 +10,13 @@ from collections.abc import Callable, Mapping
 import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
+from experiments.analysis.estimates.precision import REPEATS_MIN
 from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
 from experiments.analysis.warnings.rule import Rule
 from experiments.analysis.warnings.run_facts import SAMPLES_MIN
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import BATCH_SHARE_MAX, REAL_SATURATED_SHARE
-from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.compaction import CYCLES_MIN
 from experiments.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.schema import bottleneck
@@ -42,8 +31,6 @@ TOO_SHORT = "too-short"
 MIXED_FRAMES = "mixed-frames"
 """The name of the only rule that also applies between several result folders."""
 
-REPEATS_MIN = 3
-"""The fewest repeats that show run-to-run noise."""
 
 RUN_LONGER = "Run longer"
 
@@ -199,7 +186,7 @@ def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> "pd.Series[bool]":
     is_behind_link = pd.Series(
         map(bottleneck.lags_behind_link, runs_in(evidence)), runs.index, bool
     )
-    has_setting = (runs["lagging_replicas"] == lagging_replicas) & ~are_real(runs)
+    has_setting = (runs["lagging_replicas"] == lagging_replicas) & ~are_external(runs)
     return has_setting & (is_behind_link | (runs["limited_by"] == Cause.LAGGING_FOLLOWER))
 
 
@@ -207,7 +194,7 @@ ABOUT_LAG = {
     "lagging-follower": Rule(
         condition="A follower of an external system kept falling behind: `limited_by` is `lagging "
         "follower`.",
-        finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & are_real(runs),
+        finds=lambda runs: (runs["limited_by"] == Cause.LAGGING_FOLLOWER) & are_external(runs),
         message="A follower received {follower_lag_share:.0%} less data than it needed, so the "
         "throughput is an upper bound",
         fix_recipe=FixRecipe(

@@ -36,7 +36,7 @@ ROUNDING = 1e-6
 SAMPLES_MIN = 10
 """The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
 
-PLATEAU_GAIN_MAX = 1.33
+PLATEAU_SPEEDUP_MAX = 1.33
 """If doubling the clients gains less than this factor, they are not the bottleneck."""
 
 Columns = dict[str, Any]
@@ -186,7 +186,7 @@ def _facts_of_curves(runs: pd.DataFrame) -> Columns:
     return {
         # A run whose settings a search has chosen is left to the rule about searches.
         "is_highest_set_load": (runs["clients"] == clients_max) & (runs["tuned"] == ""),
-        "is_on_plateau": runs["throughput_rps"] < PLATEAU_GAIN_MAX * best_rps_with_half,
+        "is_on_plateau": runs["throughput_rps"] < PLATEAU_SPEEDUP_MAX * best_rps_with_half,
     }
 
 

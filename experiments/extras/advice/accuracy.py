@@ -43,7 +43,7 @@ class Accuracy(NamedTuple):
     statistic: Statistic | None
     """The latency statistic that matters; None if the design is overloaded."""
     latency: Precedent | None
-    real_p99_ms_max: float | None
+    external_p99_ms_max: float | None
     """How high the 99th percentile may be on real hosts, if that would miss the target."""
 
 
@@ -62,7 +62,7 @@ def accuracy(question: Question, subject: Assessment) -> Accuracy:
         lacks_cpu_calibration=subject.design.resource is Cause.CPU and not is_cpu_calibrated,
         statistic=statistic,
         latency=latency,
-        real_p99_ms_max=_real_p99_ms_max(question, subject, latency) if latency else None,
+        external_p99_ms_max=_external_p99_ms_max(question, subject, latency) if latency else None,
     )
 
 
@@ -118,7 +118,9 @@ def _latency_situation(question: Question, subject: Assessment) -> Situation | N
     return Situation.QUEUE if subject.design.resource in LINKS else None
 
 
-def _real_p99_ms_max(question: Question, subject: Assessment, latency: Precedent) -> float | None:
+def _external_p99_ms_max(
+    question: Question, subject: Assessment, latency: Precedent
+) -> float | None:
     # Elsewhere, the errors include hiccups of real machines, which do not grow with the latency.
     if latency.situation is not Situation.DISTANCE:
         return None

@@ -10,7 +10,7 @@ from experiments.extras.advice.design import Design, UnderLoad
 from experiments.extras.advice.model_error import is_peak_overestimated, peak_error_max
 from experiments.extras.advice.need import Guarantee, NeedVerdict
 from experiments.extras.advice.question import Question
-from experiments.extras.advice.recommendation import is_clear_gain, missed_needs
+from experiments.extras.advice.recommendation import is_clear_speedup, missed_needs
 
 USUAL_DOWNTIME_S = 0.1
 """Clients wait this long even without a fault."""
@@ -23,7 +23,7 @@ class Reservation(Enum):
     """Why a design's `NeedVerdict` does not count. The column `verdict` then has these values."""
 
     EXCLUDED = "excluded"
-    SMALL_GAIN = "no clear gain"
+    SMALL_SPEEDUP = "no clear gain"
     UNTESTED = "untested"
 
 
@@ -37,7 +37,7 @@ class Assessment(NamedTuple):
     missed: list[Guarantee]
     """The guarantees that the user has asked for, and that the design lacks."""
     verdict: NeedVerdict
-    is_clear_gain: bool
+    is_clear_speedup: bool
     is_simulated: bool
     """Whether it has run under the needed load, if there is one."""
     lowest_peak_rps: float
@@ -57,8 +57,8 @@ class Assessment(NamedTuple):
         """The verdict, unless there is a reservation."""
         if self.missed:
             return Reservation.EXCLUDED
-        if self.verdict.meets_need and not self.is_clear_gain:
-            return Reservation.SMALL_GAIN
+        if self.verdict.meets_need and not self.is_clear_speedup:
+            return Reservation.SMALL_SPEEDUP
         if self.verdict is NeedVerdict.ENOUGH and not self.is_simulated:
             return Reservation.UNTESTED
         return self.verdict
@@ -89,7 +89,7 @@ def assess(question: Question, design: Design, designs: Sequence[Design]) -> Ass
         design=design,
         missed=missed_needs(question, design),
         verdict=need.verdict(question, design),
-        is_clear_gain=is_clear_gain(question, design, designs),
+        is_clear_speedup=is_clear_speedup(question, design, designs),
         is_simulated=need.is_simulated(design),
         lowest_peak_rps=need.lowest_peak_rps(design),
         highest_p99_ms=need.highest_p99_ms(design),

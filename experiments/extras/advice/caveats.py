@@ -101,5 +101,6 @@ def _describe_latency_errors(accuracy: Accuracy) -> Iterator[str]:
             f"The model's {name} was not compared with external systems for this load and "
             "bottleneck."
         )
-    if accuracy.real_p99_ms_max:
-        yield f"So yours may be up to {format_rounded(accuracy.real_p99_ms_max)} ms: measure it."
+    if accuracy.external_p99_ms_max:
+        p99_ms = format_rounded(accuracy.external_p99_ms_max)
+        yield f"So yours may be up to {p99_ms} ms: measure it."

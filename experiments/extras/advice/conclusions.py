@@ -51,7 +51,7 @@ class Nearness(Enum):
 class Obstacle(Enum):
     """Why no better hardware would be enough."""
 
-    SMALL_GAIN = auto()
+    SMALL_SPEEDUP = auto()
     """The nearest design has enough hardware, but no clear speedup."""
     ROUND_TRIPS = auto()
     TOO_FAR = auto()

@@ -233,7 +233,7 @@ def _nearness(question: Question, nearest: Assessment) -> Nearness:
 
 def _obstacle(question: Question, nearest: Assessment, least_ms: float) -> Obstacle:
     if nearest.verdict.meets_need:
-        return Obstacle.SMALL_GAIN
+        return Obstacle.SMALL_SPEEDUP
     if question.p99_ms and question.p99_ms < least_ms:
         return Obstacle.ROUND_TRIPS
     return Obstacle.TOO_FAR

@@ -34,7 +34,7 @@ HEADINGS = (
 MEANINGS: Mapping[Standing, str] = {
     NeedVerdict.ENOUGH: "it met your targets in the simulation",
     NeedVerdict.NO_RESERVE: "its headroom is smaller than the model's past error for similar peaks",
-    Reservation.SMALL_GAIN: "its gain over a simpler design is within the model's error",
+    Reservation.SMALL_SPEEDUP: "its gain over a simpler design is within the model's error",
     Reservation.UNTESTED: "its peak is high enough, but it has not run under this load",
     NeedVerdict.TOO_CLOSE: "the margin is within the noise of a short simulation",
     NeedVerdict.TOO_SLOW: "its latency is too high",
@@ -47,7 +47,7 @@ MEANINGS: Mapping[Standing, str] = {
 _IN_LEGEND = (
     NeedVerdict.NO_RESERVE,
     NeedVerdict.TOO_CLOSE,
-    Reservation.SMALL_GAIN,
+    Reservation.SMALL_SPEEDUP,
     Reservation.UNTESTED,
 )
 """The verdicts that do not explain themselves."""
@@ -70,7 +70,7 @@ class DesignTable(NamedTuple):
     @property
     def numeric_headings(self) -> list[str]:
         """The headings of the right-aligned columns."""
-        textual = {column.heading for column in (_NAME, LIMIT, _VERDICT)}
+        textual = {column.heading for column in (_NAME, BOTTLENECK, _VERDICT)}
         return [heading for heading in self.headings if heading not in textual]
 
 
@@ -93,7 +93,7 @@ def _setting_cell(value: float) -> str:
 
 _NAME = DesignColumn("design", lambda row: row.design.name)
 PEAK = DesignColumn("peak req/s", lambda row: row.design.peak)
-LIMIT = DesignColumn("bottleneck", lambda row: row.design.limit)
+BOTTLENECK = DesignColumn("bottleneck", lambda row: row.design.limit)
 _GUARANTEES = (
     DesignColumn("crashes tolerated", lambda row: str(row.design.crashes_tolerated)),
     DesignColumn("total order", lambda row: "yes" if row.design.total_order else "no"),
@@ -115,14 +115,14 @@ _VERDICT = DesignColumn("verdict", lambda row: row.standing.value)
 def text_rows(decision: Decision) -> list[list[str]]:
     """Return the cells below `HEADINGS` for each design."""
     speedup, _ = _speedup_columns(decision)
-    columns = (_NAME, PEAK, speedup, LIMIT, *_COSTS, *_GUARANTEES)
+    columns = (_NAME, PEAK, speedup, BOTTLENECK, *_COSTS, *_GUARANTEES)
     return [[column.cell(row) for column in columns] for row in decision.assessments]
 
 
 def tables(decision: Decision) -> list[DesignTable]:
     """Return the tables for the peaks, the costs, and the needed load if there is one."""
     columns_by_title = {
-        "Peaks and guarantees": [PEAK, *_speedup_columns(decision), LIMIT, *_GUARANTEES],
+        "Peaks and guarantees": [PEAK, *_speedup_columns(decision), BOTTLENECK, *_GUARANTEES],
         "Settings and costs": [*_TUNING, *_COSTS],
     }
     if decision.baseline.design.under_load:

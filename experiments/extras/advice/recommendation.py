@@ -84,10 +84,10 @@ def rivals(question: Question, design: Design, designs: Sequence[Design]) -> lis
     if question.has_load_or_latency:
         return cheap
     # A setting that would not be recommended itself must not block a faster design.
-    return [rival for rival in cheap if is_clear_gain(question, rival, designs)]
+    return [rival for rival in cheap if is_clear_speedup(question, rival, designs)]
 
 
-def is_clear_gain(question: Question, design: Design, designs: Sequence[Design]) -> bool:
+def is_clear_speedup(question: Question, design: Design, designs: Sequence[Design]) -> bool:
     """Return whether a design beats all its `rivals` by more than the model's error."""
     return all(
         _beats(question, design, rival, designs) for rival in rivals(question, design, designs)
@@ -104,7 +104,7 @@ def _beats(question: Question, design: Design, rival: Design, designs: Sequence[
         return design.decisive_rps >= peak_speedup_min(design, rival) * rival.decisive_rps
     lacking = rival
     if need.verdict(question, rival) is NeedVerdict.ENOUGH:
-        if is_clear_gain(question, rival, designs):
+        if is_clear_speedup(question, rival, designs):
             return True  # The rival is recommended first, so the design only has to be enough.
         lacking = designs[0]
     needed_rps = peak_speedup_min(design, rival) * need.lowest_peak_rps(rival)
@@ -140,7 +140,7 @@ def recommend(question: Question, designs: Sequence[Design]) -> Design | None:
     worthwhile = [
         design
         for design in by_preference(question, with_needed_guarantees(question, designs))
-        if is_clear_gain(question, design, designs)
+        if is_clear_speedup(question, design, designs)
     ]
     if question.has_load_or_latency:
         verdicts = [need.verdict(question, design) for design in worthwhile]

@@ -33,9 +33,9 @@ def with_changes(question: Question, design: Design, changes: Settings) -> Desig
     return replace(
         design,
         computed_rps=factor * design.computed_rps,
-        computed_limit=peak.limit.name,
+        computed_limit=peak.bottleneck.name,
         simulated_rps=factor * design.simulated_rps,
-        simulated_limit=design.simulated_limit if factor == 1 else peak.limit.name,
+        simulated_limit=design.simulated_limit if factor == 1 else peak.bottleneck.name,
         cpu_share=cpu_share(after, peak.throughput_rps),
         under_load=[
             _changed_state(question, design, state, changes) for state in design.under_load

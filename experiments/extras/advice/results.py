@@ -63,7 +63,7 @@ def _with_peak(question: Question, design: Design, run: Run) -> Design:
         simulated_limit=bottleneck.name,
         is_lower_bound=bottleneck.bound == "at least",
         computed_rps=computed.throughput_rps,
-        computed_limit=computed.limit.name,
+        computed_limit=computed.bottleneck.name,
         tuning=tuning_of(config),
         relay_groups=PROTOCOLS.find(config.protocol).relays(config),
         cpu_share=cpu_share(config, computed.throughput_rps),

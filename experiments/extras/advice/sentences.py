@@ -243,7 +243,7 @@ def _describe_shortfall(question: Question, shortfall: NoneIsEnough) -> Iterator
         yield "It did not keep up with the load in the simulation."
     if nearest.is_too_close:
         yield "That is too close to call."
-    if nearest.verdict.meets_need and not nearest.is_clear_gain:
+    if nearest.verdict.meets_need and not nearest.is_clear_speedup:
         yield "Its gain over a smaller change is within the model's error."
 
 
@@ -293,7 +293,7 @@ def _describe_obstacle(
     question: Question, obstacle: Obstacle, shortfall: NoneIsEnough
 ) -> Iterator[str]:
     match obstacle:
-        case Obstacle.SMALL_GAIN:
+        case Obstacle.SMALL_SPEEDUP:
             if not shortfall.nearest.design.needs_building:
                 yield f"It costs little to try: {describe_change(shortfall.nearest.design)}."
         case Obstacle.ROUND_TRIPS:

@@ -105,6 +105,6 @@ def _has_own_resources(row: RunOrPoint) -> bool:
     return bool(has_node or row["cores_per_host"])
 
 
-def are_real(table: pd.DataFrame) -> "pd.Series[bool]":
+def are_external(table: pd.DataFrame) -> "pd.Series[bool]":
     """Return which runs or points of a table are of an external system, such as etcd."""
     return table.get("system_version", pd.Series("", table.index)) != ""

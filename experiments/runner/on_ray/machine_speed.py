@@ -4,7 +4,7 @@ The code of modelled hosts runs on the real cores. If those are too slow, the ru
 machine instead of the model. That shows in three ways:
 
 - Messages and timers lag (`invalidate_if_late`).
-- A *stall*: all actors pause at once (`has_stood_still`).
+- A *stall*: all actors pause at once (`has_stalled`).
 - The modelled hosts stay just short of saturation, and so of their peak (`has_missed_peak`).
 
 The caller then retries the run, usually with a higher dilation.
@@ -59,7 +59,7 @@ BACKGROUND_SHARE_MAX = REAL_SATURATED_SHARE / 2
 
 def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
     """Return the result, as invalid if the machine was paused or slower than the modelled hosts."""
-    if has_stood_still(config, found):
+    if has_stalled(config, found):
         still_s = _stall_s(config, found)
         return found._replace(outcome=f"the machine stood still for {still_s:.1f} s of the window")
     lags_ms = lateness_ms(config, found.tables["counters"], found.tables["events"])
@@ -76,7 +76,7 @@ def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
     return found._replace(outcome=f"the machine cannot keep up with the model: {reason}")
 
 
-def has_stood_still(config: RunConfig, found: RunResult) -> bool:
+def has_stalled(config: RunConfig, found: RunResult) -> bool:
     """Return whether all actors stalled for too much of the measurement window."""
     always_allowed_s = min(STALL_S_MIN, config.duration_s / 2)
     allowed_s = max(always_allowed_s, STALL_SHARE_MAX * config.duration_s)

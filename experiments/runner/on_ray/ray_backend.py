@@ -39,7 +39,7 @@ from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.runner.on_ray.machine_speed import (
     has_missed_peak,
-    has_stood_still,
+    has_stalled,
     invalidate_if_late,
 )
 from experiments.runner.on_ray.placement_floor import PlacementFloor
@@ -136,7 +136,7 @@ class RayBackend:
             results = execute_together(partial(self._run_together, configs), len(runs))
             has_verdict = any(result.safety for result in results)
             is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
-            if is_final or not self._nodes.should_repeat([*configs.values()]):
+            if is_final or not self._nodes.should_retry([*configs.values()]):
                 clients_apart = self._nodes.clients_apart([*configs.values()])
                 results = [result._replace(clients_apart=clients_apart) for result in results]
                 return list(map(Ended, runs, results))
@@ -162,9 +162,7 @@ class RayBackend:
 
             # Only the speed of the machine makes a safe run invalid.
             was_late = measured.outcome != OK and measured.safety == OK
-            stood_still = was_late and has_stood_still(
-                measured.measured_config(run.config), measured
-            )
+            stood_still = was_late and has_stalled(measured.measured_config(run.config), measured)
             next_dilation = run.config.dilation if stood_still else 2 * run.config.dilation
             if repetitions == DOUBLINGS_MAX or next_dilation > DILATION_MAX:
                 break

@@ -89,7 +89,7 @@ class SweepNodes:
             return math.nan
         return float(self._floor.fit_min(configs[0], demand) is Fit.ALL_APART)
 
-    def should_repeat(self, configs: Sequence[RunConfig]) -> bool:
+    def should_retry(self, configs: Sequence[RunConfig]) -> bool:
         """Return whether failed runs lost a node by accident, and a retry would be comparable.
 
         Unmodelled hosts that already shared nodes would have even fewer nodes in the retry.

@@ -155,7 +155,7 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
     window_limit_rps = batched_requests / least_open_s if least_open_s else math.inf
     rate_rps = min(sizing.capacity_rps(config), window_limit_rps)
 
-    is_cpu_bound = capacity(config).limit.cause is Cause.CPU
+    is_cpu_bound = capacity(config).bottleneck.cause is Cause.CPU
     if is_cpu_bound:  # No request waits for a full batch, so fewer requests may be enough.
         open_requests = rate_rps * _batch_open_s(config)
         queued_batches = margins.QUEUED_BATCHES_PER_CPU * batching_hosts

@@ -16,10 +16,10 @@ from experiments.schema.peak_roles import TRIAL
 from experiments.schema.rows import Run
 from experiments.suite.run_config import RunConfig, conflicts, in_range, window_max
 
-GAIN_MIN = 1.1
+SPEEDUP_MIN = 1.1
 """A suspect helps if it multiplies the throughput by at least this factor."""
 
-GAIN_ENOUGH = 1.7
+SPEEDUP_ENOUGH = 1.7
 """A suspect with this speedup is the bottleneck, whatever the others' speedups."""
 
 BURSTS = 16
@@ -61,20 +61,20 @@ def cause(config: RunConfig, run: Run) -> Cause:
     speedups = {}
     for bottleneck in _in_test_order(suspected_settings, run):
         speedups[bottleneck] = speedup(bottleneck)
-        if speedups[bottleneck] >= GAIN_ENOUGH:
+        if speedups[bottleneck] >= SPEEDUP_ENOUGH:
             break
     best_setting = max(speedups, key=speedups.__getitem__)
-    if speedups[best_setting] >= GAIN_MIN:
+    if speedups[best_setting] >= SPEEDUP_MIN:
         return best_setting
     # The next trial of a peak search raises this setting together with the clients that fill it.
-    if config.peak_role == TRIAL and speedup(*suspected_settings) >= GAIN_MIN:
+    if config.peak_role == TRIAL and speedup(*suspected_settings) >= SPEEDUP_MIN:
         return suspected_settings[-1]
     if run["busiest_share"] < SATURATED_SHARE:
         # A setting at its maximum cannot be tested, so the verdict of the counters stands.
         is_untested = relax(config, cause_of(run), latency_s) == config
         return cause_of(run) if is_untested or config.tuned else Cause.CLIENTS
     # Batches may fill only with many more clients, so these are doubled twice more.
-    if speedup(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= GAIN_MIN:
+    if speedup(*suspected_settings, Cause.CLIENTS, Cause.CLIENTS) >= SPEEDUP_MIN:
         return Cause.CLIENTS
     return busiest_resource
 

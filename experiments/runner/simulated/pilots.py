@@ -25,7 +25,7 @@ from experiments.suite.run_config import RunConfig
 STEP = 4
 """The factor between neighbouring windows."""
 
-GAIN_MIN = 1.04
+SPEEDUP_MIN = 1.04
 """A smaller speedup may be rounding: percentiles come from buckets that are 1.8% wide."""
 
 SEED = 1
@@ -90,7 +90,7 @@ def run_pilot(config: RunConfig, in_flight: float, requests: int, rate_rps: floa
 def is_better(new: Pilot, old: Pilot) -> bool:
     """Return whether a result gains more than it loses. Only a better mean excuses a clear loss."""
     gain, loss = _speedup(old, new), _speedup(new, old)
-    return gain > max(GAIN_MIN, loss) and (loss < GAIN_MIN or new.mean_s < old.mean_s)
+    return gain > max(SPEEDUP_MIN, loss) and (loss < SPEEDUP_MIN or new.mean_s < old.mean_s)
 
 
 def _deserves_pilots(guess: RunConfig, round_trip_s: float) -> bool:
@@ -126,7 +126,7 @@ class _WindowSearch:
         """Return settings that no neighbour beats. If the guess fails, its run will report why."""
         best, result = self._guess, self._measure(self._guess)
         tried = {best}
-        while result and _speedup(result, self._ideal()) >= GAIN_MIN:
+        while result and _speedup(result, self._ideal()) >= SPEEDUP_MIN:
             untried = (each for each in self._neighbours(best, result) if each not in tried)
             if (candidate := next(untried, None)) is None:
                 break

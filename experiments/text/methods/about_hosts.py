@@ -17,7 +17,7 @@ from actors.notation.formatting import (
     listed,
 )
 from experiments.analysis.regions import place_in_regions
-from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.host_usage import has_single_leader
 from experiments.schema.rows import runs_in
 from experiments.storage import presentations
@@ -188,7 +188,7 @@ def _describe_costs(runs: pd.DataFrame, keys: Sequence[str]) -> str:
     phrases = []
     for key in keys:
         if runs[key].any():
-            template = DECLARED[key].words  # A phrase with "{}" in place of the value.
+            template = DECLARED[key].phrase  # A phrase with "{}" in place of the value.
             phrases.append(template.format(format_values(runs[key])))
     return listed(phrases)
 
@@ -204,7 +204,7 @@ def _storage_clause(runs: pd.DataFrame) -> str:
     That is nothing ("crash_stop"), a count of restarts ("epoch"), or all promises and votes
     ("full").
     """
-    if are_real(runs).any():  # An external system decides for itself what it stores.
+    if are_external(runs).any():  # An external system decides for itself what it stores.
         is_synced = runs["crash_model"].iloc[0] == "full"
         return f"replicas {'synced' if is_synced else 'did not sync'} their logs to a disk"
     match runs["crash_model"].iloc[0]:

@@ -20,7 +20,7 @@ from experiments.analysis.estimates.precision import (
     why_repeats_cannot_tell,
 )
 from experiments.analysis.regressions import group_by_point
-from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
 from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
@@ -208,7 +208,9 @@ def _misses_precision(points: pd.DataFrame) -> "pd.Series[bool]":
 
 def checks(runs: pd.DataFrame) -> Iterator[str]:
     """Describe the safety checks after a run: agreement of the replicas, and linearizability."""
-    is_external_system = are_real(runs)  # Such as etcd, which is observed only through its clients.
+    is_external_system = are_external(
+        runs
+    )  # Such as etcd, which is observed only through its clients.
     # On the backend "null_actor", clients call a process that does nothing, so there are no
     # replicas.
     has_checked_replicas = (runs["backend"] != "null_actor") & ~is_external_system

@@ -10,7 +10,11 @@ from collections.abc import Iterator
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.metrics.bottlenecks.host_resources import are_real, has_real_hosts, own_capacities
+from experiments.metrics.bottlenecks.host_resources import (
+    are_external,
+    has_real_hosts,
+    own_capacities,
+)
 from experiments.schema.rows import runs_in
 from experiments.storage.presentations import protocol_name
 from experiments.text.methods.clauses import for_each, protocol_names
@@ -19,7 +23,7 @@ from experiments.text.methods.references import cite
 
 def versions(runs: pd.DataFrame) -> str:
     """List the external systems among the runs, each with its citation and its versions."""
-    versions_by_system = runs[are_real(runs)].groupby("protocol")["system_version"]
+    versions_by_system = runs[are_external(runs)].groupby("protocol")["system_version"]
     return listed(
         f"{protocol_name(str(name))}{cite(str(name))} (version {format_values(system_versions)})"
         for name, system_versions in versions_by_system
@@ -46,7 +50,7 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:
     """Describe where external systems and their clients differ from Paxoscope's own protocols."""
-    external_runs = runs[are_real(runs)]
+    external_runs = runs[are_external(runs)]
     has_unknown_outcomes = external_runs["unknown"] > 0
     if external_runs["faults"].any() or has_unknown_outcomes.any():
         yield (

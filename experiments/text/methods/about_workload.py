@@ -23,7 +23,7 @@ from actors.notation.formatting import (
     listed,
     round_significant,
 )
-from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.trace_mix import trace_mix
 from experiments.schema.rows import runs_in
 from experiments.storage import presentations
@@ -268,7 +268,7 @@ def reads(runs: pd.DataFrame) -> Iterator[str]:
     runs = runs[~runs["protocol"].isin(unreplicated)]  # They have neither a log nor a leader.
     # With the read path "log", an external system serves reads in its own way. So a sentence about
     # the log holds only for Paxoscope's protocols, and names them if both kinds ran.
-    is_external_system = are_real(runs)
+    is_external_system = are_external(runs)
     has_both_kinds = is_external_system.nunique() > 1
     of_protocols = f" of {protocol_names(runs[~is_external_system])}" if has_both_kinds else ""
     has_known_read_path = ~is_external_system | (runs["reads_from"] != "log")

@@ -12,7 +12,7 @@ from pathlib import Path
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.metrics.bottlenecks.host_resources import are_real
+from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.schema.points import is_planned
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
@@ -70,7 +70,7 @@ def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
 
 def _systems(runs: pd.DataFrame) -> Iterator[str]:
     """Name what was measured: Paxoscope's own protocols, and external systems such as etcd."""
-    names = sorted(runs.loc[~are_real(runs), "protocol"].unique())
+    names = sorted(runs.loc[~are_external(runs), "protocol"].unique())
     paxoscope = _paxoscope_version(runs)
     replicas = counted_values(runs["replicas"], "replica")
     external_systems = about_systems.versions(runs)
@@ -127,7 +127,7 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
     # Settings from a named profile or workload count as changed: readers cannot know the values.
     changed = {key for key, default in default_settings().items() if (runs[key] != default).any()}
     planned = [key for key in WINDOWS if is_planned(runs, key).any()]
-    key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_real(runs).all()]
+    key_settings = [key for key in _KEY_SETTINGS if key in changed or not are_external(runs).all()]
     keys = [*key_settings, *sorted(changed - _DESCRIBED)]
     if not keys:
         return

@@ -24,7 +24,7 @@ def test_a_disk_writes_no_more_than_its_bandwidth(protocol: str) -> None:
     run |= {"clients": 100, "window": 8}
     assert measure(**run)["throughput_rps"] == pytest.approx(1000, rel=0.05)
     computed = capacity(point(**run))
-    assert (computed.throughput_rps, computed.limit.cause) == (
+    assert (computed.throughput_rps, computed.bottleneck.cause) == (
         pytest.approx(1000, rel=0.01),
         "disk",
     )

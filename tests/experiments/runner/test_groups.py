@@ -58,7 +58,7 @@ def test_five_groups_reach_at_least_three_and_a_half_times_one_raft() -> None:
 def test_the_capacity_is_that_of_the_formula(settings: dict[str, Any], share: float) -> None:
     found = capacity(point(**LOADED | settings))
     assert found.throughput_rps == pytest.approx(share * LINK_RPS, rel=0.05)
-    assert (found.limit.place == "every host") == (settings["groups"] != 2)
+    assert (found.bottleneck.place == "every host") == (settings["groups"] != 2)
 
 
 @pytest.mark.long
