@@ -17,7 +17,7 @@ PRODUCT = ("actors", "dashboards", "experiments", "paxoscope")
 OWN = {*PRODUCT, "docs", "tests"}
 
 ONLY_IN_NOTEBOOKS = ["ipython"]
-"""The product imports these only after it has found that it runs in them."""
+"""The product imports these only after it has detected a notebook."""
 
 
 def undeclared(packages: Iterable[str], requirements: Iterable[str]) -> dict[str, list[str]]:

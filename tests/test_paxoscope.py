@@ -1,6 +1,6 @@
 """`import paxoscope`: runs suites, tests protocols and reads results, from any program.
 
-It finds its packages beside others of the same names, or names the others.
+It finds its packages beside others of the same names, or reports the conflict.
 """
 
 import ast
@@ -39,7 +39,7 @@ print([each.outcome for each in run_parallel([run])])
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """Return a folder with a user's package and module that are named like those of Paxoscope."""
+    """Return a folder with a user's package and module that are named like Paxoscope's."""
     (tmp_path / "experiments").mkdir()
     (tmp_path / "experiments" / "__init__.py").touch()
     (tmp_path / "experiments" / "mine.py").touch()
@@ -88,7 +88,7 @@ def test_the_command_works_beside_packages_of_the_same_names(folder: Path, comma
         ("import paxoscope; import actors.mine", "actors.py"),
     ],
 )
-def test_a_program_that_imports_both_learns_what_to_rename(
+def test_a_program_that_imports_both_is_told_what_to_rename(
     folder: Path, program: str, other: str
 ) -> None:
     error = run(folder, program).stderr.splitlines()[-1]
@@ -254,7 +254,7 @@ def test_new_resumed_and_loaded_results_follow_the_order_and_measure_of_the_suit
 
 
 @pytest.mark.long
-def test_the_results_are_those_of_the_call_and_finished_runs_are_not_repeated(suite: Path) -> None:
+def test_results_match_the_call_and_finished_runs_are_not_repeated(suite: Path) -> None:
     both = paxoscope.run(suite, clients=np.linspace(5, 10, 2), case="near")
     assert both
     assert sorted(both.runs["clients"]) == [5, 5, 10, 10]
@@ -290,7 +290,7 @@ def test_cases_that_the_settings_make_impossible_are_left_out(
         ({"parallel": -1}, "parallel = -1: must be a whole number from 1"),
     ],
 )
-def test_an_invalid_setting_is_refused_with_what_would_be_right(
+def test_an_invalid_setting_is_refused_with_a_fix(
     suite: Path, settings: dict[str, object], reason: str
 ) -> None:
     with pytest.raises(ValueError, match=reason) as refused:
@@ -336,7 +336,7 @@ def test_a_program_ends_with_one_line_if_it_does_not_catch_an_invalid_setting(su
 
 
 @pytest.mark.system
-def test_an_own_protocol_is_tested_by_its_file(
+def test_a_custom_protocol_is_tested_by_its_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)

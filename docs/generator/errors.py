@@ -1,4 +1,4 @@
-"""The page of the model's errors, from the scorecard that comes with Paxoscope."""
+"""The page of the model's errors, from the built-in scorecard."""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,4 @@
-"""Stores a measurement of real hosts as the one that comes with Paxoscope, and draws it.
+"""Stores a measurement of real hosts as the built-in one, and draws it.
 
 `make measurement` runs this with the folder of `paxoscope reproduce measured`.
 """
@@ -15,7 +15,7 @@ from experiments.reproduction.real_hosts.stored import BUILT_IN_FILE, summarise
 
 
 def store(folder: Path) -> None:
-    """Replace the shipped measurement, and its figure in the README."""
+    """Replace the built-in measurement, and its figure in the README."""
     measurement = summarise(folder)
     content = msgspec.json.encode(measurement)
     BUILT_IN_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.

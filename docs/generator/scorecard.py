@@ -1,4 +1,4 @@
-"""Stores the results of a validation as the scorecard that comes with Paxoscope, and draws it.
+"""Stores the results of a validation as the built-in scorecard, and draws it.
 
 `make scorecard` runs this with the folder of `paxoscope reproduce validation`.
 """
@@ -19,7 +19,7 @@ from experiments.storage.side_files import read_json
 
 
 def store(folder: Path) -> None:
-    """Replace the shipped scorecard, and the two figures of the manual."""
+    """Replace the built-in scorecard, and the two figures of the manual."""
     validation = read_json(folder / VALIDATION_FILE, Validation)
     without_folder = msgspec.json.encode(replace(validation, folder=""))
     BUILT_IN_FILE.write_bytes(msgspec.json.format(without_folder) + b"\n")

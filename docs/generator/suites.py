@@ -1,4 +1,4 @@
-"""The page of suites, from the class `Suite` and the files that ship."""
+"""The page of suites, from the class `Suite` and the built-in suite files."""
 
 from collections.abc import Iterator
 
@@ -11,7 +11,7 @@ from experiments.suite.definition import split_description
 
 
 def page() -> Iterator[str]:
-    """Yield the keys of a suite, and each shipped suite with its file."""
+    """Yield the keys of a suite, and each built-in suite with its file."""
     yield "# Suites"
     yield "A suite is a TOML file that describes a set of runs by their [settings](settings.md)."
     yield "## Keys of a suite"

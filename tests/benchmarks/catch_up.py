@@ -3,7 +3,7 @@
     python -m tests.benchmarks.catch_up
 
 A follower is cut off and healed. It then needs either a snapshot or the log that it has missed.
-The time of its link is that for these bytes, at the rate that the load leaves.
+The link time is the transfer time of these bytes, at the rate that the load leaves.
 """
 
 from typing import Any, NamedTuple

@@ -13,7 +13,7 @@ serves them to the Chromium that the tests use. Prints these results:
   crashed a host.
 - The resident memory of the server.
 
-Times are those of the browser's clock, until the figure is painted.
+Times are by the browser's clock, until the figure is painted.
 """
 
 import argparse

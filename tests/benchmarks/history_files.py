@@ -2,7 +2,7 @@
 
     python -m tests.benchmarks.history_files [--megabytes 20] [--form edn]
 
-The history is that of a correct store under Jepsen's test of registers: ten clients read, write and
+The history comes from a correct store under Jepsen's register test: ten clients read, write and
 compare-and-set five values. Each key gets 200 operations, and one write in a hundred times out.
 """
 
@@ -50,7 +50,7 @@ def main() -> None:
 
 
 def write_history(path: Path, form: str, size_bytes: int) -> int:
-    """Write as many events as fit a size, and return their number. JSON has an event a line."""
+    """Write as many events as fit a size, and return their number. JSON has one event per line."""
     events = 0
     with path.open("w") as file:
         for event in _events(random.Random(1)):

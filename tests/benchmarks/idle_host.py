@@ -28,7 +28,7 @@ HOSTS = 3
 SHOWN_CORES_MIN = 0.00005
 
 Thread = tuple[str, str]
-"""The name of a process, and that of one of its threads."""
+"""A process name and a thread name."""
 
 
 def cpu_ns_by_thread(bed: Testbed) -> Counter[Thread]:

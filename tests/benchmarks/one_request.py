@@ -3,7 +3,7 @@
     python -m tests.benchmarks.one_request [--clients 1 100] [--seconds 3] [--profile]
 
 Three replicas of Multi-Paxos and the clients share this process, so other programs hardly matter.
-Prints the CPU time of all of them for each request. With `--profile` it prints where that goes.
+Prints their total CPU time per request. With `--profile` it prints where that goes.
 """
 
 import argparse
@@ -21,7 +21,7 @@ from tests.support.loopback import System
 async def cpu_us_per_request(
     clients: int, seconds: float, profile: cProfile.Profile | None
 ) -> float:
-    """Load a system, and return its CPU time for each request."""
+    """Load a system, and return its CPU time per request."""
     config = WorkloadConfig(
         protocol="multipaxos",
         accept_to="leader",

@@ -5,8 +5,8 @@
 
 `monitor` includes the export of metrics. Each pair has two runs of the same configuration on a
 local Ray, one with and one without. Their order alternates. Prints the throughput and CPU time of
-each run, then the median ratio and the 95% confidence interval of the mean ratio. The CPU time is
-that of all actors and this process. The machine must be idle. With `--rate` the load is open-loop.
+each run, then the median ratio and the 95% confidence interval of the mean ratio. The CPU time
+covers all actors and this process. The machine must be idle. With `--rate` the load is open-loop.
 Throughput is then the same, so compare the CPU time. With `--look`, Chromium also shows the
 monitored run in a dashboard. Its CPU time is not counted.
 
@@ -98,7 +98,7 @@ def measure_monitored(run: RunSpec, suite: Suite, has_dashboard: bool) -> Cost:
 
 
 def check_s(requests: int, writes: Literal["put", "mixed"]) -> float:
-    """Return the CPU time to check the replies to so many requests of 1,000 clients."""
+    """Return the CPU time to check the replies to `requests` requests of 1,000 clients."""
     config = WorkloadConfig(clients=1000, kv_writes=writes)
     rows = np.zeros(requests, ANSWER)
     rows["sequence"], rows["client"] = divmod(

@@ -3,8 +3,8 @@
     python -m tests.benchmarks.peaks --settings 200
 
 Each setting has 3 to 9 hosts, links of 10 Mbit/s to 10 Gbit/s, a delay of 0.05 to 100 ms and
-requests of 20 bytes to 64 kB, with or without the CPU of `srds12` and a disk. The capacity is that
-of the best options and batches of 1 MiB, whatever the search has chosen.
+requests of 20 bytes to 64 kB, with or without the CPU of `srds12` and a disk. The capacity assumes
+the best options and batches of 1 MiB, whatever the search has chosen.
 """
 
 import argparse

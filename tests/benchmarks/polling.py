@@ -8,7 +8,7 @@ Each part starts `paxoscope dashboard` on an empty folder, and the Chromium that
 - `cpu`: the CPU time of the server and of the browser, while nothing runs and during a sweep.
   The page shows nothing that changes, so this is the cost of polling. During the sweep, the live
   page is measured as well, which also draws.
-- `throughput`: that of a run on Ray without modelled hosts, in turn without a page and with the
+- `throughput`: a Ray run without modelled hosts, alternately without a page and with the
   live page open. The server and the browser share the cores with the run.
 """
 

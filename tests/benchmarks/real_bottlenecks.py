@@ -1,11 +1,11 @@
-"""Tests whether runs on real hosts name their true limit. It needs root, and a quiet machine.
+"""Tests whether runs on real hosts name their true bottleneck. Needs root and a quiet machine.
 
     python -m tests.benchmarks.real_bottlenecks [--draws 20] [--first 0] [--others] [--bed NUMBER]
 
 Each seed draws a CPU quota and a link for the three hosts of a test bed, a protocol and a load. A
 third of the links state a rate of 10 Gbit/s, which is not their limit. The draw runs once, and once
 more with twice as much of what `limited_by` names. That is true if the throughput grows by 15%.
-A limit that is undetermined, or that cannot be raised, counts as false.
+A bottleneck that is undetermined, or whose limit cannot be raised, counts as false.
 
 `--others` also raises each other limit in turn, which shows how easy it would be to guess.
 `--bed` uses an existing test bed, on whose head this command must then run.
@@ -93,7 +93,7 @@ def draw(seed: int) -> Draw:
 
 
 def raised(drawn: Draw, cause: Cause, run: Run) -> Draw | None:
-    """Return the draw with more of what is behind a cause, or None if that cannot be raised."""
+    """Return the draw with the limit behind `cause` raised, or None if it cannot be raised."""
     if cause is Cause.CPU:
         return drawn._replace(cores=2 * drawn.cores)
     if cause is Cause.UPLINK:
@@ -106,14 +106,14 @@ def raised(drawn: Draw, cause: Cause, run: Run) -> Draw | None:
 
 
 class Bench:
-    """Carries out draws on a test bed, all with the same actors."""
+    """Executes draws on a test bed, all with the same actors."""
 
     def __init__(self, bed: Testbed, backend: RayBackend) -> None:
         self._bed = bed
         self._backend = backend
 
     def start_actors(self) -> None:
-        """Start the actors of all protocols without limits, under which that would take long."""
+        """Start the actors of all protocols without limits, which would slow their start."""
         self._bed.set_limits(UNLIMITED)
         self._backend.run(replace(_BASE, protocol="spaxos", clients=3, warmup_s=0, duration_s=0.1))
 
@@ -126,7 +126,7 @@ class Bench:
         return with_bottleneck(drawn.config, self._backend.run(drawn.config))
 
     def gain(self, drawn: Draw, run: Run, cause: Cause) -> float:
-        """Return the factor by which raising a limit raises the throughput; nan if it cannot."""
+        """Return the speedup from raising a limit; nan if it cannot be raised."""
         more = raised(drawn, cause, run)
         return self.run(more)["throughput_rps"] / run["throughput_rps"] if more else math.nan
 
@@ -146,7 +146,7 @@ def _evidence(drawn: Draw, run: Run) -> str:
 
 
 def measure(bed: Testbed, seeds: range, *, raises_others: bool = False) -> int:
-    """Print a line for each seed, and return how many of the named limits were true."""
+    """Print a line for each seed, and return how many of the named bottlenecks were true."""
     true_bottlenecks = 0
     with RayBackend("auto") as backend:
         bench = Bench(bed, backend)
@@ -169,7 +169,7 @@ def measure(bed: Testbed, seeds: range, *, raises_others: bool = False) -> int:
 
 
 def main() -> None:
-    """Carry out the draws, on a new test bed unless one is given."""
+    """Execute the draws, on a new test bed unless one is given."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--draws", type=int, default=20)
     parser.add_argument("--first", type=int, default=0, help="the first seed")

@@ -10,7 +10,7 @@ served from this machine. Prints these results:
   second one with what the browser has kept.
 - The time of each further play with 3 hosts and 24 clients.
 
-Times are those of the browser's clock, from the request for the page.
+Times are by the browser's clock, from the request for the page.
 """
 
 import argparse

@@ -4,7 +4,7 @@
 
 The sweeps are copies of one synthetic sweep of 16 runs. Browser times run from a click on the
 picker, or from a keystroke, until the rows are painted. Server times are CPU time per request.
-"Unsummarized" sweeps have no stored summary, like those of another release.
+"Unsummarized" sweeps have no stored summary, like sweeps of another release.
 """
 
 import argparse

@@ -19,7 +19,7 @@ _ANNOUNCED = re.compile(r"about (?:(\d+) h ?)?(?:(\d+) min ?)?(?:(\d+) s)?")
 
 
 def main() -> None:
-    """Run a suite, and print how true its announcements were."""
+    """Run a suite, and print how accurate its announcements were."""
     totals_s, took_s = announcements(sys.argv[1:])
     print(f"it took {took_s:.0f} s, with {len(totals_s)} announcements")
     for share in SHARES:

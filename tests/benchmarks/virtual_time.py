@@ -116,7 +116,7 @@ def _messages(table: MetricsTable, load_s: float) -> float:
 
 
 def _peak_memory_bytes() -> float:
-    """Return the peak memory of this process, without that of its parent."""
+    """Return the peak memory of this process, excluding its parent's."""
     found = re.search(r"VmHWM:\s+(\d+) kB", Path("/proc/self/status").read_text())
     assert found, "/proc/self/status says nothing of memory"
     return float(found[1]) * 1024

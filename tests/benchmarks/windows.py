@@ -54,7 +54,7 @@ def generated(draw: Draw) -> RunConfig:
 
 
 def misses(config: RunConfig) -> list[str]:
-    """Return the gains of other windows that exceed `GAINS_MAX`."""
+    """Return the improvements from other windows that exceed `GAINS_MAX`."""
     config = _with_fixed_length(config)
     chosen, found = row(config), []
     assert chosen["outcome"] == "ok", chosen["outcome"]

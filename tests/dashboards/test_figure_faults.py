@@ -1,4 +1,4 @@
-"""The search for faults of figures finds each kind, and none in a sound figure."""
+"""The figure check finds each kind of fault, and none in a sound figure."""
 
 from collections.abc import Iterator
 from typing import Any

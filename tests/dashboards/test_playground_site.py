@@ -164,7 +164,7 @@ def test_changed_code_has_another_address(tmp_path: Path, monkeypatch: pytest.Mo
     assert len({*pages}) == 2
 
 
-def test_the_last_protocol_of_the_editor_is_that_of_the_tutorial() -> None:
+def test_the_last_protocol_of_the_editor_comes_from_the_tutorial() -> None:
     assert TUTORIAL.source == example()
 
 

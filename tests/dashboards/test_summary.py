@@ -12,7 +12,7 @@ def findings_of(runs: pd.DataFrame) -> Findings:
     return find(runs, aggregate_repeats(runs))
 
 
-def test_each_row_is_a_fact_and_the_comparison_has_the_largest_gain() -> None:
+def test_each_row_is_a_fact_and_the_comparison_has_the_largest_speedup() -> None:
     found = findings_of(sweep_of(speedup_by_hosts, replicas=[3, 5]))
     assert facts(found.sentence) == ["100", "S-Paxos", "2.0", "JPaxos", "3", "4.0", "5"]
     assert [(fact.settings["replicas"], *numbers(fact.value)) for fact in found.facts] == [
@@ -28,7 +28,7 @@ def test_without_an_answer_the_sentence_has_the_best_row() -> None:
     assert (facts(found.sentence), found.comparison) == (["300", "JPaxos"], None)
 
 
-def test_without_a_valid_run_the_reason_is_why_they_failed() -> None:
+def test_without_a_valid_run_the_reason_names_the_failure() -> None:
     found = findings_of(sweep_of().assign(outcome="no quorum"))
     assert (found.comparison, found.facts) == (None, ())
     assert "no quorum" in found.reason

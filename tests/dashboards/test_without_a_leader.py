@@ -94,7 +94,7 @@ def test_a_run_in_progress_marks_only_a_single_leader(settings: dict, is_led: bo
     assert ("leader" in str(fault_events(run))) == is_led
 
 
-def test_a_deposed_leader_that_does_not_know_it_is_no_second_one(folder: Path) -> None:
+def test_an_unaware_deposed_leader_is_not_a_second_leader(folder: Path) -> None:
     counters = store.counters(folder, list(runs_of(folder, "one")["run_id"]))
     counters.loc[(counters["host"] == 1) & (counters["time_s"] > 0.35), "leads"] = 1.0
     assert usage_by_host(counters, 0.2, 0.3)["leads"].tolist() == [True, False, False]

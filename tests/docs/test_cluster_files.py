@@ -120,7 +120,7 @@ def test_exclusions_apply_only_to_the_top_of_the_checkout(path: Path) -> None:
 @pytest.mark.system
 @pytest.mark.skipif(not shutil.which("rsync"), reason="needs rsync")
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_nodes_get_the_package_of_results_but_no_results(path: Path, tmp_path: Path) -> None:
+def test_nodes_get_the_source_but_no_results(path: Path, tmp_path: Path) -> None:
     for name in (
         "experiments/storage/store.py",
         "results/demo/suite.toml",

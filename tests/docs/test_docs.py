@@ -89,7 +89,7 @@ def test_every_make_goal_in_a_command_exists() -> None:
 
 
 @pytest.mark.system
-def test_the_suite_of_the_readme_gives_the_speedups_that_arithmetic_gives(tmp_path: Path) -> None:
+def test_the_readme_suite_gives_the_calculated_speedups(tmp_path: Path) -> None:
     """The JPaxos leader sends each request n - 1 times, and an S-Paxos host receives it once."""
     (suite,) = blocks(README, "toml")
     path = tmp_path / "hosts.toml"

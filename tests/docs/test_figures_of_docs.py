@@ -1,4 +1,4 @@
-"""The measured numbers of the docs are those that their commands give in virtual time."""
+"""The measured numbers in the docs match what their commands give in virtual time."""
 
 import re
 from pathlib import Path
@@ -23,7 +23,7 @@ def peaks(suite: str, out: Path, by: str, **settings: object):
 
 
 @pytest.mark.parametrize("row", GAIN_ROW.findall(FINDINGS_PAGE), ids=lambda row: " ".join(row[:2]))
-def test_the_gains_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None:
+def test_the_speedups_from_offloading(row: tuple[str, ...], tmp_path: Path) -> None:
     case, size, limit, *gains = row
     found = peaks("raft_relief", tmp_path, "protocol", case=case, request_bytes=size, replicas=5)
     assert found.loc["raft", "limited_by"] == limit
@@ -40,7 +40,7 @@ def test_the_latencies_at_low_load(tmp_path: Path) -> None:
     assert [*means_ms] == pytest.approx([*map(float, stated)], abs=0.02)
 
 
-def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
+def test_the_speedup_from_relays_without_batching(tmp_path: Path) -> None:
     (gain,) = re.findall(r"relays give ([\d.]+) times the peak", FINDINGS_TEXT)
     settings = {"case": "1 Gbit/s", "request_bytes": 100, "replicas": 5, "batch_bytes_max": 1}
     found = peaks("raft_relief", tmp_path, "protocol", protocol=["raft", "pigraft"], **settings)
@@ -48,7 +48,7 @@ def test_the_gain_from_relays_without_batching(tmp_path: Path) -> None:
     assert rates["pigraft"] / rates["raft"] == pytest.approx(float(gain), abs=0.1)
 
 
-def test_the_gain_if_any_replica_answers_reads(tmp_path: Path) -> None:
+def test_the_speedup_if_any_replica_answers_reads(tmp_path: Path) -> None:
     (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak throughput if", FINDINGS_TEXT)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)
     rates = found["throughput_rps"]

@@ -48,7 +48,7 @@ def test_uv_adds_no_index_of_its_own(tmp_path: Path) -> None:
 
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("config", ["only-binary = :all:", "no-index = true", "malformed"])
-def test_an_option_that_uv_is_not_told_leaves_the_work_to_pip(tmp_path: Path, config: str) -> None:
+def test_pip_installs_if_an_option_cannot_be_passed_to_uv(tmp_path: Path, config: str) -> None:
     assert uv_environment(tmp_path, config) is None
 
 

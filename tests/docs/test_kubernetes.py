@@ -111,7 +111,7 @@ def refuse_unknown(schema: Any) -> Any:
     return {**{key: refuse_unknown(each) for key, each in schema.items()}, **closed}
 
 
-def test_the_job_runs_a_shipped_suite_on_the_cluster() -> None:
+def test_the_job_runs_a_built_in_suite_on_the_cluster() -> None:
     program, command, suite, *options = shlex.split(MANIFEST["spec"]["entrypoint"])
     assert (program, command, options[:2]) == ("paxoscope", "run", ["--address", "auto"])
     replicas = MANIFEST["spec"]["rayClusterSpec"]["workerGroupSpecs"][0]["replicas"]

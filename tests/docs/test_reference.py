@@ -1,4 +1,4 @@
-"""The committed reference is the one that the declarations in the code give."""
+"""The committed reference matches the declarations in the code."""
 
 from docs.generator import results, setting_columns
 from docs.generator.pages import FOLDER, pages

@@ -1,4 +1,4 @@
-"""The errors of the model that the README and the manual state are those of the scorecard."""
+"""The model errors in the README and the manual match the scorecard."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""What the explanations say about faults and about the costs of designs is what comes out."""
+"""The explanations' claims about faults and design costs match the results."""
 
 import re
 from pathlib import Path
@@ -94,7 +94,7 @@ def test_the_throughput_with_one_broken_link(tmp_path: Path):
     stated = {name: row[1:4] for row in table for name in re.findall(r"`(\w+)`", row[0])}
     faults = ["", "2 cut host 0 from host 2", "2 cut host 1 from host 2"]
     settings = {"replicas": 3, "clients": 6, "window": 8, "network_delay_ms": 10, "duration_s": 30}
-    protocols = ["jpaxos", "raft", "pigpaxos", "pigraft", "spaxos"]  # Those of the findings.
+    protocols = ["jpaxos", "raft", "pigpaxos", "pigraft", "spaxos"]  # As in the findings.
     results = paxoscope.run(
         "partial_partitions",
         out=tmp_path,

@@ -1,4 +1,4 @@
-"""The peaks of real hosts that the README and the manual state are the shipped ones."""
+"""The peaks of real hosts in the README and the manual match the built-in measurement."""
 
 import re
 

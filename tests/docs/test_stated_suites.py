@@ -1,4 +1,4 @@
-"""The numbers that the internals state beside a suite or a formula are those that it gives."""
+"""The numbers in docs/internals match the suites and formulas beside them."""
 
 import re
 from pathlib import Path

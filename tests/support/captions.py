@@ -58,7 +58,7 @@ def told(a_play: Play, key: str) -> list[tuple[float, SimpleNamespace]]:
 
 
 def false_claims(a_play: Play) -> Iterator[str]:
-    """Yield each sentence that is shown at a time at which the picture does not bear it out."""
+    """Yield each sentence that is shown at a time at which the picture does not support it."""
     rows = ("story", "updates", "states", "faults", "completed")
     times = {row[0] for name in rows for row in a_play[name]}
     times |= {at for row in a_play["messages"] for at in row[4:7] if at is not None}
@@ -452,4 +452,4 @@ _TRUTHS: dict[str, Callable[[_Picture, Any], object]] = {
     "repeated": _is_repeated,
     "replaced": _was_replaced,
 }
-"""For each sentence, whether a picture bears out its fields."""
+"""For each sentence, whether a picture supports its fields."""

@@ -1,4 +1,4 @@
-"""Helpers for tests of real systems."""
+"""Helpers for tests of external systems."""
 
 import shutil
 from collections.abc import Iterable
@@ -13,7 +13,7 @@ from actors.systems.system import Operation
 needs_etcd = pytest.mark.skipif(not shutil.which("etcd"), reason="etcd is not installed")
 
 KV_MIXES = ("mixed", "put", "exchange")
-"""The values of `kv_writes` whose operations have the same replies in a real system."""
+"""The values of `kv_writes` whose operations have the same replies in an external system."""
 
 
 def perform_on(values: dict[bytes, bytes], operation: Operation) -> bytes | None:

@@ -1,4 +1,4 @@
-"""A real system whose primary, host 0, keeps its data in memory. The other hosts only redirect."""
+"""An external system whose primary, host 0, keeps its data in memory. Other hosts redirect."""
 
 import asyncio
 import sys

@@ -1,4 +1,4 @@
-"""Loads protocols of users from texts, for one test."""
+"""Loads custom protocols from source text, for one test."""
 
 import pytest
 

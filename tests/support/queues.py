@@ -20,7 +20,7 @@ def queued(rng: np.random.Generator, rate_rps: float, services_s: Floats) -> Lat
 
 
 def replay(rule: StoppingRule, latencies: Latencies, loaded_s: float = 0.0) -> range | None:
-    """Show a rule ever more of a run, as the simulator does; return the bins that it measures."""
+    """Feed a rule growing prefixes of a run, as the simulator does; return the measured bins."""
     completed = np.bincount(latencies[0], latencies[2]).astype(int)
     end_bin = 0
     while end_bin < len(completed):

@@ -31,7 +31,7 @@ def speedup_by_hosts(protocol: str, replicas: int = 3, **_: Any) -> dict[str, An
 
 
 def below_peak(runs: pd.DataFrame, where: str) -> pd.DataFrame:
-    """Return runs in which those that match a query had too few clients to saturate a host."""
+    """Return the runs. Matches of the query had too few clients to saturate a host."""
     is_below = runs.eval(where)
     return runs.assign(
         limited_by=runs["limited_by"].mask(is_below, "clients"),
@@ -40,17 +40,17 @@ def below_peak(runs: pd.DataFrame, where: str) -> pd.DataFrame:
 
 
 def missed_peaks(runs: pd.DataFrame, where: str) -> pd.DataFrame:
-    """Return runs as the results of peak searches, of which those that match a query fell short."""
+    """Return the runs as peak search results. Matches of the query fell short of the peak."""
     return below_peak(runs, where).assign(tuned="clients", peak_role="at")
 
 
 def without_noise(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return runs as those of a long simulation in which nothing is random."""
+    """Return the runs as if from a long, deterministic simulation."""
     return runs.assign(backend="simulation", duration_s=5.0)
 
 
 def study_of(
     results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
 ) -> Sweep:
-    """Return the study of a `sweep_of` that has no noise."""
+    """Return a noise-free `sweep_of` as a `Sweep`."""
     return Sweep(without_noise(sweep_of(results, **axes)))

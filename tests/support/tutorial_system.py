@@ -1,4 +1,4 @@
-"""The files of the tutorial for a system of one's own."""
+"""The files of the tutorial on adding an external system."""
 
 import re
 from pathlib import Path

@@ -61,7 +61,7 @@ def test_a_command_that_is_too_short_for_a_tag_still_names_a_request() -> None:
 
 
 @pytest.mark.parametrize("workload", [NullWorkload, KvWorkload])
-def test_tagged_commands_are_otherwise_those_of_the_workload(
+def test_tagged_commands_otherwise_match_the_workload(
     workload: type[NullWorkload] | type[KvWorkload],
 ) -> None:
     clients, sequences = np.array([3, 0, 5], U32), np.array([1, 2, 9], U32)

@@ -139,7 +139,7 @@ def test_every_mutant_is_found(mutant: Mutant) -> None:
     ],
 )
 def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
-    """To save time, only those of its cases run that have a scenario of the mutant."""
+    """To save time, run only the cases with one of the mutant's scenarios."""
     mutant = _named(name)
     seeds = signature(paxoscope.check).parameters["seeds"].default
     default = cases_of_seeds([protocol], (), seeds, "all")
@@ -189,7 +189,7 @@ def test_several_of_the_first_300_cases_find_a_mutant(name: str, protocol: str, 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["answer-of-an-earlier-term", "snapshot-without-its-leader"])
 def test_several_cases_of_the_default_check_find_a_mutant_of_an_extra_scenario(name: str) -> None:
-    """Such a scenario runs once in a rotation, so the first 300 cases have it only eight times."""
+    """An extra scenario runs once per rotation: only eight times in the first 300 cases."""
     mutant = _named(name)
     seeds = signature(paxoscope.check).parameters["seeds"].default
     default = cases_of_seeds(["raft"], (), seeds, "all")

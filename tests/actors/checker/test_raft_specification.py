@@ -27,7 +27,7 @@ def append(
 
 
 def join(*replicas: ReplicaId, view: View, of: int = 3) -> list[Step]:
-    """Vote for the replica whose turn it is among so many."""
+    """Vote for replica `view % of`."""
     return [(replica, TermRecord(view, view % of)) for replica in replicas]
 
 

@@ -31,7 +31,7 @@ class Remains(NamedTuple):
 
     files: int
     cores: set[frozenset[int]]
-    """Those of each thread."""
+    """The cores of each thread."""
     runners: int
 
 
@@ -54,7 +54,7 @@ def _ask(live: RayBackend, question: Any) -> list[Any]:
 
 
 def processes_after(live: RayBackend, **settings: Any) -> set[int]:
-    """Carry out a run, and return the processes that are kept."""
+    """Execute a run, and return the processes that are kept."""
     assert_safe(live.run(RunConfig(**SHORT | settings)).safety)
     return set(_ask(live, lambda _: os.getpid()))
 

@@ -65,7 +65,7 @@ def _run(faults: str, load_s: float, **settings: Any) -> Finished:
     """Run a load with faults, and check that it is safe and that requests are answered at its end.
 
     On a slow machine the load may end before all faults were injected or all hosts have restarted.
-    It is then repeated with more time.
+    The run is then retried with more time.
     """
     for factor in (1, 3, 9):
         finished = _run_once(faults, factor * load_s, **settings)

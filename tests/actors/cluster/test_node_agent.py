@@ -166,7 +166,7 @@ def test_a_paused_process_does_not_hold_the_budget_of_its_host(tmp_path: Path) -
 
 
 def test_agents_are_not_called_if_ray_is_gone(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Such a call would end the process, for instance after Ctrl-C."""
+    """A call would end the process, for instance after Ctrl-C."""
     agents = NodeAgents()
     agents._actors["node"] = object()
     monkeypatch.setattr(ray_nodes, "is_ray_gone", lambda: True)

@@ -61,7 +61,7 @@ def test_a_node_that_does_not_answer_is_unreachable(monkeypatch: pytest.MonkeyPa
     assert all(str(part) in problem for part in where.values())
 
 
-def test_the_addresses_are_those_of_the_selected_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_addresses_belong_to_the_selected_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
     _fake_node(monkeypatch, Resources={"CPU": 2.0})
     (node,) = ray_nodes.ray.nodes()
     racks = [("192.0.2.10", "a"), ("192.0.2.9", "b"), ("192.0.2.9", "a"), ("192.0.2.1", "c")]

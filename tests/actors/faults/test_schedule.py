@@ -214,7 +214,7 @@ INVALID_SECOND_EVENTS = {
 @pytest.mark.parametrize(
     ("words", "reason"), INVALID_SECOND_EVENTS.items(), ids=INVALID_SECOND_EVENTS
 )
-def test_an_error_names_the_position_and_the_words_of_an_event(words: str, reason: str) -> None:
+def test_an_error_names_the_position_and_the_text_of_an_event(words: str, reason: str) -> None:
     with pytest.raises(FaultError) as refusal:
         parse(words)
     assert str(refusal.value) == f"event 2 ({words.partition('; ')[2]}): {reason}"

@@ -387,7 +387,7 @@ def test_delays_beyond_the_modelled_time_are_counted() -> None:
     assert counts["late_s"] == pytest.approx(2 * 0.25 - FRAME_S)
 
 
-def test_the_counts_include_those_of_the_transport() -> None:
+def test_the_counts_include_the_transport_counts() -> None:
     assert Rig().limited.counts()["frames_dropped"] == 3
 
 

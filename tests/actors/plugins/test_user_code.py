@@ -26,7 +26,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delitem(sys.modules, "chain", raising=False)  # Other tests import such a file.
+    monkeypatch.delitem(sys.modules, "chain", raising=False)  # Other tests import a `chain`.
     return tmp_path
 
 

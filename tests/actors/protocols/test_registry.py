@@ -49,7 +49,7 @@ def own(replica: str, fields: str = "") -> str:
 
 
 @pytest.mark.parametrize("name", PROTOCOLS.built_in())
-def test_a_shipped_protocol_leaves_nothing_to_the_defaults(name: str) -> None:
+def test_a_built_in_protocol_leaves_nothing_to_the_defaults(name: str) -> None:
     protocol = PROTOCOLS.find(name)
     assert protocol.clients is not None
     assert protocol.specification in MONITORS

@@ -31,6 +31,6 @@ def test_only_the_named_resources_of_the_named_hosts_are_slower() -> None:
     assert (leader.egress_mbit_s, leader.cpu_us_per_message) == (100, 50)
 
 
-def test_the_leader_and_the_follower_are_those_of_the_start() -> None:
+def test_leader_and_follower_mean_the_initial_roles() -> None:
     config = Config(slow_hosts="leader cpu 50%; follower link 50%; 1 link 100%")
     assert config.host_speeds(leader=2) == {2: Speeds(cpu=0.5), 0: Speeds(link=0.5)}

@@ -98,7 +98,7 @@ STAT_V2 = {"cpu.stat": "usage_usec 7000000\nnr_throttled 30\nthrottled_usec 2000
         ),
     ],
 )
-def test_the_usage_is_that_of_the_group_with_the_quota(
+def test_the_usage_comes_from_the_cgroup_with_the_quota(
     tmp_path: Path, membership: str, mount: str, files: dict[str, str], expected: dict[str, float]
 ) -> None:
     _quota(tmp_path, membership, f"/ {mount}", {"a": files, "a/b": {"cpuacct.usage": "1"}})

@@ -17,7 +17,7 @@ from actors.runtime.machine import (
 )
 
 
-def test_the_resident_memory_is_that_of_this_process() -> None:
+def test_the_resident_memory_is_measured_for_this_process() -> None:
     assert resident_bytes() > 1 << 20
 
 

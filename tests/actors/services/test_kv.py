@@ -381,7 +381,7 @@ def test_keys_are_as_popular_as_in_ycsb() -> None:
     assert min(np.diff(hottest)) > 1
 
 
-def test_a_skew_alone_is_that_of_the_keys() -> None:
+def test_a_skew_alone_applies_to_the_keys() -> None:
     config = WorkloadConfig(clients=1000, kv_zipf_skew=0.99, kv_writes="put")
     _, commands = requests_of(config, sequences=210)
     drawn = Counter(map(key_of, commands))

@@ -22,7 +22,7 @@ from actors.services.kv_filling import FILLING_SHARE_MAX, filling_requests, fill
         {"kv_zipf_skew": 0.99, "kv_popular_keys": "scattered"},
     ],
 )
-def test_the_computed_share_is_that_of_the_misses_that_end_later(settings: dict[str, Any]) -> None:
+def test_the_filling_share_matches_the_transient_misses(settings: dict[str, Any]) -> None:
     config = WorkloadConfig(service="kv", kv_keys=2000, **settings)
     needed = filling_requests(config)
     sequences = np.arange(1, 5 * needed, dtype=U32)

@@ -60,7 +60,7 @@ def test_the_error_for_an_unknown_name_lists_the_existing_names() -> None:
         SERVICES.find("nul")
 
 
-def test_an_unknown_name_may_be_that_of_a_file_elsewhere() -> None:
+def test_an_unknown_name_is_reported_as_a_missing_file() -> None:
     with pytest.raises(LookupError, match=r"; there is no counting\.py in this folder$"):
         SERVICES.find("counting")
 

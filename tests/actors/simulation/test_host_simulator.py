@@ -110,7 +110,7 @@ def test_a_crash_behind_a_cut_is_noticed_when_the_link_is_back() -> None:
     assert hosts.peers[TOKYO].arrived == [("coordinator-0 is gone", 711.0)]
 
 
-def test_messages_do_not_overtake_those_of_a_link_that_was_slow() -> None:
+def test_messages_do_not_overtake_earlier_ones_on_a_link_that_was_slow() -> None:
     hosts = Hosts()
     hosts.world.network.slow([PARIS], [TOKYO], 0.5)
     hosts.send(PARIS, TOKYO, 1)

@@ -45,7 +45,7 @@ def test_the_latency_is_that_long_after_a_crash() -> None:
         ({"protocol": "sraft", "cpu_us_per_client_request": 1000}, 3000),  # Three CPUs, not five.
     ],
 )
-def test_the_peak_is_that_of_the_hosts_that_are_up(limits: dict, peak_rps: float) -> None:
+def test_the_peak_counts_only_the_hosts_that_are_up(limits: dict, peak_rps: float) -> None:
     load = {"request_bytes": 1000, "clients": 300, "warmup_s": 1, "duration_s": 4}
     settings = HOSTS | load | limits | {"hosts_down": "3 4", "window": 8, "batch_bytes_max": 8192}
     assert capacity(point(**settings)).throughput_rps == pytest.approx(peak_rps, rel=0.02)

@@ -120,7 +120,7 @@ def test_every_actor_is_measured() -> None:
 
 
 def test_the_failure_of_a_host_ends_the_run_with_its_error() -> None:
-    """Even that of a follower, although the others could continue."""
+    """Even if the host is a follower, and the others could continue."""
     service = "tests.actors.simulation.test_run:ONE_BROKEN"
     settings = WorkloadConfig(clients=5, network_delay_ms=1.0, service=service)
     with pytest.raises(SimulationError, match="replica-1 stopped: ZeroDivisionError"):

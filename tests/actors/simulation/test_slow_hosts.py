@@ -54,7 +54,7 @@ def test_a_leader_that_waits_has_the_pace_of_a_slow_cpu_or_disk(resource: str, l
     assert bottleneck_name(run).lower() == f"{resource} of host 2"
 
 
-def test_the_fault_limit_lasts_until_it_is_healed() -> None:
+def test_a_limit_fault_lasts_until_it_is_healed() -> None:
     faults = "1 limit host leader link to 20%; 2 heal"
     measured = simulate(point(**RUN | {"duration_s": 3, "warmup_s": 0.5}, faults=faults))
     # What has reserved the link keeps its speed, so take the second half of each second.

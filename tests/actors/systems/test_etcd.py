@@ -89,7 +89,7 @@ async def test_a_put_waits_for_the_delayed_sync() -> None:
 @needs_etcd
 @in_event_loop
 async def test_etcd_replies_as_a_dictionary_does(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("ETCD_CONFIG_FILE", "missing.yml")  # It is that of another server.
+    monkeypatch.setenv("ETCD_CONFIG_FILE", "missing.yml")  # It belongs to another server.
     process = HostProcess(0, "127.0.0.1")
     host = process.host
     config = WorkloadConfig(heartbeat_interval_ms=10, suspect_timeout_ms=100)

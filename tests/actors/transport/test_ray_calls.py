@@ -66,7 +66,7 @@ def test_messages_wait_for_the_call_in_flight_and_share_the_next(on_loop) -> Non
     async def test() -> None:
         a, b = await pair()
         async with closing(a, b):
-            calls = len(a.handle.delivered)  # Those of the handshake.
+            calls = len(a.handle.delivered)  # The handshake's calls.
             a.handle.open.clear()
             b.send(A, Alive(1, 0, 0), Alive(2, 0, 0))
             b.send(A, Alive(3, 0, 0))
@@ -83,7 +83,7 @@ def test_messages_wait_for_the_call_in_flight_and_share_the_next(on_loop) -> Non
     on_loop(test)
 
 
-def test_the_size_of_a_call_is_bounded(on_loop) -> None:
+def test_the_call_size_is_bounded(on_loop) -> None:
     async def test() -> None:
         a, b = await pair()
         async with closing(a, b):

@@ -22,7 +22,7 @@ POINT = ("case=this machine", "protocol=spaxos", "clients=500", "request_bytes=2
 
 
 def measure(backend: RayBackend, config: RunConfig) -> list[float]:
-    """Carry out a run, and return its `MEASURES`."""
+    """Execute a run, and return its `MEASURES`."""
     metrics = run_metrics(config, backend.run(config).tables)
     return [metrics[name] for name in MEASURES]
 

@@ -3,7 +3,7 @@
     python -m tests.benchmarks.cluster.starts [--count 200] [--protocol spaxos] [--replicas 3]
                                       [--crash-model epoch]
 
-Carries out `--count` short runs of different points on a local Ray, so that all use the same
+Executes `--count` short runs of different points on a local Ray, so that all use the same
 processes. Prints the time that each takes without its load.
 
 Also prints the memory of the actors, and the number of processes, listening ports, actors and other

@@ -1,9 +1,9 @@
-"""Times ten ordinary suites with defaults, and compares their results with those of long runs.
+"""Times ten ordinary suites with defaults, and compares their results with long runs.
 
     python -m tests.benchmarks.first_sweeps.measure FOLDER [--against CHECKOUT] [--long] [SUITE ...]
 
-The CPU time is that of `paxoscope run`, from the command to the report, with its worker.
-`--against` runs each suite in turn with another checkout, such as that of a release. `--long` also
+The CPU time covers `paxoscope run`, from the command to the report, with its worker.
+`--against` runs each suite in turn with another checkout, such as a release. `--long` also
 simulates each point for `LONGER` times its warm-up and its measurement. `--half SEED` draws half of
 the suites.
 """

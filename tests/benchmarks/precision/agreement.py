@@ -1,11 +1,11 @@
-"""Measures how often two sweeps with a precision agree that differ in their seeds alone.
+"""Measures how often two sweeps with a precision agree if only their seeds differ.
 
     python -m tests.benchmarks.precision.agreement [--precision 5] [--set protocol=jpaxos]
 
-Runs each of 100 points in virtual time until it is as exact as asked, and then again. Messages have
-random delays. Two results of a point agree if the intervals of its throughput overlap, and those of
-its 99th percentile. Prints how many points agree, and for how many the second medians are within
-the first intervals. Takes a few minutes.
+Runs each of 100 points in virtual time until it is as precise as asked, and then again. Messages
+have random delays. Two results of a point agree if both their throughput and p99 intervals overlap.
+Prints how many points agree, and for how many the second medians are within the first intervals.
+Takes a few minutes.
 """
 
 import argparse

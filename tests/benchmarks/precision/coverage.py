@@ -3,11 +3,10 @@
     python -m tests.benchmarks.precision.coverage [--cases 5000] [--precision 5]
 
 A case is a point with two protocols, whose runs are drawn from a known distribution. They are
-repeated until their intervals are as narrow as asked and their comparison is not open any more, by
-the rules of `analysis.estimates.precision`. Prints a line for each distribution, scatter
-of single runs and difference of the protocols: the share of intervals that contain the true median,
-the share of cases in which the protocols are told apart, and the mean number of repeats. Takes a
-minute.
+repeated until their intervals are as narrow as asked and their comparison is conclusive, by the
+rules of `analysis.estimates.precision`. Prints a line for each distribution, run-to-run scatter
+and protocol difference: the share of intervals that contain the true median, the share of cases in
+which the protocols are told apart, and the mean number of repeats. Takes a minute.
 """
 
 import argparse
@@ -54,11 +53,11 @@ DEVIATIONS = (0.005, 0.01, 0.02, 0.03, 0.05, 0.07, 0.1, 0.15)
 
 
 DIFFERENCES = (0.0, 0.06, 0.08, 1.0)
-"""By how much the second protocol is better. Only that of 1 is clear from the beginning."""
+"""By how much the second protocol is better. Only a difference of 1 is clear from the start."""
 
 
 class Coverage(NamedTuple):
-    """What many cases have in common."""
+    """Statistics over many cases."""
 
     share: float
     """The share of the intervals that contain the true median."""

@@ -18,7 +18,7 @@ CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
 TRACES = ".scatterlayer .trace"
 """Selects the drawn lines of figures."""
 POINTS = f"{TRACES} .point[d$=Z]"
-"""Selects the points of all figures. They are closed paths, unlike the mark of a limit."""
+"""Selects the points of all figures. They are closed paths, unlike a capacity mark."""
 
 VIEWPORT: ViewportSize = {"width": 1280, "height": 900}
 FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-background-networking"]

@@ -18,19 +18,19 @@ def test_options_are_read_as_people_type_them(name: str, prefix: str) -> None:
 
 
 @pytest.mark.parametrize("prefix", ["https://hub.example/proxy", "/a/../b", "/a?b", "/a#b"])
-def test_a_prefix_that_is_no_path_is_refused(prefix: str) -> None:
+def test_a_prefix_that_is_not_a_path_is_refused(prefix: str) -> None:
     with pytest.raises(ArgumentError, match="prefix"):
         Access.parse("::1", [], prefix)
 
 
 @pytest.mark.parametrize("name", ["", "*", "*.example", ".example", "a.example,b.example", "["])
-def test_what_is_not_one_host_name_is_refused(name: str) -> None:
+def test_anything_but_a_single_host_name_is_refused(name: str) -> None:
     with pytest.raises(ArgumentError, match="allow-host"):
         Access.parse("::1", [name], "")
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", PUBLIC.host])
-def test_a_refused_host_name_learns_how_to_allow_it(host: str, tmp_path: Path) -> None:
+def test_the_refusal_of_a_host_name_says_how_to_allow_it(host: str, tmp_path: Path) -> None:
     client = server.create(ResultIndex(tmp_path), Access(host, ["a.example"])).server.test_client()
     assert client.get("/", headers={"Host": "a.example:8443"}).status_code == 200
     refusal = client.get("/", headers={"Host": "b.example"})

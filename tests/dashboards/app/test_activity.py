@@ -74,7 +74,7 @@ def wait_for_end(results: ResultIndex) -> None:
 
 
 def store_stopped(results: ResultIndex, name: str, *settings: str) -> Path:
-    """Write what a shipped suite leaves if it is interrupted in its first run."""
+    """Write what a built-in suite leaves if it is interrupted in its first run."""
     folder = results.root / name
     with ResultsWriter(folder, load_suite(name, settings)):
         progress_file.mark_unfinished(folder)
@@ -88,7 +88,7 @@ def page_text(results: ResultIndex, path: str, query: str = "") -> str:
 # --- Starting -----------------------------------------------------------------------------------
 
 
-def test_only_names_of_shipped_suites_are_accepted(
+def test_only_names_of_built_in_suites_are_accepted(
     client: FlaskClient, results: ResultIndex
 ) -> None:
     path = str(built_in_suites()["intro"])
@@ -202,7 +202,7 @@ def test_a_command_that_crashed_can_be_resumed(
     results: ResultIndex, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     store_stopped(results, "intro")
-    monkeypatch.setattr(server_pipe, "PROGRAM", "1 / 0")  # Its exit code is that of a failed run.
+    monkeypatch.setattr(server_pipe, "PROGRAM", "1 / 0")  # Exits like a failed run.
     activity.start(results, tasks.task_named("intro"))
     wait_for_end(results)
     text = page_text(results, "/live", "folder=intro")
@@ -211,7 +211,7 @@ def test_a_command_that_crashed_can_be_resumed(
     assert activity.resume(results) is None, "a new server would crash it again"
 
 
-def test_a_shipped_suite_is_not_run_over_one_with_other_settings(results: ResultIndex) -> None:
+def test_a_built_in_suite_is_not_run_over_one_with_other_settings(results: ResultIndex) -> None:
     store_stopped(results, "intro")
     assert "Resume" in page_text(results, "/live", "folder=intro")
     assert "Resume" in page_text(results, "/start")

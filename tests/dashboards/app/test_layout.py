@@ -157,7 +157,7 @@ def test_no_script_replaces_native_functions_of_the_browser(site: Site) -> None:
     assert "[native code]" in page.evaluate("String(String.prototype.trim)")
 
 
-def test_the_menu_follows_the_work() -> None:
+def test_the_menu_is_in_workflow_order() -> None:
     assert list(LINKED)[:3] == ["/", "/start", "/runs"]
 
 

@@ -375,7 +375,7 @@ def test_a_sweep_without_new_progress_counts_as_killed(
     assert sweeps["one"].seconds_since_update >= STALE_AFTER_S + 1
 
 
-def test_an_update_that_nobody_has_watched_has_the_age_that_its_sweep_states(
+def test_an_unwatched_update_is_dated_by_its_own_timestamp(
     watcher: SweepWatcher, tmp_path: Path, clock: Clock
 ) -> None:
     hour_ago_s = time.time() - 3600

@@ -180,7 +180,7 @@ def test_nothing_moves_into_or_out_of_the_root(results: ResultIndex, tmp_path: P
 
 
 @pytest.mark.system
-def test_changes_have_the_protection_of_starting_a_sweep(
+def test_changes_are_protected_like_starting_a_sweep(
     results: ResultIndex, client: FlaskClient
 ) -> None:
     body = {"name": "before", "title": "mine", **post(client, "delete", name="after")}

@@ -26,7 +26,7 @@ def install(monkeypatch: pytest.MonkeyPatch, downloaded: str, of_system: str | N
     )
 
 
-def test_a_download_that_cannot_start_gives_way_to_the_system(tmp_path, monkeypatch) -> None:
+def test_the_system_browser_replaces_a_download_that_cannot_start(tmp_path, monkeypatch) -> None:
     works = program(tmp_path / "system", "exit 0")
     install(monkeypatch, program(tmp_path / "download", LACKS_LIBRARY), works)
     assert find_browser() == works

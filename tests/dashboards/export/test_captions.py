@@ -73,7 +73,7 @@ def test_a_lease_is_named_only_if_a_run_had_one(plot: theme.FigureType[...]) -> 
         assert ("lease" in caption(plot, both)) == has_lease
 
 
-def test_the_setup_is_that_of_the_runs_that_are_shown() -> None:
+def test_the_setup_describes_the_shown_runs() -> None:
     runs = runs_of(clients=(10, 100)).assign(read_ms_p50=1.0, write_ms_p50=2.0, regions="aws-2020")
     text = caption(reads_and_writes, runs.assign(client_actors=5, replicas=5))
     assert "; 10 closed-loop clients" in text
@@ -93,7 +93,7 @@ def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -
     assert "repeats" not in text
 
 
-def test_the_size_of_a_record_is_not_called_that_of_a_request() -> None:
+def test_record_size_is_not_called_request_size() -> None:
     runs = runs_of(clients=(10,)).assign(service="kv")
     runs = pd.concat([runs, runs.assign(request_bytes=1000)], ignore_index=True)
     figure = figures.draw(throughput_by_request_size, Path(), runs)
@@ -127,7 +127,7 @@ def test_the_setup_places_clients_whose_region_has_several_names() -> None:
     assert "host 0" in caption(delays, both.reset_index(drop=True))
 
 
-def test_the_setup_adds_the_delay_of_the_network_to_that_between_regions() -> None:
+def test_the_setup_adds_the_network_delay_to_the_inter_region_delay() -> None:
     runs = runs_of(clients=(3,), repeats=1).assign(client_actors=1, network_delay_ms=5.0)
     both = pd.concat([runs.assign(regions=each) for each in ("", "a b 90, a c 120, b c 30")])
     text = caption(delays, both.reset_index(drop=True))

@@ -96,7 +96,7 @@ def test_a_figure_that_is_too_high_for_one_column_spans_two(
 
 @pytest.mark.long
 def test_a_paper_about_ycsb_has_a_figure_of_throughput_and_no_lease(tmp_path: Path) -> None:
-    """Reads of whole records are slower than small updates, which is no reason to show no more."""
+    """Record reads are slower than small updates, but that must not displace other figures."""
     runs = runs_of().assign(**WORKLOADS["ycsb-a"], workload="ycsb-a", **READS_ARE_SLOWER)
     write_results(tmp_path, runs)
     document.write(tmp_path, tmp_path / "paper", 8.4)

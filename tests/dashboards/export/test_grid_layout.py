@@ -45,7 +45,7 @@ def test_each_panel_has_labels_on_its_scales_or_beside_a_neighbour(width_cm: flo
             assert hidden <= labelled
 
 
-def test_a_computed_limit_does_not_get_the_symbol_of_a_measurement() -> None:
+def test_a_computed_capacity_does_not_get_the_symbol_of_a_measurement() -> None:
     points = aggregate_repeats(runs_of(clients=(10,)).assign(capacity_rps=2e4))
     printed = images.for_paper(throughput_by_clients(points), 8.4)
     limits = {trace.marker.symbol for trace in printed.select_traces({"meta": CAPACITY_LABEL})}

@@ -103,7 +103,7 @@ def test_no_text_overlaps_another_or_is_cut(page: Page, width_cm: float) -> None
 
 
 @pytest.mark.system
-def test_no_part_of_a_heading_keeps_its_size_of_the_screen() -> None:
+def test_no_part_of_a_heading_keeps_its_screen_size() -> None:
     figure = designs(aggregate_repeats(pd.concat([PEAKS, PRICES], ignore_index=True)))
     texts = [note.text for note in images.for_paper(figure, 17).layout.annotations]
     assert any("hosts" in text for text in texts)
@@ -247,12 +247,12 @@ def test_the_figure_for_a_screen_is_unchanged() -> None:
 
 
 @pytest.mark.parametrize(("text", "cm"), [("8.4cm", 8.4), ("84 MM", 8.4), ("7in", 17.78)])
-def test_a_width_has_the_units_of_publishers(text: str, cm: float) -> None:
+def test_a_width_accepts_the_units_of_publishers(text: str, cm: float) -> None:
     assert images.parse_width(text) == pytest.approx(cm)
 
 
 @pytest.mark.parametrize("text", ["", "wide", "8.4 furlongs", "1cm", "-8cm", "1e9cm"])
-def test_another_width_is_refused(text: str) -> None:
+def test_an_invalid_width_is_refused(text: str) -> None:
     with pytest.raises(InputError, match="such as"):
         images.parse_width(text)
 

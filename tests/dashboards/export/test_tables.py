@@ -73,7 +73,7 @@ def test_results_leave_out_invalid_runs() -> None:
     assert table_of(runs)["Protocol"].tolist() == ["S-Paxos"]
 
 
-def test_results_with_faults_have_the_longest_wait() -> None:
+def test_results_with_faults_have_the_downtime() -> None:
     table = table_of(results_with_faults("2 kill host leader").runs)
     assert {"Election (s)", "Downtime (s)"} <= {*table}
 
@@ -109,7 +109,7 @@ def test_the_table_has_the_measure_of_its_ratios() -> None:
     assert ["CPU" in title for title in table][-2:] == [True, True]
 
 
-def test_the_table_has_the_chosen_percentile_or_else_the_suites() -> None:
+def test_the_percentile_of_the_table_defaults_to_the_suites_choice() -> None:
     runs = sweep_of()
     suite_order.remember(runs, {"percentile": "p99.9"})
     for chosen, shown in {"": "p99.9", "p95": "p95"}.items():

@@ -1,4 +1,4 @@
-"""One figure compares the distributions of the latency of several protocols."""
+"""One figure compares the latency distributions of several protocols."""
 
 import numpy as np
 import pandas as pd

@@ -63,7 +63,7 @@ def test_only_a_bound_has_a_hollow_marker() -> None:
 
 
 @pytest.mark.system
-def test_a_change_of_the_lead_is_marked_where_the_lines_cross() -> None:
+def test_a_crossover_is_marked_where_the_lines_cross() -> None:
     (cross,) = along_windows(200, 200, 50).select_traces({"meta": crossings.NAME})
     assert (cross.x[0], cross.y[0]) == pytest.approx((2 + 100 / 150, 100))
     assert crossings.NAME not in legend_of(along_windows(200, 200, 97)), "that is a tie"
@@ -104,11 +104,11 @@ def test_the_latency_has_the_median_and_the_p99() -> None:
     assert drawn == [list(points[column]) for column in ("latency_ms_p50", "latency_ms_p99")]
 
 
-def test_the_only_bar_at_a_name_is_not_set_aside() -> None:
+def test_the_only_bar_of_a_category_is_not_offset() -> None:
     assert {trace.offsetgroup for trace in throughput(study_of()).data} == {None}
 
 
-def test_a_low_load_in_a_panel_of_its_own_is_no_bound() -> None:
+def test_a_low_load_in_its_own_panel_is_not_marked_as_a_bound() -> None:
     def results(clients: int, **_: Any) -> dict[str, Any]:
         return {"throughput_rps": float(clients)}
 

@@ -17,7 +17,7 @@ def test_without_limits_and_cpu_the_hosts_show_their_traffic() -> None:
     assert (load.hosts["used"] > 0).all()
 
 
-def test_each_protocol_shows_the_resource_that_limits_it() -> None:
+def test_each_protocol_shows_its_bottleneck() -> None:
     runs = runs_of(clients=(1000,)).assign(**LINKS)
     counters = counters_of(runs)
     is_spaxos = counters["run_id"].isin(runs.loc[runs["protocol"] == "spaxos", "run_id"])

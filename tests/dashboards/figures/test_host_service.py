@@ -25,7 +25,7 @@ def test_each_host_that_has_clients_has_a_bar_and_their_sum_is_the_throughput(re
 
 
 @pytest.mark.system
-def test_the_load_of_a_slow_host_is_a_share_of_what_it_has(results) -> None:
+def test_the_load_of_a_slow_host_is_relative_to_its_own_limits(results) -> None:
     (bars,) = results.figure("host_usage").data
     of_slow_host = [used for name, used in zip(bars.y, bars.x, strict=True) if "host 1" in name]
     assert of_slow_host == pytest.approx([100, 100], abs=5)

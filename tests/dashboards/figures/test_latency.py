@@ -307,7 +307,7 @@ def test_the_distributions_of_trials_end_at_the_share_that_did_not_fail() -> Non
     assert list(waits.y) == [0, 0.25, 0.5, 0.75]
 
 
-def test_without_a_view_change_only_the_waits_are_shown() -> None:
+def test_without_a_view_change_only_the_downtime_is_shown() -> None:
     runs = results_with_faults("2 kill host leader").runs.assign(leaderless_s=np.nan)
     assert {trace.xaxis for trace in waits_after_faults(runs).data} == {"x"}
 

@@ -1,4 +1,4 @@
-"""One percentile of the latency against throughput, also one that the table of runs lacks."""
+"""Any latency percentile against throughput, even one that the table of runs lacks."""
 
 from pathlib import Path
 
@@ -28,6 +28,6 @@ def test_released_results_have_a_p90_between_their_p50_and_p99(release: str) -> 
     assert p50 <= p90 <= p99
 
 
-def test_another_percentile_is_refused_with_the_choice(root: Path) -> None:
+def test_an_unknown_percentile_is_refused_with_the_valid_choices(root: Path) -> None:
     with pytest.raises(InputError, match="p50, p90"):
         figures.figure(root / "before", "latency_under_load", percentile="p42")

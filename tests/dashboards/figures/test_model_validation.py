@@ -17,7 +17,7 @@ LIMITS = {"jpaxos": 173e3, "spaxos": 445e3}
 
 
 def runs(repeats: int = 3) -> pd.DataFrame:
-    """Return simulated runs with 98% of the limit and live runs with about 95%."""
+    """Return simulated runs at 98% of capacity and live runs at about 95%."""
     parts = []
     for backend, share in (("simulation", 0.98), ("ray", 0.95)):
         part = runs_of(clients=(8_000,), repeats=repeats)
@@ -30,11 +30,11 @@ def runs(repeats: int = 3) -> pd.DataFrame:
 
 
 def bars_of(figure: go.Figure) -> list[go.Bar]:
-    """Return the bars of limit, simulation and live runs, without those of the legend."""
+    """Return the bars of capacity, simulation and live runs, without legend entries."""
     return [trace for trace in figure.data if trace.type == "bar" and trace.showlegend is False]
 
 
-def test_limit_simulation_and_live_runs_are_side_by_side() -> None:
+def test_capacity_simulation_and_live_runs_are_side_by_side() -> None:
     figure = capacity_and_throughput(aggregate_repeats(runs()))
     limit, sim, live = bars_of(figure)
     names = [trace.name for trace in (limit, sim, live)]
@@ -48,7 +48,7 @@ def test_limit_simulation_and_live_runs_are_side_by_side() -> None:
     assert list(live.marker.color) == [theme.colour("jpaxos"), theme.colour("spaxos")]
 
 
-def test_bars_show_their_value_and_share_of_the_limit() -> None:
+def test_bars_show_their_value_and_share_of_the_capacity() -> None:
     figure = capacity_and_throughput(aggregate_repeats(runs()))
     assert [tuple(trace.text) for trace in figure.select_traces({"type": "scatter"})] == [
         *(("173 k", "445 k"), ("170 k<br>98%", "436 k<br>98%"), ("164 k<br>95%", "423 k<br>95%"))
@@ -61,7 +61,7 @@ def test_a_number_is_above_the_error_bar() -> None:
     assert list(numbers.y) == pytest.approx(list(live.y + live.error_y.array))
 
 
-def test_measured_bars_have_error_bars_and_the_limit_has_none() -> None:
+def test_measured_bars_have_error_bars_and_the_capacity_has_none() -> None:
     points = aggregate_repeats(runs())
     limit, _, live = bars_of(capacity_and_throughput(points))
     assert not limit.error_y.visible
@@ -81,7 +81,7 @@ def test_an_invalid_live_run_has_a_text_instead_of_a_bar() -> None:
     assert figure.data[-1].y[-1] == 0
 
 
-def test_a_protocol_without_a_computed_limit_has_no_percentage() -> None:
+def test_a_protocol_without_a_computed_capacity_has_no_percentage() -> None:
     """Only protocols with a `cost` have one."""
     points = aggregate_repeats(runs()).assign(capacity_rps=np.nan)
     limits, _, live = capacity_and_throughput(points).select_traces({"mode": "text"})

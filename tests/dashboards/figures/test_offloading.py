@@ -1,4 +1,4 @@
-"""What the figure says about leaders that other hosts relieve."""
+"""The figure of leader offloading."""
 
 import math
 
@@ -22,7 +22,7 @@ def points() -> pd.DataFrame:
     return aggregate_repeats(offloaded_runs())
 
 
-def test_a_gain_compares_runs_on_the_same_hosts(points: pd.DataFrame) -> None:
+def test_a_speedup_compares_runs_on_the_same_hosts(points: pd.DataFrame) -> None:
     found = speedups(points)
     assert {*found["protocol"]} == {"pigraft"}
     assert len(found) == 2 * 2 * 2
@@ -45,7 +45,7 @@ def test_the_bars_compare_latencies_whatever_a_search_chose_for_each(points: pd.
     assert [(bar.name, *bar.y) for bar in bars] == [("Raft", 0.4, 0.4), ("PigRaft", 0.6, 0.6)]
 
 
-def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.DataFrame) -> None:
+def test_the_figure_needs_a_baseline_and_a_low_load(points: pd.DataFrame) -> None:
     assert has_offloading(points)
     assert not has_offloading(points[points["protocol"] == "pigraft"])
     assert not has_offloading(points[points["protocol"] == "raft"])
@@ -54,7 +54,7 @@ def test_the_figure_needs_a_leader_without_relief_and_a_low_load(points: pd.Data
 
 
 @pytest.mark.long
-def test_without_a_search_for_peaks_it_is_shown_only_on_request(points: pd.DataFrame) -> None:
+def test_without_a_peak_search_the_figure_is_shown_only_on_request(points: pd.DataFrame) -> None:
     points = points.assign(folder="results")
     assert relief not in of_report(points, math.inf)
     assert select_figure(RunsState(), points) != "relief"

@@ -1,4 +1,4 @@
-"""Properties that all plots of closed-loop points share."""
+"""Properties that all figures of closed-loop points share."""
 
 import pandas as pd
 import pytest

@@ -20,7 +20,7 @@ from tests.support.results.result_set import runs_of, with_data
 
 @pytest.fixture
 def points() -> pd.DataFrame:
-    """Return both protocols with 3, 5 and 7 replicas. Each point has its own limit."""
+    """Return both protocols with 3, 5 and 7 replicas. Each point has its own capacity."""
     table = aggregate_repeats(runs_of(replicas=(3, 7, 5), clients=(1_000,)))
     return table.assign(
         capacity_rps=table["throughput_rps"] * table["replicas"] / 2,
@@ -49,7 +49,7 @@ def test_a_line_has_the_given_x_axis_and_error_bars(points: pd.DataFrame) -> Non
         np.testing.assert_allclose(high, column_of(points, protocol, "throughput_rps_high"))
 
 
-def test_the_limit_of_each_line_is_thin_and_dotted(points: pd.DataFrame) -> None:
+def test_each_capacity_line_is_thin_and_dotted(points: pd.DataFrame) -> None:
     traces = lines_of(points)
     for measured, limit, protocol in zip(
         traces[:2], traces[2:4], ("jpaxos", "spaxos"), strict=True
@@ -61,12 +61,12 @@ def test_the_limit_of_each_line_is_thin_and_dotted(points: pd.DataFrame) -> None
         assert limit.line.width < measured.line.width
 
 
-def test_all_limits_share_one_legend_entry(points: pd.DataFrame) -> None:
+def test_all_capacity_lines_share_one_legend_entry(points: pd.DataFrame) -> None:
     shown = [trace.name for trace in lines_of(points) if trace.showlegend is not False]
     assert shown == ["JPaxos", "S-Paxos", CAPACITY_LABEL]
 
 
-def test_no_limit_is_drawn_for_hosts_without_limits(points: pd.DataFrame) -> None:
+def test_no_capacity_is_drawn_for_hosts_without_limits(points: pd.DataFrame) -> None:
     is_spaxos = points["protocol"] == "spaxos"
     some = points.assign(capacity_rps=points["capacity_rps"].mask(is_spaxos))
     names = [trace.name for trace in lines_of(some)]
@@ -155,7 +155,7 @@ def test_throughput_is_relative_to_the_fastest_protocol_of_a_workload(
         assert bar.error_y.array[0] == pytest.approx(bar.error_y.array[1])
 
 
-def test_the_highest_of_a_workload_is_among_those_drawn(workloads: pd.DataFrame) -> None:
+def test_relative_throughput_considers_only_the_drawn_protocols(workloads: pd.DataFrame) -> None:
     for protocol in set(workloads["protocol"]):
         figure = throughput_by_workload(workloads, View(where={"protocol": protocol}))
         assert list(figure.data[0].y) == [1, 1]

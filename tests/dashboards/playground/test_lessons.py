@@ -234,7 +234,7 @@ def test_two_candidates_preempt_each_other_until_one_waits() -> None:
     assert replies(a_play, elected, 1e9) > 0
 
 
-def test_a_request_survives_that_a_majority_accepted_and_nobody_knew_to_be_decided() -> None:
+def test_a_decided_request_survives_although_nobody_learned_it() -> None:
     a_play = lesson("survivor")
     (crash,) = fault_ms(a_play, "kill")
     before = states(a_play, crash - 0.1)
@@ -309,7 +309,7 @@ def test_a_leader_lowers_next_index_after_each_rejection_until_the_logs_match() 
     assert "CatchUpQuery" not in a_play["kinds"]
 
 
-def test_a_request_that_stands_twice_in_the_log_of_raft_is_explained() -> None:
+def test_a_duplicate_request_in_the_raft_log_is_explained() -> None:
     a_play = lesson("raft", "raft")
     assert [value for *_, value in a_play["chosen"][1:5]] == ["A", "B", "no-op", "B"]
     ((_, repeated),) = told(a_play, "repeated")

@@ -100,7 +100,7 @@ def moments_ms(site: Path, lesson: Lesson) -> list[float]:
 
 
 def instances_in(story: str, says: str) -> set[int]:
-    """Return the instances that captions speak of. The end of a range is none."""
+    """Return the instances that captions name, except the end of a range."""
     try:
         said = claims(story)
     except AssertionError:

@@ -85,7 +85,7 @@ def test_every_listed_figure_can_be_drawn(
 
 
 @pytest.mark.long
-def test_a_figure_that_does_not_suit_the_folder_is_refused_with_the_choice(tmp_path: Path) -> None:
+def test_a_figure_that_does_not_apply_is_refused_with_the_valid_choices(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3,), clients=(1, 100)))
     with pytest.raises(ValueError, match="did you mean throughput_by_clients") as refused:
         figures.figure(tmp_path, "troughput_by_clients")

@@ -30,7 +30,7 @@ def test_a_number_has_its_interval_over_the_repeats() -> None:
 
 
 @pytest.mark.long
-def test_only_runs_with_faults_show_the_longest_wait() -> None:
+def test_only_runs_with_faults_show_the_downtime() -> None:
     assert "Downtime (s)" not in rows_of(runs_of())[0]
     runs = results_with_faults("", "2 kill host leader", protocols=("jpaxos",)).runs
     runs["unavailability_s"] = [0.0, 0.7]

@@ -90,7 +90,7 @@ def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> Non
 
 
 @pytest.mark.long
-def test_runs_with_faults_begin_with_the_time_without_replies(tmp_path: Path) -> None:
+def test_runs_with_faults_begin_with_the_downtime(tmp_path: Path) -> None:
     runs, *over_time = results_with_faults("", "2 kill host leader")
     names = ("timeline", "latency", "events")
     write_results(tmp_path, runs, **dict(zip(names, over_time, strict=True)))

@@ -55,7 +55,7 @@ def render(folder: Path, *figure_ids: str) -> str:
     return html.replace(plotly_script.text(), "")
 
 
-def test_the_report_of_any_folder_may_be_that_of_a_reproduction(folder: Path) -> None:
+def test_a_reproduction_folder_gets_the_reproduction_report(folder: Path) -> None:
     assert SCORES[0]["claim"] in unescape(folder_report.write(folder).read_text("utf-8"))
 
 

@@ -7,7 +7,7 @@ from typing import Any
 OUT_OF_SIGHT = (Path(__file__).parents[2] / "dashboards/playground/out_of_sight.js").read_text()
 
 PICTURE_SHARE = 0.35
-"""How much of the height of the window the picture has at least."""
+"""The picture's minimum share of the window height."""
 
 Play = Mapping[str, Any]
 

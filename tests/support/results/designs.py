@@ -23,7 +23,7 @@ GAINS = {("raft", 0): 4, ("mencius", 1): 3, ("raft", 1): 1, ("pigraft", 1): 2}
 
 
 def runs_with(replicas: tuple[int, ...] = (5,), **settings: object) -> pd.DataFrame:
-    """Return a run of each design. Its throughput, latency and wait are multiples of its gain."""
+    """Return a run per design. Its throughput, latency and downtime scale with its speedup."""
     plain = runs_of(("jpaxos",), replicas, clients=(1000,), repeats=1)
     tables = [
         plain.assign(
@@ -52,7 +52,7 @@ PRICES = pd.concat(
 
 
 def offloaded_runs(gain_of_large: float = 2.0) -> pd.DataFrame:
-    """Return runs of Raft with and without relays. Only with 4,000 bytes and 1 Gbit/s they help."""
+    """Return runs of Raft with and without relays. They help only at 4,000 bytes and 1 Gbit/s."""
     names = {"jpaxos": "raft", "spaxos": "pigraft"}
     tables = []
     for size, mbit_s in itertools.product((100, 4000), (1000.0, 10_000.0)):

@@ -63,7 +63,7 @@ SCENARIOS = {
         ],
         [(2.05, 2.9)],
     ),
-    # The scenarios of shipped suites with the most events.
+    # The scenarios of built-in suites with the most events.
     "3 cut host leader; +3 heal": Scenario(
         [
             *((3.0, "cut", "host-0", ""), (3.6, "view", "replica-1", "view 1")),
@@ -220,7 +220,7 @@ def runs_of(
 
 
 def at_peak(runs: pd.DataFrame, resource: str = "CPU of the leader") -> pd.DataFrame:
-    """Return a copy of the runs in which `resource` is saturated and limits the throughput."""
+    """Return a copy of the runs in which `resource` is the saturated bottleneck."""
     limit = resource.partition(" ")[0]
     return runs.assign(limited_by=limit, busiest_resource=resource, busiest_share=1.0)
 

@@ -1,6 +1,6 @@
-"""Takes from Paxoscope what macOS lacks, in every process with this folder in PYTHONPATH.
+"""Hides from Paxoscope what macOS lacks, in every process with this folder in PYTHONPATH.
 
-Ray and psutil are still those for Linux, so they keep /proc. Each process adds its command line to
+Ray and psutil are still Linux builds, so they keep /proc. Each process adds its command line to
 the file that WITHOUT_LINUX_LOG names.
 """
 

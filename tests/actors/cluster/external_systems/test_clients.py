@@ -119,7 +119,7 @@ def test_a_redirected_operation_is_sent_to_the_named_host() -> None:
     assert (run.history.failed, run.history.unknown) == (0, 0)
 
 
-def test_a_write_with_an_unknown_outcome_is_never_repeated() -> None:
+def test_a_write_with_an_unknown_outcome_is_never_retried() -> None:
     run = Run(lambda host, time_s: "hang" if host == 0 and time_s > 0.5 else None)
     written = [operation.value for _, operation in run.performed if operation.kind == "put"]
     assert len(written) == len(set(written))

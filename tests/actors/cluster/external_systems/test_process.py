@@ -93,7 +93,7 @@ def test_a_restart_finds_the_files_of_the_former_process(process: HostProcess) -
 
 
 @pytest.mark.skipif(not operating_system.is_linux(), reason="only Linux counts by socket")
-def test_the_traffic_of_a_process_is_that_of_its_own_sockets(process: HostProcess) -> None:
+def test_the_traffic_of_a_process_counts_only_its_own_sockets(process: HostProcess) -> None:
     traffic = SocketTraffic(process)
     with socket.create_server(("127.0.0.1", 0)) as server:
         process.start([sys.executable, "-c", ECHO, str(server.getsockname()[1])])

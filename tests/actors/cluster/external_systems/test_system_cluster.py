@@ -1,4 +1,4 @@
-"""Real systems on the local Ray."""
+"""External systems on the local Ray."""
 
 import re
 import tempfile

@@ -549,7 +549,7 @@ def test_the_slow_replies_of_a_leader_do_not_lengthen_the_wait_for_a_dead_succes
 
 
 def test_a_slow_leader_does_not_receive_all_requests_again() -> None:
-    """It still has those of the clients that have not asked another host."""
+    """It still has the requests of clients that have not asked another host."""
     client_actor = ClientActor("replica", clients=3 * RETRIES_MIN)
     client_actor.start()
     client_actor.pass_time(TIMEOUT_S)

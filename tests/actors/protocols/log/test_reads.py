@@ -25,7 +25,7 @@ def system(reads_from: ReadsFrom, **settings: str | float) -> System:
 
 
 def answers(running: System, seconds: float) -> int:
-    """Return how many requests are answered in so many seconds."""
+    """Return how many requests are answered in `seconds`."""
     before = running.completed
     running.world.run(seconds)
     return running.completed - before

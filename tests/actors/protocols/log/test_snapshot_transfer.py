@@ -381,7 +381,7 @@ def test_a_transfer_continues_with_an_equal_snapshot() -> None:
     assert part.part == STATE[100:200]
 
 
-def test_the_instance_of_a_snapshot_is_that_of_its_first_chunk() -> None:
+def test_a_snapshot_takes_its_instance_from_its_first_chunk() -> None:
     """An empty value changes the instance, but not the number of batches."""
     source, target = Endpoint(7), Endpoint()
     (query,) = target.fetch()

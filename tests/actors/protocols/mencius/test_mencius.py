@@ -330,7 +330,7 @@ def test_a_restarted_replica_does_not_execute_a_suggestion_that_was_revoked() ->
 
 
 def test_a_crash_may_leave_fetched_no_ops_in_the_journal_but_not_the_skips_before_them() -> None:
-    """The replica must neither suggest such a no-op, nor fail on a late suggestion there."""
+    """The replica must neither suggest a fetched no-op, nor fail on a late suggestion there."""
     hosts = Hosts(replicas=5, crash_model="full")
     hosts.give(R0, R1, Skip([(0, 5)], 1, 0), CatchUpResponse(0, 1, [NO_OP, NO_OP]))
     written = zip(hosts.stored[R1], hosts.written(R1), strict=True)

@@ -11,7 +11,7 @@ SATURATED = {**LIMITED, "clients": 240, "warmup_s": 1, "duration_s": 2}
 
 
 @pytest.mark.system
-def test_five_owners_reach_their_capacity_and_over_three_and_a_half_times_that_of_raft() -> None:
+def test_five_owners_reach_their_capacity_and_beat_raft_over_three_and_a_half_times() -> None:
     reached_rps = measure(**SATURATED, protocol="mencius", replicas=5)["throughput_rps"]
     mencius, raft = (
         capacity(point(**LIMITED, protocol=protocol, replicas=5)).throughput_rps

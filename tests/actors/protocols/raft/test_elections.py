@@ -247,7 +247,7 @@ def test_a_leader_without_a_majority_steps_down_so_that_pre_votes_are_granted(
 def test_the_only_replica_that_reaches_a_majority_leads_only_if_others_help(
     protocol: str, elections: str
 ) -> None:
-    """The constrained election of OmniPaxos: its log is older than those of all others."""
+    """The constrained election of OmniPaxos: its log is older than all other logs."""
     options = f"elections={elections}"
     system = running(protocol=protocol, protocol_options=options, replicas=5, client_timeout_ms=200)
     system.cut(2)

@@ -213,7 +213,7 @@ def restarted_without_log() -> RestartableSystem:
 
 
 def with_a_proxy_that_needs_a_snapshot() -> tuple[RestartableSystem, tuple[int, int]]:
-    """Return such a system with a proposal on its way to replica 2, and the proposed request."""
+    """Return `restarted_without_log` with a proposal in flight to replica 2, and its request."""
     nodes, back = restarted_without_log(), replica(2)
     nodes.expire(back, HEARTBEAT)
     nodes.deliver(Alive, to=R0)

@@ -106,7 +106,7 @@ def _clients(verdict: HistoryVerdict) -> list[int]:
 
 
 @pytest.mark.system
-def test_the_verdict_on_reads_and_writes_is_that_of_a_brute_force_search() -> None:
+def test_the_verdict_on_reads_and_writes_matches_a_brute_force_search() -> None:
     """And the operations of each proof are not linearizable by themselves."""
     decisions: Counter[str] = Counter()
     for seed in range(2000):
@@ -122,7 +122,7 @@ def test_the_verdict_on_reads_and_writes_is_that_of_a_brute_force_search() -> No
 
 @pytest.mark.long
 @pytest.mark.parametrize("repeats_values", [False, True])
-def test_the_verdict_on_exchanges_is_that_of_a_brute_force_search(*, repeats_values: bool) -> None:
+def test_the_verdict_on_exchanges_matches_a_brute_force_search(*, repeats_values: bool) -> None:
     violations = 0
     for seed in range(1000):
         ops = _draw(seed, exchanges=0.4, repeats_values=repeats_values)

@@ -133,7 +133,7 @@ def test_a_read_after_a_delete_in_a_trace_may_find_no_key(tmp_path: Path) -> Non
 
 
 def test_short_values_are_checked_only_if_no_reply_is_missing() -> None:
-    """Several requests write the same value, so a read may return that of the missing one."""
+    """Several requests write the same value, so a read may return the missing one's value."""
     workload = SERVICES.find("kv").workload(replace(STORE, request_bytes=7, kv_get_fraction=1.0))
     read = np.zeros(1, answer_log.ANSWER)
     read["sequence"], read["replied_s"], read["reply"][:, 0] = 2, 1.0, 1  # It finds no value.

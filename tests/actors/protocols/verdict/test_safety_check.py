@@ -38,7 +38,7 @@ class PositionService(Echo):
 
 
 class UnorderedService(Echo):
-    """Its snapshots of equal states differ, as those of a pickled set do."""
+    """Its snapshots of equal states differ, as pickles of a set do."""
 
     has_canonical_snapshots = False
 

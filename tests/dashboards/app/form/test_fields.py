@@ -39,7 +39,7 @@ from experiments.suite.run_config import RunConfig, Value
         ("precision", "5%", [5]),
     ],
 )
-def test_a_list_with_one_reading_is_read(key: str, text: str, values: list[Value]) -> None:
+def test_an_unambiguous_list_is_parsed(key: str, text: str, values: list[Value]) -> None:
     assert read_entry(key, text) == values
 
 
@@ -69,7 +69,7 @@ def test_a_list_with_one_reading_is_read(key: str, text: str, values: list[Value
     ],
     ids=lambda text: text[:20],
 )
-def test_a_list_with_two_readings_or_none_is_refused(key: str, text: str) -> None:
+def test_an_ambiguous_or_invalid_list_is_refused(key: str, text: str) -> None:
     with pytest.raises(ValueError, match=r"\w"):
         read_entry(key, text)
 

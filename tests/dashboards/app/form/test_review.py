@@ -37,7 +37,7 @@ def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) 
 
 @pytest.mark.sampled(every=5)
 @pytest.mark.parametrize("name", built_in_suites())
-def test_an_unchanged_form_is_its_shipped_suite(name: str, tmp_path: Path) -> None:
+def test_an_unchanged_form_equals_its_built_in_suite(name: str, tmp_path: Path) -> None:
     result = edited(origins.built_in(name), tmp_path)
     assert result.errors == {}
     assert result.suite == load_suite(name)
@@ -54,7 +54,7 @@ def test_each_wrong_value_is_reported_at_its_field(tmp_path: Path) -> None:
     assert edited(EXAMPLE, tmp_path, own_files="x").errors.keys() == {WHOLE_SWEEP}
 
 
-def test_a_form_without_settings_is_refused_like_such_a_suite(tmp_path: Path) -> None:
+def test_a_form_without_settings_is_refused_like_an_empty_suite(tmp_path: Path) -> None:
     assert review(EXAMPLE, {}, tmp_path).errors.keys() == {WHOLE_SWEEP}
 
 
@@ -76,12 +76,12 @@ def test_a_large_sweep_can_be_downloaded_but_not_started(tmp_path: Path) -> None
     ["../up", "a/b", "/abs", "a\\b", "..", ".hidden", "~", "-o", "a\nb", "a\0", "x" * 61,
      "demo", "reserved"],
 )  # fmt: skip
-def test_a_name_becomes_no_path_and_takes_no_reserved_folder(name: str, tmp_path: Path) -> None:
+def test_a_name_cannot_be_a_path_or_a_reserved_folder(name: str, tmp_path: Path) -> None:
     assert edited(EXAMPLE, tmp_path, name=name).errors.keys() == {NAME}
 
 
 @pytest.mark.parametrize("name", ["परीक्षा", "ทดสอบที่ 2", "cafe\u0301"])
-def test_a_name_may_have_the_marks_of_any_script(name: str, tmp_path: Path) -> None:
+def test_a_name_may_have_combining_marks_of_any_script(name: str, tmp_path: Path) -> None:
     assert edited(EXAMPLE, tmp_path, name=name).destination.folder == name
 
 
@@ -137,13 +137,15 @@ def test_the_code_in_a_stored_suite_is_shown_as_an_error_and_never_run(
         EXAMPLE.with_changes({"protocol": "mine"})
 
 
-def test_the_last_round_of_advise_is_no_origin(tmp_path: Path) -> None:
+def test_the_suite_stored_by_advise_cannot_fill_the_form(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="advise"):
         stored(tmp_path / "advice", Question().suite({"one leader": {}}))
 
 
 @pytest.mark.parametrize("changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}])
-def test_a_change_by_a_link_has_the_effect_of_set(changes: dict[str, str], tmp_path: Path) -> None:
+def test_a_change_in_a_link_acts_like_the_set_option(
+    changes: dict[str, str], tmp_path: Path
+) -> None:
     origin = origins.built_in("srds12_unloaded").with_changes(changes)
     by_set = load_suite("srds12_unloaded", [f"{key}={text}" for key, text in changes.items()])
     result = edited(origin, tmp_path)
@@ -151,7 +153,7 @@ def test_a_change_by_a_link_has_the_effect_of_set(changes: dict[str, str], tmp_p
     assert (result.suite.peak, result.points) == (by_set.peak, list(by_set.points()))
 
 
-def test_a_folder_with_a_shipped_name_and_other_settings_is_continued(tmp_path: Path) -> None:
+def test_a_folder_with_a_built_in_name_and_other_settings_is_continued(tmp_path: Path) -> None:
     origin = stored(tmp_path / "demo", replace(EXAMPLE.suite, name="demo"))
     assert ready_to_start(edited(origin, tmp_path, name="demo", repeats="3"))[1].folder == "demo"
 
@@ -165,7 +167,7 @@ def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("key", ["warmup_s", "duration_s", "window"])
-def test_a_default_that_the_run_chooses_shows_no_number(key: str, tmp_path: Path) -> None:
+def test_a_planned_default_shows_no_number(key: str, tmp_path: Path) -> None:
     remark = explanations.reading(edited(EXAMPLE, tmp_path), key).remark
     assert remark
     assert not any(map(str.isdigit, remark))

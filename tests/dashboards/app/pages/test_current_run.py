@@ -136,7 +136,7 @@ def test_runs_appear_although_the_page_never_saw_their_sweep(
 
 
 @pytest.mark.long
-def test_the_plots_of_a_run_stay_until_the_next_has_some(page: Page, folder: Path) -> None:
+def test_the_figure_of_a_run_stays_until_the_next_run_has_samples(page: Page, folder: Path) -> None:
     starting = msgspec.structs.replace(RUN, run_id="ba9876543210", name="the next")
     progress_file.write(folder, progress(run=starting))
     expect(page.get_by_text("the next")).to_be_visible()
@@ -254,7 +254,7 @@ def test_a_simulated_run_shows_no_numbers_before_its_end() -> None:
     assert "shows its results when it finishes" in text
 
 
-def test_a_repeated_run_says_why() -> None:
+def test_a_retried_run_says_why() -> None:
     repeated = msgspec.structs.replace(RUN, repeat_reason="this machine was too slow")
     assert repeated.repeat_reason in texts(
         current_run._head(WatchedSweep(progress(run=repeated), 0))

@@ -84,7 +84,7 @@ def test_no_answer_is_shown_for_an_earlier_form_and_a_computed_one_is_preliminar
 
 
 @pytest.mark.long
-def test_a_link_has_the_needs_and_nothing_beyond_the_limits(
+def test_a_link_sets_the_needs_and_invalid_values_are_refused(
     browser: Browser, tmp_path: Path
 ) -> None:
     with open_site(browser, tmp_path) as site:
@@ -129,7 +129,7 @@ def test_a_late_answer_does_not_replace_a_newer_one(
 
 
 @pytest.mark.long
-def test_the_page_has_its_own_words_and_no_empty_column(browser: Browser, tmp_path: Path) -> None:
+def test_the_page_has_no_cli_syntax_and_no_empty_column(browser: Browser, tmp_path: Path) -> None:
     with open_site(browser, tmp_path) as site:
         page = site.open("/design", replicas="5", load_rps="9000000")
         expect(page.get_by_role("heading", level=1)).to_contain_text("9,000,000")

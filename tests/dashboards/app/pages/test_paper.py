@@ -67,7 +67,7 @@ def test_a_number_with_a_caveat_is_marked(tmp_path: Path) -> None:
     assert f"\N{DAGGER} {ratio['caveat']}" in text
 
 
-def test_a_row_draws_the_numbers_that_its_claim_was_judged_by(tmp_path: Path) -> None:
+def test_a_row_draws_the_numbers_behind_its_verdict(tmp_path: Path) -> None:
     write_scores(write_reproduction(tmp_path), [score("spaxos-ratio", by_replicas())])
     (drawn,) = graphs(paper._figure_of_claim(ResultIndex(tmp_path), "rep", "spaxos-ratio")).values()
     assert drawn.data[0].y[-1] == pytest.approx(5.4)
@@ -150,7 +150,7 @@ def _write_scores(folder: Path, claim_id: str, points: Points, **options: object
     (folder / "kind.json").write_text(json.dumps(options))
 
 
-def test_a_modelled_reproduction_quotes_the_shipped_measurement(tmp_path: Path) -> None:
+def test_a_modelled_reproduction_quotes_the_built_in_measurement(tmp_path: Path) -> None:
     _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
     assert text.index("simulated") < text.index("5.4 times")

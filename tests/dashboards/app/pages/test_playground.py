@@ -213,7 +213,7 @@ def test_a_host_that_lags_shows_the_same_instances_as_the_others(site: Site) -> 
 
 
 @pytest.mark.long
-def test_the_story_goes_on_by_the_keys_of_a_remote_control(site: Site) -> None:
+def test_remote_control_keys_advance_the_story(site: Site) -> None:
     page = site.open("/playground", lesson="majority", t="0")
     wait_for_whole_play(page)
     page.keyboard.press("PageDown")
@@ -258,7 +258,7 @@ def test_a_picture_for_slides_has_the_size_of_a_screen(site: Site, tmp_path: Pat
 
 
 def test_a_released_link_loses_the_same_message_as_before(site: Site) -> None:
-    """Such links have all settings, but not those that came later."""
+    """Released links have every setting of their release, but no later ones."""
     query = {"clients": "1", "leader": "1", "duration_ms": "4", "one_request": "true"}
     page = open_page(site, lesson="1", **query, lose="jpaxos 70", t="1")
     expect(page.get_by_label("Hosts")).to_have_value("3")

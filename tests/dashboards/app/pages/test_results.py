@@ -136,7 +136,7 @@ def test_a_damaged_table_removes_only_its_own_figures(root: Path, tmp_path: Path
     assert "cannot be read" in texts(below_table(index, Choices("one")))
 
 
-def test_the_warnings_that_an_advice_covers_exist() -> None:
+def test_the_warning_rules_covered_by_advice_exist() -> None:
     assert set(results._RULES_COVERED_BY_ADVICE) <= RULES.keys()
 
 

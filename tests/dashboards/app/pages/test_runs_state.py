@@ -32,7 +32,7 @@ def test_invalid_values_are_replaced_by_defaults(query: str) -> None:
 
 
 def test_the_axes_in_an_old_link_apply_only_to_the_custom_figure() -> None:
-    """Those links had the value of the hidden controls, whatever the figure."""
+    """Old links had the values of the hidden controls, whatever the figure."""
     axes = "x=clients&facet=replicas"
     custom = RunsState(figure="custom", x_axis="clients", columns="replicas")
     assert RunsState.from_query(f"?figure=custom&{axes}") == custom

@@ -172,7 +172,7 @@ def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
     assert form_links.change_button(results, finished.name) == []
 
 
-def test_the_advice_of_a_warning_opens_the_form_with_it(
+def test_a_warning_links_to_the_form_with_its_fix_applied(
     results: ResultIndex, finished: Path
 ) -> None:
     warnings = results.warnings([finished.name])
@@ -198,7 +198,7 @@ def test_the_form_says_that_earlier_runs_of_a_folder_are_left_out(
         assert "earlier settings" in texts(server.PAGES["/start"].layout(results, "folder=mine"))
 
 
-def test_the_page_lists_every_shipped_suite_by_its_description(results: ResultIndex) -> None:
+def test_the_page_lists_every_built_in_suite_by_its_description(results: ResultIndex) -> None:
     found = links(server.PAGES["/start"].layout(results, ""))
     for name in built_in_suites():
         assert FormQuery(suite=name).address in found[load_suite(name).description.split("\n")[0]]

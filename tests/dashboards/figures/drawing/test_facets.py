@@ -68,7 +68,7 @@ def test_a_protocol_is_not_hidden_by_another_with_the_same_results() -> None:
 
 
 @pytest.mark.parametrize(("times", "is_drawn"), [(2, True), (100, False)])
-def test_a_distant_limit_is_named_instead_of_drawn(times: int, *, is_drawn: bool) -> None:
+def test_a_distant_capacity_is_named_instead_of_drawn(times: int, *, is_drawn: bool) -> None:
     points = two_cases(1)
     limited = points.assign(capacity_rps=times * points["throughput_rps"].max(), bottleneck="CPU")
     figure = throughput_by_clients(limited)

@@ -1,4 +1,4 @@
-"""The figures that are drawn from the tables of runs name the settings of all that they show."""
+"""Figures drawn from the tables of runs name the settings of everything they show."""
 
 from itertools import product
 

@@ -63,7 +63,7 @@ def test_a_view_moves_the_settings() -> None:
     assert (layout.x, layout.rows, layout.columns) == ("replicas", "request_bytes", "clients")
 
 
-def test_without_a_load_that_varies_another_setting_is_on_the_x_axis() -> None:
+def test_with_a_constant_load_another_setting_is_on_the_x_axis() -> None:
     assert place_settings(grid(protocol=PROTOCOLS, window=[1, 4])).x == "window"
     by_disk = place_settings(grid(disk=["ssd", "hdd"]))
     assert (by_disk.x, by_disk.is_x_numeric) == ("disk", False)
@@ -105,7 +105,7 @@ def test_cases_that_set_the_load_and_the_hosts_are_not_joined_as_loads() -> None
     assert {len(curve.records) for panel in layout.panels for curve in panel.curves} == {1}
 
 
-def test_what_a_search_has_chosen_needs_no_place() -> None:
+def test_settings_chosen_by_a_search_need_no_axis_or_panel() -> None:
     searched = [
         {"replicas": n, "clients": n * clients, "window": n, "peak_role": role}
         for n in (3, 5)

@@ -1,4 +1,4 @@
-"""Beside peaks, the figures of throughput mark the points that are none."""
+"""Beside peaks, throughput figures mark the points that are below their peak."""
 
 import pandas as pd
 

@@ -36,7 +36,7 @@ def test_only_valid_runs_with_faults_are_shown() -> None:
 
 
 @pytest.mark.system
-def test_only_the_repeat_with_the_longest_wait_of_each_point_is_shown() -> None:
+def test_each_point_shows_only_its_repeat_with_the_longest_downtime() -> None:
     runs = results_with_faults(KILL, repeats=3).runs
     runs["unavailability_s"] = [1.0, 3.0, 2.0, 0.3, 0.2, 0.1]
     places = [(run.row["protocol"], run.row["repeat"]) for run in select_runs(runs)]

@@ -49,7 +49,7 @@ def test_a_row_names_its_repeat_if_the_worst_ones_differ() -> None:
 
 
 @pytest.mark.system
-def test_a_setting_without_rows_has_the_value_with_the_longest_wait() -> None:
+def test_a_setting_without_rows_has_the_value_with_the_longest_downtime() -> None:
     tables = results_with_faults(KILL)
     runs = [
         tables.runs.assign(replicas=hosts, suspect_timeout_ms=ms, unavailability_s=ms / 1e3 + hosts)

@@ -11,7 +11,7 @@ FAULTS = ("2 cut host 0 from host 2", "2 cut host 1 from host 2")
 
 
 @pytest.mark.system
-def test_it_compares_the_end_of_the_window_with_the_time_before_the_first_fault() -> None:
+def test_the_end_of_the_window_is_compared_with_the_time_before_the_first_fault() -> None:
     runs, timeline, *_ = results_with_faults(*FAULTS)
     runs = runs.assign(case=runs["faults"], leader_changes=0.0, unavailability_s=0.5)
     assert has_partitions(runs)
@@ -28,7 +28,7 @@ def test_it_compares_the_end_of_the_window_with_the_time_before_the_first_fault(
 
 
 @pytest.mark.system
-def test_it_needs_several_cases_with_broken_links() -> None:
+def test_the_figure_needs_several_cases_with_broken_links() -> None:
     runs, *_ = results_with_faults(*FAULTS, "2 kill host leader")
     assert not has_partitions(runs.assign(case=runs["faults"]))
     assert not has_partitions(runs[runs["faults"] == FAULTS[0]].assign(case="one"))

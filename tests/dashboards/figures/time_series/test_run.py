@@ -1,4 +1,4 @@
-"""The figure of one run over time: lines, limits, events and shaded periods."""
+"""The figure of one run over time: lines, capacity, events and shaded periods."""
 
 import pandas as pd
 import plotly.graph_objects as go
@@ -108,7 +108,7 @@ def test_modelled_cpu_time_replaces_measured_cpu_time() -> None:
     assert [name for name in lines(figure) if "limit" in name] == ["limit: 1.00"]
 
 
-def test_a_limit_is_drawn_only_if_the_run_is_near_it() -> None:
+def test_the_capacity_is_drawn_only_if_the_run_is_near_it() -> None:
     found = results_with_faults("", protocols=("jpaxos",))
     top = found.runs["throughput_rps"].iloc[0]
     for factor, count in ((1.1, 1), (10.0, 0)):

@@ -74,7 +74,7 @@ def started(context: BrowserContext, address: str) -> Iterator[Page]:
 
 @pytest.fixture
 def ready(started: Page) -> Iterator[Page]:
-    """Return that page, with its lessons."""
+    """Return the shared page, with its lessons."""
     if started.locator("#editor").is_visible():
         started.click("#lessons")
     yield started
@@ -188,7 +188,7 @@ def test_a_link_with_code_holds_its_faults_and_its_moment(page: Page) -> None:
 
 @pytest.mark.parametrize("is_ready", [False, True])
 @pytest.mark.long
-def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
+def test_an_infinite_loop_can_be_stopped(page: Page, is_ready: bool) -> None:
     if is_ready:
         wait_for_python(page)
     page.click("#edit")
@@ -202,8 +202,8 @@ def test_a_loop_without_end_can_be_stopped(page: Page, is_ready: bool) -> None:
 
 
 @pytest.mark.long
-def test_a_loop_without_end_is_stopped_in_a_running_python(ready: Page) -> None:
-    """It is the last test of that page, because Python starts again."""
+def test_an_infinite_loop_is_stopped_in_a_running_python(ready: Page) -> None:
+    """It is the last test of the shared page, because Python starts again."""
     open_editor(ready, "lost_message")
     write(ready, "while True:\n    pass\n")
     ready.click("#editor .play")
@@ -312,7 +312,7 @@ def test_a_play_does_not_replace_the_lesson_to_which_the_reader_has_returned(pag
     page.click("#edit")
     page.click("#lessons")
     wait_for_python(page)
-    choose_three_hosts(page)  # Its answer comes after that of the editor.
+    choose_three_hosts(page)  # Its answer comes after the editor's.
     expect(page.locator(".host")).to_have_count(3)
     expect(page.locator("#playground h1")).to_have_text(LESSONS[0].title)
 

@@ -29,9 +29,7 @@ def _squeezed(text: str) -> str:
 
 @pytest.mark.long
 @pytest.mark.parametrize("exercise", EXERCISES, ids=lambda each: each.name)
-def test_no_text_of_the_site_contains_what_fills_a_gap(
-    exercise: Exercise, texts: list[str]
-) -> None:
+def test_no_text_of_the_site_contains_a_solution(exercise: Exercise, texts: list[str]) -> None:
     gap, right = (_squeezed(each).splitlines() for each in (exercise.source, solution(exercise)))
     matcher = difflib.SequenceMatcher(None, gap, right, autojunk=False)
     added = [

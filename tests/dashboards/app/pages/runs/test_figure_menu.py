@@ -1,4 +1,4 @@
-"""The plots that are available for results, and the Python code that draws them."""
+"""The figures that are available for results, and the Python code that draws them."""
 
 import shlex
 from typing import Any
@@ -91,7 +91,7 @@ def drawable(results: ResultIndex, *folders: str) -> set[str]:
     return {name for name in CATALOGUE if can_draw(name, points)}
 
 
-def test_the_swept_settings_decide_which_plots_are_available(results: ResultIndex) -> None:
+def test_the_swept_settings_decide_which_figures_are_available(results: ResultIndex) -> None:
     hosts = {CUSTOM, "usage_of_hosts", "latency_cdf"}
     curves = {"throughput_by_clients", "latency_by_throughput", "latency_by_clients"}
     assert drawable(results, "clients") == hosts | curves
@@ -106,7 +106,7 @@ def test_the_swept_settings_decide_which_plots_are_available(results: ResultInde
     assert drawable(results, "clients", "again") == {CUSTOM} | curves
 
 
-def test_an_unavailable_plot_is_replaced_by_a_suitable_one(results: ResultIndex) -> None:
+def test_an_unavailable_figure_is_replaced_by_one_that_applies(results: ResultIndex) -> None:
     fitting = {
         "clients": "throughput_by_clients",
         "replicas": "throughput_by_replicas",
@@ -142,7 +142,7 @@ def test_a_setting_without_panels_has_a_printed_value_and_a_selector(results: Re
     assert [option["value"] for option in selector.data] == ["window=2", "window=5"]
 
 
-def test_what_the_table_has_filtered_is_printed_and_needs_no_ids(results: ResultIndex) -> None:
+def test_table_filters_are_printed_and_need_no_run_ids(results: ResultIndex) -> None:
     points = results.points(["grid"])
     rows = points.index[(points["replicas"] == 5) & (points["clients"] > 1)]
     chosen = Selection.of(results, RunsState(("grid",)), rows)
@@ -251,7 +251,7 @@ def test_the_command_and_the_python_code_draw_the_figure_of_the_page(
 def test_ticked_rows_that_no_filter_describes_are_drawn_again(
     results: ResultIndex, folders: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Both folders have the same ids of runs."""
+    """Both folders have the same run ids."""
     ticked = results.points(folders).index[[0, 1, -1]]
     chosen = Selection.of(results, RunsState(folders, "throughput_by_clients"), ticked)
     assert len(recipe(chosen, "throughput_by_clients").runs) == 2 * len(ticked)

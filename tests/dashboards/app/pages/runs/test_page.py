@@ -63,7 +63,7 @@ def test_a_laptop_shows_the_figure_and_rows_and_explanations_only_on_request(sit
     expect(explanation).to_be_visible()
 
 
-def test_a_filter_in_the_link_limits_table_and_figure(site: Site) -> None:
+def test_a_filter_in_the_link_applies_to_table_and_figure(site: Site) -> None:
     filters = '{"clients": {"filterType": "number", "type": "equals", "filter": 10}}'
     page = open_page(site, filters=filters)
     expect(page.locator(".ag-row")).to_have_count(2)
@@ -84,7 +84,7 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         expect(page.locator("#runs-count")).to_have_text("72 rows")
         choose(page, "Ordering window shown", "ordering window 5")
         page.wait_for_url("**where=window%3D5*")
-        choose(page, "Horizontal axis", "Hosts")  # The rows give it up.
+        choose(page, "Horizontal axis", "Hosts")  # Hosts no longer have rows.
         page.wait_for_url(lambda url: "x_axis=replicas" in url and "rows=" not in url)
         choose(page, "Vertical scale", "logarithmic")
         page.wait_for_url("**y_scale=log*")
@@ -172,7 +172,7 @@ def test_a_single_run_is_drawn_on_axes_that_can_be_chosen(tmp_path: Path) -> Non
 
 @pytest.mark.system
 def test_a_warning_about_all_points_is_only_below_the_table(tmp_path: Path) -> None:
-    """If every row is marked, no row is."""
+    """A mark on every row would distinguish none."""
     runs = runs_of(("jpaxos",), clients=(16_000, 17_000)).assign(duration_s=9.0, warmup_s=0.0)
     runs.loc[runs["clients"] == 17_000, "retried"] = 5
     write_results(tmp_path / "one", runs)
@@ -244,7 +244,7 @@ def test_failed_runs_of_two_folders_have_separate_rows(tmp_path: Path) -> None:
 
 
 @pytest.mark.system
-def test_an_exported_table_of_runs_with_faults_has_the_waits_of_clients(tmp_path: Path) -> None:
+def test_an_exported_table_of_runs_with_faults_has_the_downtime(tmp_path: Path) -> None:
     runs = runs_of(clients=(10,), repeats=3).assign(faults="1 kill host leader", leaderless_s=0.2)
     write_results(tmp_path / "one", runs)
     results = ResultIndex(tmp_path)
