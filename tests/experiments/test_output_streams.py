@@ -36,7 +36,7 @@ duration_s = 0.2
         ("utf-8", "strict", "≥ \udcff", "≥ \\udcff".encode()),
     ],
 )
-def test_only_the_signs_that_an_encoding_lacks_get_a_stand_in(
+def test_only_characters_that_an_encoding_lacks_get_a_stand_in(
     encoding: str, errors: str, text: str, written: bytes
 ) -> None:
     stream = TextIOWrapper(BytesIO(), encoding, errors)

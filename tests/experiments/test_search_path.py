@@ -31,7 +31,7 @@ def test_commands_and_their_workers_ignore_modules_of_the_working_folder(
     assert (ended.code, ended.err) == (0, ""), ended.out
 
 
-def test_the_program_that_starts_a_process_keeps_its_surroundings() -> None:
+def test_the_parent_process_keeps_its_environment_and_search_path() -> None:
     before = dict(os.environ), list(sys.path), sys.modules["__main__"]
     with without_users_code():
         pass

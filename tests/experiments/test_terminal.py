@@ -1,4 +1,4 @@
-"""Texts of users appear in the terminal as they are."""
+"""User text appears in the terminal unchanged."""
 
 from io import StringIO
 

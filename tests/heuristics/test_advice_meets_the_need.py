@@ -2,7 +2,7 @@
 
 The longer runs share only the settings of a design, and the hosts that are down, with the advice.
 Their clients and their times are their own. A design that needs building may be passed over if it
-gains no more than the model may err.
+wins by no more than the model's error.
 """
 
 import math
@@ -30,7 +30,7 @@ REQUESTS = 8000
 KEYS = 100
 """Each run loads its store first. With the usual 10,000 keys, that takes most of the time."""
 CLEARLY = 1.25
-"""A design meets a need clearly if it also serves this multiple of the load that much faster."""
+"""A design clearly meets a need if it has this margin in both load and latency."""
 
 
 def p99_ms(question: Question, design: Design, state: UnderLoad, load_rps: float) -> float:
@@ -93,7 +93,7 @@ def wrong_recommendation(need: Settings, folder: Path) -> str | None:
 @pytest.mark.long
 @pytest.mark.timeout(1800)  # It takes minutes of CPU, which other tests share.
 @scored_on("questions", misses=0, of=3)
-def test_the_recommended_design_is_the_least_that_meets_the_need(
+def test_the_recommended_design_is_the_smallest_change_that_meets_the_need(
     corpus: Corpus, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
     corpus.score(lambda need: wrong_recommendation(need, tmp_path_factory.mktemp("advice")))

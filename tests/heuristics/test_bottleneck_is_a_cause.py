@@ -15,7 +15,7 @@ RISE, NOISE = 1.05, 1.2
 
 
 def relaxed(settings: Settings, latency_ms: float, *names: str) -> Settings:
-    """Return settings with more of these limits. Those that do not exist stay."""
+    """Return settings with these bottlenecks relaxed. Unset limits stay unset."""
     config = point(**settings)
     batches = batch_settings(config)
     doubled = {
@@ -60,12 +60,12 @@ def wrong_bottleneck(load: Settings) -> str | None:
 
 @pytest.mark.system
 @scored_on("loads", misses=0, of=20)
-def test_the_named_limit_is_a_cause(corpus: Corpus) -> None:
+def test_the_named_bottleneck_is_a_cause(corpus: Corpus) -> None:
     corpus.score(wrong_bottleneck)
 
 
 @pytest.mark.long
-def test_a_window_limits_if_larger_batches_take_longer() -> None:
+def test_a_window_is_the_bottleneck_if_larger_batches_take_longer() -> None:
     relays = {"protocol": "pigraft", "protocol_options": "relay_groups=1", "replicas": 5}
     load = {"request_bytes": 4000, "clients": 35, "warmup_s": 0.2, "duration_s": 0.6}
     config = point(**relays, **load, profile="tcp-100mbit", window=5)
@@ -73,7 +73,7 @@ def test_a_window_limits_if_larger_batches_take_longer() -> None:
 
 
 @pytest.mark.long
-def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_limit() -> None:
+def test_of_two_saturated_links_the_one_that_all_hosts_saturate_is_the_bottleneck() -> None:
     """Each host of Mencius receives 4,008 bytes and their headers: 2,980 fill 100 Mbit/s."""
     load = {"request_bytes": 4000, "clients": 1000, "warmup_s": 1.5, "duration_s": 4}
     found = row(point(**load, profile="tcp-100mbit", protocol="mencius", replicas=5, window=8))
@@ -104,7 +104,7 @@ def test_an_experiment_measures_the_workload_and_not_the_loading_of_its_store() 
 
 
 @pytest.mark.long
-def test_clients_that_only_join_the_backlog_of_the_slowest_group_are_not_the_limit() -> None:
+def test_clients_that_only_join_the_slowest_groups_backlog_are_not_the_bottleneck() -> None:
     """In a minute, twice the clients gain 3%. Until they have queued up, they gain 80%."""
     hosts = {"protocol": "multipaxos", "replicas": 5, "groups": 0, "group_replicas": 3}
     links = {"regions": REGIONS, "egress_mbit_s": 75.52, "ingress_mbit_s": 75.52}

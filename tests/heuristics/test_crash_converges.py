@@ -1,4 +1,4 @@
-"""Once the failover is over, a host that has crashed costs what one in `hosts_down` does."""
+"""After the failover, a crashed host costs as much throughput as one in `hosts_down`."""
 
 import pytest
 
@@ -44,7 +44,7 @@ def lasting_difference(load: Settings) -> str | None:
 
 @pytest.mark.long
 @scored_on("loads", misses=1, of=6)
-def test_the_throughput_after_a_crash_is_that_of_hosts_down(corpus: Corpus) -> None:
+def test_the_throughput_after_a_crash_matches_hosts_down(corpus: Corpus) -> None:
     corpus.score(lasting_difference)
 
 

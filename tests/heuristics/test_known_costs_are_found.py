@@ -1,4 +1,4 @@
-"""Calibration on simulated runs returns their costs within 10%, or says that a cost is open."""
+"""Calibration on simulated runs returns their costs within 10%, or reports them as undetermined."""
 
 from pathlib import Path
 
@@ -27,7 +27,7 @@ def mistakes(folder: Path, hosts: Settings, **parts: object) -> dict[str, tuple[
     found = model.limits(costs, fitted)
     is_open = {key for key in LIMITS if key in costs and costs[key].is_open}
     is_open |= {key for key in LIMITS if key not in found and key in " ".join(notes)}
-    if len(fitted) > 1:  # Even open costs add up to the capacity of a system that was not measured.
+    if len(fitted) > 1:  # Even undetermined costs predict an unmeasured system's capacity.
         true = config_of(fitted[0].row | {"seed": 1, "replicas": 7, "crash_model": "crash_stop"})
         predicted_rps = capacity(replace(true, **found)).throughput_rps
         assert predicted_rps == pytest.approx(capacity(true).throughput_rps, rel=0.1)

@@ -26,7 +26,7 @@ def slowed(settings: Settings, factor: float) -> Settings:
 def scaling_error(load: Settings) -> str | None:
     settings, factor = steady(load | PATIENT), Draw(str(load)).choice((3, 5))
     scaled = factor * rate(slowed(settings, factor))
-    # Without chance, a closed loop can settle in one of several rhythms, and rounding picks one.
+    # Without randomness, a closed loop can have several stable rhythms, and rounding picks one.
     delays_ms = (settings["network_delay_ms"] * (1 + step / 3000) for step in range(4))
     rates = (rate(settings | {"network_delay_ms": each}) for each in delays_ms)
     if any(scaled == pytest.approx(each, rel=0.1) for each in rates):

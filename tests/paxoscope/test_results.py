@@ -17,7 +17,7 @@ def results(tmp_path: Path) -> Results:
     return Results(tmp_path, runs)
 
 
-def test_the_points_begin_with_what_differs_and_its_main_measures(results: Results) -> None:
+def test_points_begin_with_the_swept_settings_and_the_main_measures(results: Results) -> None:
     first = ["protocol", "replicas", "clients", "repeats"]
     rate = ["throughput_rps", "throughput_rps_low", "throughput_rps_high"]
     assert [*results.points][: len(first + rate)] == first + rate

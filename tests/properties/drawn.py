@@ -1,4 +1,4 @@
-"""Draws the settings on which the laws are tested, and simulates them in this process.
+"""Draws the settings for property-based tests, and simulates them in this process.
 
 The hosts are slow, so that a run has few requests and takes a fraction of a second.
 """
@@ -112,7 +112,7 @@ def system(draw: Draw) -> Settings:
 
 
 def loaded(draw: Draw) -> Settings:
-    """Return a `system` with closed-loop clients, a window and a size of batches."""
+    """Return a `system` with closed-loop clients, a window and a batch size."""
     settings = system(draw)
     window, requests = draw.choice((1, 2, 2, 4, 16)), draw.choice((1, 4, 16, 64))
     size = requests * (settings["request_bytes"] + 8) + 16
@@ -178,7 +178,7 @@ def row(config: RunConfig, *, with_cause: bool = False) -> Row:
 
 
 def steady(settings: Settings, round_trips: int = 20) -> Settings:
-    """Return settings with times in which each client gets about so many replies."""
+    """Return settings with times in which each client gets about `round_trips` replies."""
     config = point(**settings)
     guess_s = config.clients / min(capacity(config).throughput_rps, 2000) + 0.1
     first = row(point(**settings, warmup_s=_bins(guess_s), duration_s=_bins(2 * guess_s)))

@@ -1,4 +1,4 @@
-"""Every value that the refusal of a setting proposes is accepted."""
+"""Every value that a setting's error message proposes is accepted."""
 
 import re
 
@@ -49,6 +49,6 @@ def test_every_proposed_value_is_accepted(draw: Draw) -> None:
         ("range(3, 12, 2)", [3, 5, 7, 9, 11]),
     ],
 )
-def test_the_lists_of_python_get_advice_with_their_values(text: str, values: list[int]) -> None:
+def test_a_python_list_gets_a_fix_with_the_same_values(text: str, values: list[int]) -> None:
     (fix_recipe,) = proposals("clients", text)
     assert read("clients", fix_recipe) == values

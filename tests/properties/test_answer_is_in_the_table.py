@@ -1,6 +1,6 @@
-"""The line that answers a sweep is read back. Its numbers, directions and names are the table's.
+"""The answer line is parsed back. Its numbers, directions and names match the table.
 
-The reader knows only the words of the line and the public DataFrame.
+The reader knows only the text of the line and the public DataFrame.
 """
 
 import re

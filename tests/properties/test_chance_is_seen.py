@@ -16,7 +16,7 @@ def results(**settings: object) -> dict[str, float]:
 
 
 @pytest.mark.system
-def test_chance_is_seen(draw: Draw) -> None:
+def test_a_point_that_depends_on_its_seed_counts_as_random(draw: Draw) -> None:
     settings = next(each for each in iter(lambda: brief(draw), 0) if not is_random(point(**each)))
     for key in draw.sample([*KINDS], 4):
         value = other_value(settings, key)

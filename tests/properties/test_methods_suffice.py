@@ -1,4 +1,4 @@
-"""A setting that changes a result changes the methods paragraph. Limits of hosts are in words."""
+"""A setting that changes a result changes the methods paragraph. Host limits are described."""
 
 import pandas as pd
 import pytest
@@ -58,7 +58,7 @@ def test_the_methods_have_the_settings_of_groups() -> None:
 @pytest.mark.system
 @pytest.mark.sampled(every=17)
 @pytest.mark.parametrize("key", [k for k in HostLimits.__struct_fields__ if k not in _NOT_MODELLED])
-def test_each_limit_of_hosts_is_in_words(key: str) -> None:
+def test_each_host_limit_is_described(key: str) -> None:
     """If this fails, give the field `MethodsPhrase` and a trait, or a sentence in `about_hosts`."""
     settings = {"profile": "srds12", "crash_model": "full", "warmup_s": 0, "duration_s": 0.1}
     text = paragraph(row(point(**settings, clients=1)) | {key: 37})

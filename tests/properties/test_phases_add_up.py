@@ -58,7 +58,7 @@ def test_every_request_is_joined_and_its_phases_add_up(
 def test_the_phases_of_a_small_sample_add_up_within_3_percent(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    # These runs are short. With the real limits, every request would be in the sample.
+    # These runs are short. With the default limits, every request would be in the sample.
     monkeypatch.setattr(priority_sample, "KEPT_MARKS", 1024)
     monkeypatch.setattr(sampling_tracer, "BUFFERED_BATCHES", 64)
     monkeypatch.setattr(sampling_tracer, "BLOCK_BYTES", 10_000)

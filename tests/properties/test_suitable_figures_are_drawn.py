@@ -1,4 +1,4 @@
-"""Every figure that claims to suit a suite is drawn, also with peaks, faults and failed runs."""
+"""Every figure that applies to a suite is drawn, also with peaks, faults and failed runs."""
 
 from contextlib import suppress
 from itertools import count
@@ -91,7 +91,7 @@ def assert_all_are_drawn(folder: Path) -> None:
 
 
 @pytest.mark.long
-def test_suitable_figures_are_drawn(draw: Draw, tmp_path: Path) -> None:
+def test_applicable_figures_are_drawn(draw: Draw, tmp_path: Path) -> None:
     suite = drawn_suite(draw)
     failing = draw.randrange(4) if draw.chance(0.5) else None
     simulate_into(tmp_path / "laws", suite, failing)

@@ -110,7 +110,7 @@ def test_a_missing_measurement_has_no_change(before: float, after: float) -> Non
 
 
 @pytest.mark.parametrize("columns", [{}, {"precision": 5.0}])
-def test_a_change_and_its_interval_are_the_ratio_of_the_comparison_table(columns: dict) -> None:
+def test_a_change_and_its_interval_match_the_comparison_table(columns: dict) -> None:
     a, b = one_point([99.0, 100.0, 101.0], **columns), one_point([80.0, 84.0], **columns)
     (before,), (after,) = (points_in(aggregate_repeats(runs)) for runs in (a, b))
     row = point_of(a, b)
@@ -133,7 +133,7 @@ def test_the_interval_always_includes_the_change_of_the_medians() -> None:
     assert row["throughput_rps_change_low"] <= 0 <= row["throughput_rps_change_high"]  # type: ignore[operator] # Numbers.
 
 
-def test_a_difference_of_one_histogram_bucket_is_unclear() -> None:
+def test_a_difference_of_one_histogram_bucket_is_inconclusive() -> None:
     """A bucket is 1.8% wide, and the repeats may all lie at its edge."""
     a, b = one_point([1.0] * 3, latency_ms_p99=1.0), one_point([1.0] * 3, latency_ms_p99=1.018)
     assert point_of(a, b, threshold=0.01)["verdict"] == "unclear"
@@ -218,7 +218,7 @@ def test_different_code_versions_machines_and_seeds_are_reported() -> None:
     ]
 
 
-def test_a_changed_protocol_of_ones_own_is_reported_and_its_versions_are_told_apart() -> None:
+def test_a_changed_user_protocol_is_reported_and_its_versions_are_told_apart() -> None:
     runs = runs_of(("jpaxos", "spaxos"), clients=(1,))
     first, second = (
         runs.assign(own_digests=(runs["protocol"] == "spaxos").map({True: digest, False: ""}))

@@ -1,4 +1,4 @@
-"""Of a folder with the runs of several versions of a suite, those of the last one count."""
+"""If a folder has runs from several versions of a suite, only the last version counts."""
 
 from pathlib import Path
 from typing import Any
@@ -17,7 +17,7 @@ BOTH = ["jpaxos", "spaxos"]
 
 
 def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Sweep:
-    """Return the study of some runs, of which those with these axes were made last."""
+    """Return the sweep of `runs`, in a folder whose last suite has these axes."""
     base = {"clients": 100, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(folder, runs, Suite(name="synthetic", base=base, axes=axes))
     return Sweep(runs, folder)
@@ -39,7 +39,7 @@ def test_a_single_point_is_compared_with_all_earlier_ones(tmp_path: Path) -> Non
     assert len(sweep.points) == 2
 
 
-def test_all_runs_count_if_those_that_were_run_last_have_failed(tmp_path: Path) -> None:
+def test_all_runs_count_if_the_latest_ones_failed(tmp_path: Path) -> None:
     runs = sweep_of(replicas=[3, 5]).assign(outcome=["ok", "error"] * 2)
     assert set(after(tmp_path, runs, protocol=BOTH, replicas=[5]).points["replicas"]) == {3}
 

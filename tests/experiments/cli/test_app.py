@@ -164,7 +164,7 @@ def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None
 
 
 @pytest.mark.long
-def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_repeated(
+def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_retried(
     bench: Bench, tmp_path: Path
 ) -> None:
     trace = tmp_path / "trace.csv"

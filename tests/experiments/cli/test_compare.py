@@ -213,7 +213,7 @@ def test_an_unfinished_sweep_is_named_and_fails(tmp_path: Path, side: str) -> No
     assert f"{side} is unfinished" in result.stdout
 
 
-def test_a_suite_is_unfinished_with_its_reproduction_but_with_no_other_parent(
+def test_a_suite_inherits_the_unfinished_state_only_from_a_reproduction(
     tmp_path: Path,
 ) -> None:
     suite = folder(tmp_path / "suite", RUNS)

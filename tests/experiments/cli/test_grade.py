@@ -24,7 +24,7 @@ TICK = '"""Do something every 50 milliseconds."""'
 
 @pytest.mark.system
 def test_a_loop_that_sends_messages_forever_is_explained(tmp_path: Path) -> None:
-    """It fills the memory bit by bit, so that none is left for an explanation."""
+    """The loop fills the memory gradually, so none is left for an explanation."""
     exercise = find_exercise("", "lost_message")
     assert exercise is not None
     loop = "while self.batches: self.out.broadcast(self.others, Copy(0, b''))"
@@ -79,7 +79,7 @@ def test_files_that_never_end_or_take_too_much_fail_alone(
 
 
 def test_verdicts_do_not_depend_on_the_order_of_sets(tmp_path: Path) -> None:
-    """Python gives texts another hash in each process, unless it is told not to."""
+    """By default, Python hashes strings differently in each process."""
     (tmp_path / "lost_message.py").write_text("raise ValueError(hash('leader'))")
     shown = CliRunner().invoke(app, ["grade", str(tmp_path / "lost_message.py")])
     code = [sys.executable, "-c", "print(hash('leader'))"]
@@ -124,7 +124,7 @@ def test_a_student_gets_a_hint_and_a_link_to_the_failure(
 
 
 @pytest.mark.system
-def test_the_zip_file_of_a_course_becomes_a_sheet_of_grades(tmp_path: Path) -> None:
+def test_a_course_zip_file_becomes_a_grade_sheet(tmp_path: Path) -> None:
     exercise = find_exercise("", "forgetful_backup")
     assert exercise is not None
     right = solution(exercise).replace('"forgetful_backup"', '"mine"').replace("\n", "\r\n")

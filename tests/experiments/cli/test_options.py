@@ -154,7 +154,7 @@ def test_an_option_takes_its_number_with_a_unit(
         ("tune tuning --p99-ms nan", "0.001"),
     ],
 )
-def test_the_refusal_of_a_number_says_what_it_may_be(line: str, hint: str) -> None:
+def test_a_refused_number_is_reported_with_the_allowed_values(line: str, hint: str) -> None:
     result = _invoke(line)
     assert result.exit_code == 2
     assert hint in result.stderr

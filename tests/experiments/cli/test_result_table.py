@@ -22,7 +22,7 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
 
 
 @pytest.mark.system
-def test_the_limits_are_wrapped_before_they_are_left_out() -> None:
+def test_bottlenecks_are_wrapped_before_they_are_left_out() -> None:
     runs = sweep_of(speedup_by_hosts, replicas=[3, 5])
     texts = [printed(runs, width) for width in range(50, 100)]
     narrowest = next(text for text in texts if "Bottleneck" in text)

@@ -122,7 +122,7 @@ def test_a_missing_or_wrong_token_is_reported(
         RayJobClient(address).ray_version()
 
 
-def test_a_missing_file_of_the_token_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_token_file_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("RAY_AUTH_TOKEN", raising=False)
     monkeypatch.setenv("RAY_AUTH_TOKEN_PATH", "/nowhere/token")
     with (
@@ -179,7 +179,7 @@ def test_errors_name_the_proxy_without_its_password(proxy: str) -> None:
     assert str(raised.value) == f"{where} {reason}"
 
 
-def test_hosts_of_no_proxy_are_connected_to_directly(
+def test_hosts_in_no_proxy_are_reached_directly(
     proxy: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("no_proxy", "127.0.0.1")
@@ -193,7 +193,7 @@ def test_hosts_of_no_proxy_are_connected_to_directly(
 # --- Wrong addresses ----------------------------------------------------------------------------
 
 
-def test_rays_own_port_is_not_that_of_its_dashboard() -> None:
+def test_rays_own_port_is_refused_as_a_dashboard_address() -> None:
     """Ray answers there with the bytes of another protocol."""
     with (
         socket.create_server(("127.0.0.1", 0)) as gcs,
@@ -281,7 +281,7 @@ def test_reading_continues_when_a_lost_connection_is_back(
     assert client.ray_version() == "2.60.0"
 
 
-def test_a_request_that_changes_a_job_is_never_repeated(
+def test_a_request_that_changes_a_job_is_never_retried(
     client: RayJobClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The head may have received it."""
@@ -311,7 +311,7 @@ def test_a_head_that_accepts_connections_but_does_not_respond_is_unreachable(
         (JobStatus.STOPPED, None, 143),
     ],
 )
-def test_the_exit_code_is_that_of_the_job(
+def test_the_exit_code_of_the_job_is_returned(
     status: JobStatus, code: int | None, expected: int
 ) -> None:
     job = JobDetails(type="SUBMISSION", status=status, entrypoint="", driver_exit_code=code)

@@ -129,7 +129,7 @@ def test_the_versions_of_a_real_python_are_read(
 
 @pytest.mark.system
 def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) -> None:
-    """The packaged code reports its own version and commit, not those of the installed one."""
+    """The packaged code reports its own version and commit, not the installed ones."""
     home, package = tmp_path / "home", tmp_path / "package"
     package.mkdir()
     suite = Suite(name="tiny", repeats=2, base={"duration_s": 0.1, "warmup_s": 0.1})
@@ -172,10 +172,10 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
 
 
 @pytest.mark.system
-def test_a_job_repeats_a_damaged_run_whose_regions_were_typed_in_another_way(
+def test_a_job_retries_a_damaged_run_whose_regions_were_spelled_differently(
     client: FakeClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Its stored id is another one than that of the missing run."""
+    """Its stored id differs from the missing run's id."""
     suite = Suite(name="far", base={"client_actors": 2, "clients": 2, "regions": "a b 20.0"})
     with ResultsWriter("results/far", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
@@ -268,7 +268,7 @@ def test_a_job_needs_no_files_of_its_suite_here(client: FakeClient, tmp_path: Pa
 def test_a_long_suite_is_read_from_the_results_of_its_job(
     client: FakeClient, tmp_path: Path
 ) -> None:
-    """Linux limits the metadata of a job. Other suites are there for earlier versions, too."""
+    """Linux limits the size of job metadata. Short suites stay in it, for earlier versions."""
     values = ", ".join(map(str, range(1, 40_000)))
     assert _submit("--dependencies=cluster", f"--set=clients=[{values}]").exit_code == 0
     assert len(client.metadata["paxoscope_suite"]) < 1000

@@ -218,7 +218,7 @@ def test_a_sample_that_lacks_the_slow_requests_is_not_shown() -> None:
     ("module", "has_breakdown"),
     [("chain", True), ("primary_backup", True), ("mencius_in_disguise", False)],
 )
-def test_a_users_protocol_has_a_breakdown_if_it_extends_a_shipped_replica(
+def test_a_users_protocol_has_a_breakdown_if_it_extends_a_built_in_replica(
     module: str, *, has_breakdown: bool
 ) -> None:
     phases = phases_ms(run(protocol=f"tests.released.program.{module}:PROTOCOL"))

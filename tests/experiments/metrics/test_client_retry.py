@@ -1,4 +1,4 @@
-"""The wait in a failover is split into the protocol's part and the client's part."""
+"""Failover downtime is split into the protocol's part and the client's part."""
 
 import math
 from typing import Any
@@ -25,7 +25,7 @@ def run_with(fault: str, **settings: Any) -> dict[str, Any]:
 
 
 def assert_parts_add_up(run: dict[str, Any]) -> None:
-    """Allow for a few messages until the reply, and for the width of the wait's bucket."""
+    """Allow for a few messages until the reply, and for the histogram bucket width."""
     parts_s = run["leaderless_s"] + run["retry_wait_s"]
     assert run["unavailability_s"] == pytest.approx(parts_s, abs=8 * DELAY_S + 0.02 * parts_s)
 
@@ -69,7 +69,7 @@ def test_clients_that_have_moved_to_another_host_before_the_election_add_nothing
         ("pause host leader", {"protocol": "jpaxos", "client_timeout_ms": 8000}),
     ],
 )
-def test_a_wait_is_not_split_without_a_failover_or_if_the_run_ends_first(
+def test_downtime_is_not_split_without_a_failover_or_if_the_run_ends_first(
     fault: str, settings: dict[str, Any]
 ) -> None:
     assert math.isnan(run_with(fault, **settings)["retry_wait_s"])

@@ -1,4 +1,4 @@
-"""Runs with groups report who leads, and take no transfer of leadership for a failover."""
+"""Runs with groups report who leads, and do not mistake a leadership transfer for a failover."""
 
 from functools import cache
 from typing import Any
@@ -79,7 +79,9 @@ def test_the_methods_say_whether_leaders_return() -> None:
 
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("protocol", ["raft", "jpaxos"])
-def test_a_transfer_ends_no_time_without_a_leader(protocol: str) -> None:
+def test_a_leadership_transfer_is_not_taken_for_the_end_of_a_leaderless_period(
+    protocol: str,
+) -> None:
     """The pause hits the stand-in of host 0, and is too short to depose it."""
     faults = "0.1 kill host 0; +1.4 pause host leader; +0.05 resume it; +2 restart host 0"
     found = measure(**RESTART | {"protocol": protocol, "faults": faults, "arrival_rate_rps": 10})
@@ -87,7 +89,7 @@ def test_a_transfer_ends_no_time_without_a_leader(protocol: str) -> None:
     assert found["leaderless_s"] < 1
 
 
-def test_a_fault_of_the_leader_hits_the_host_that_it_has_returned_to() -> None:
+def test_a_leader_fault_hits_the_host_that_leadership_returned_to() -> None:
     faults = "0.1 kill host leader; +1.4 restart it; +2 kill host leader"
     events = simulate(point(**RESTART | {"faults": faults, "arrival_rate_rps": 10})).tables[
         "events"

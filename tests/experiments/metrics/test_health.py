@@ -39,7 +39,7 @@ def _sentence(*rows: dict[str, Any]) -> str:
 
 
 def _real(writes: np.ndarray, errors: np.ndarray, received: tuple[int, ...] = ()) -> RunResult:
-    """Return a run with reads in every bin, and so many writes and errors of writes."""
+    """Return a run with reads in every bin, and these writes and write errors per bin."""
     tables = {name: pd.DataFrame(columns=[*columns]) for name, columns in TABLES.items()}
     ends = {"bin": BINS + 1, "time_s": (BINS + 1) / 10, "sampled_late_s": 0.0}
     counts = {"write_replies": writes, "write_errors": errors, "written_bytes": 10_000 * writes}
@@ -76,7 +76,7 @@ def test_a_run_in_which_writes_stop_has_failed_with_the_error_of_the_system() ->
         (BINS == 20, BINS < 0, math.nan, False, True),  # Writes are rare.
     ],
 )
-def test_the_wait_of_writes_counts_although_reads_succeed(
+def test_write_downtime_counts_although_reads_succeed(
     writes: np.ndarray, errors: np.ndarray, wait_s: float, is_down: bool, has_recovered: bool
 ) -> None:
     config = point(warmup_s=1, duration_s=10, faults="1 kill host 0")

@@ -1,4 +1,4 @@
-"""Real hosts name their limits. Each case gives the samples of three hosts and their clients."""
+"""Bottlenecks of real hosts. Each case gives the samples of three hosts and their clients."""
 
 import math
 from typing import Any
@@ -116,11 +116,11 @@ def run_with(
         ({"hosts": QUOTA | {"quota_cpu_s": 0.02, "quota_group": 7}}, "machine"),
         ({"hosts": QUOTA, "leader": {"quota_cpu_s": 0.02, "quota_group": 7}}, "CPU of the leader"),
         ({"leader": QUOTA | {"quota_cpu_s": 0.02}}, "CPU of host 0"),  # It is the slow host.
-        # The real cores of a modelled host only carry out its model.
+        # The real cores of a modelled host only execute its model.
         ({"hosts": QUOTA | {"quota_cpu_s": 0.02}, "egress_mbit_s": 1000}, "machine"),
     ],
 )
-def test_a_run_on_real_hosts_names_what_limited_it(samples: dict[str, Any], limit: str) -> None:
+def test_a_run_on_real_hosts_names_its_bottleneck(samples: dict[str, Any], limit: str) -> None:
     assert bottleneck_name(run_with(**samples)) == limit
 
 
@@ -150,7 +150,7 @@ def test_a_run_records_what_its_hosts_have_and_use() -> None:
     assert run["network_mbit_s_out_leader_host"] == pytest.approx(50), "once for its two actors"
 
 
-def test_a_protocol_on_real_hosts_is_no_real_system() -> None:
+def test_a_protocol_on_real_hosts_is_not_an_external_system() -> None:
     run = run_with(QUOTA)
     assert has_real_hosts(run)
     assert not is_external(run)
@@ -158,7 +158,7 @@ def test_a_protocol_on_real_hosts_is_no_real_system() -> None:
 
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("run", [{"hosts": SHARED, "nodes": 1}, {"egress_mbit_s": 1000}])
-def test_shared_cores_and_those_of_a_modelled_host_are_not_its_own(run: dict[str, Any]) -> None:
+def test_shared_or_modelled_cores_are_not_a_hosts_own_capacity(run: dict[str, Any]) -> None:
     assert own_capacities(run_with(**run))["cpu_cores"] == math.inf
 
 

@@ -120,7 +120,7 @@ def test_a_warning_names_a_catch_up_that_slows_the_clients_down() -> None:
 def test_a_follower_of_a_saturated_leader_stays_behind_and_costs_the_clients_nothing(
     protocol: str,
 ) -> None:
-    """As on real links: its connection gets no more than that of the other follower."""
+    """As on real links: its connection gets no more bandwidth than the other follower's."""
     run = run_with("2 kill host 2; +3 restart it", protocol=protocol, **SATURATED_HOSTS)
     assert len(warnings(run)) == 1
     assert warnings(run, "costly-catch-up") == []

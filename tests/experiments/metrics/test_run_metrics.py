@@ -179,7 +179,7 @@ LONG = RunConfig(warmup_s=1.0, duration_s=6.0)
 def _outages(
     completed: list[int], *events: tuple[float, str], client_actors: int = 1
 ) -> tuple[float, float]:
-    """Return unavailability and recovery of `LONG`, if its window has these replies and events.
+    """Return downtime and recovery of `LONG`, if its window has these replies and events.
 
     `completed` are the replies of each bin of the window; `events` are in seconds since it began.
     """
@@ -192,19 +192,19 @@ def _outages(
     return numbers["unavailability_s"], numbers["recovery_s"]
 
 
-def test_unavailability_is_the_longest_gap_in_the_replies_of_all_clients() -> None:
+def test_downtime_is_the_longest_gap_in_the_replies_of_all_clients() -> None:
     unavailability_s, _ = _outages([9] * 10 + [0] * 3 + [1] + [0] * 7 + [9] * 39)
     assert unavailability_s == 0.7
 
 
-def test_unavailability_is_at_least_the_longest_wait_of_a_client() -> None:
+def test_downtime_is_at_least_the_longest_wait_of_a_client() -> None:
     """Bin 1 is in the warm-up."""
     latency = _latency((0, 2, MILLISECOND, 9), (1, 3, SECOND, 1), (0, 1, 10 + SECOND, 1))
     numbers = _measure(CONFIG, _timeline([1] * 8), latency, NO_COUNTERS, NO_EVENTS)
     assert numbers["unavailability_s"] == pytest.approx(1, rel=0.01)
 
 
-def test_the_time_without_a_leader_begins_when_a_fault_hits_the_leader() -> None:
+def test_leaderless_time_begins_when_a_fault_hits_the_leader() -> None:
     rows = [
         *((1.0, "kill", "host-2"), (1.5, "pause", "host-0"), (2.0, "view", "replica-1")),
         *((2.5, "view", "replica-2"), (3.0, "cut", "host-1"), (4.0, "kill", "node-2")),
@@ -223,7 +223,7 @@ def test_the_time_without_a_leader_begins_when_a_fault_hits_the_leader() -> None
         ("cut", "host-0", "from host 1 one-way"),
     ],
 )
-def test_a_leader_that_still_leads_is_no_time_without_one(fault: tuple[str, str, str]) -> None:
+def test_a_leader_that_still_leads_causes_no_leaderless_time(fault: tuple[str, str, str]) -> None:
     rows = [(1.0, *fault), (5.0, "suspect", "replica-1", ""), (5.1, "view", "replica-1", "")]
     events = pd.DataFrame(rows, columns=["time_s", "event", "target", "detail"])
     assert math.isnan(leaderless_s(events))
@@ -248,7 +248,7 @@ def test_a_gap_outside_of_the_window_does_not_count() -> None:
 
 
 def test_recovery_ends_when_a_second_has_90_percent_of_earlier_throughput() -> None:
-    """After a gap, a second of which half is at 80% has 90%. With half at 70% it has less."""
+    """After a gap, a second that is half at 80% averages 90%. Half at 70% is not enough."""
     killed = [100] * 20 + [0] * 7 + [80] * 5 + [100] * 28
     assert _outages(killed, (2.0, "kill")) == (0.7, pytest.approx(0.7))
     slower = [100] * 20 + [0] * 7 + [70] * 5 + [100] * 28
@@ -324,7 +324,7 @@ def test_an_effect_that_comes_later_belongs_to_its_fault() -> None:
 
 
 @pytest.mark.parametrize("repair", failover.REPAIRS)
-def test_a_repair_is_charged_its_own_effect_and_not_that_of_the_fault(repair: str) -> None:
+def test_a_repair_is_charged_only_for_its_own_effect(repair: str) -> None:
     events = (2.0, "cut"), (4.0, repair)
     after_the_repair = [100] * 20 + [100] * 20 + [0] * 2 + [100] * 18
     assert _outages(after_the_repair, *events)[1] == pytest.approx(0.2)
@@ -377,7 +377,7 @@ def test_a_higher_throughput_after_a_short_outage_does_not_hide_it() -> None:
     assert failover.recovery_s(replies, np.array([1.2])) == pytest.approx(0.2)
 
 
-def test_drops_like_those_before_the_fault_are_no_effect_of_it() -> None:
+def test_drops_that_also_precede_the_fault_are_not_its_effect() -> None:
     """Once a second, all clients wait for 0.2 s."""
     stalling = np.array(([100.0] * 11 + [0.0] * 2) * 8)
     assert failover.recovery_s(stalling, np.array([2.7])) == 0
@@ -550,7 +550,7 @@ def test_a_machine_that_is_paused_across_an_end_of_the_window_is_noticed(
     assert (max(late_ms.values()) > 0) == (still_s > 0)
 
 
-def test_the_machine_does_not_stand_still_while_one_actor_works() -> None:
+def test_the_machine_is_not_stalled_while_one_actor_works() -> None:
     busy = _sampled("replica-0", (0.2, 0.0), (0.5, 0.2), (0.6, 0.0))
     works = _sampled("replica-1", (0.2, 0.0), (0.3, 0.0), (0.4, 0.0), (0.5, 0.0))
     killed = _sampled("replica-2", (0.2, 0.0), (0.3, 0.0))
@@ -665,7 +665,7 @@ def test_each_point_has_its_own_median() -> None:
     }
 
 
-def test_a_point_has_the_limit_of_the_repeat_with_its_median_throughput() -> None:
+def test_a_point_has_the_bottleneck_of_its_median_repeat() -> None:
     runs = _runs(("spaxos", 0, 50), ("jpaxos", 0, 30), ("jpaxos", 1, 10), ("jpaxos", 2, 20))
     points = aggregate_repeats(runs.assign(limited_by=["disk", "CPU", "CPU", "uplink"]))
     limits = points.set_index("protocol")["limited_by"].to_dict()
@@ -696,7 +696,7 @@ def _interval(values: NDArray[np.float64]) -> tuple[float, float]:
 
 @pytest.mark.parametrize("repeats", [6, 9, 17, 40, 100, 500])
 def test_an_interval_contains_the_median_with_a_probability_of_95_percent(repeats: int) -> None:
-    """It does not unless at most `outside` repeats are below the median, or above it."""
+    """It misses if at most `outside` repeats are below the median, or above it."""
     low, high = _interval(np.random.default_rng(1).permutation(repeats).astype(float))
     outside = round(low)
     assert high == repeats - 1 - outside
@@ -759,7 +759,7 @@ def test_latency_by_region_of_a_simulation_without_randomness_has_no_noise() -> 
     assert found["noise_share"].tolist() == [0.0]
 
 
-def test_programs_of_the_release_get_half_an_interval() -> None:
+def test_the_released_half_interval_function_still_works() -> None:
     point = {"throughput_rps": 10.0, "throughput_rps_low": 9.0, "throughput_rps_high": 13.0}
     assert released_statistics.half_interval(point, "throughput_rps") == 3.0
     assert math.isnan(released_statistics.half_interval({"throughput_rps": 10.0}, "throughput_rps"))

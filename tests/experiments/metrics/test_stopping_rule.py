@@ -42,7 +42,7 @@ def window_of(
         ({}, {"backend": "ray"}, "fixed"),
     ],
 )
-def test_only_a_simulation_that_nothing_gives_a_length_lasts_until_it_is_steady(
+def test_only_a_simulation_without_a_set_length_runs_until_steady(
     top: dict, base: dict, run_length: str
 ) -> None:
     (config,) = parse({"name": "a", **top, "base": {"backend": "simulation", **base}}).points()
@@ -60,7 +60,7 @@ def test_a_window_needs_agreement_enough_requests_and_enough_round_trips() -> No
     assert window_of([3500, 3500], 0.02) is None
 
 
-def test_a_start_in_the_first_quarter_is_left_out_and_a_later_drift_is_not() -> None:
+def test_a_ramp_up_in_the_first_quarter_is_left_out_and_a_later_drift_is_not() -> None:
     assert window_of([100, 1000, 1000, 1000], [0.01, 0.002, 0.002, 0.002]) == range(1, 4)
     assert window_of([400] * 4, [0.002, 0.002, 0.003, 0.004]) is None
     assert window_of([*range(100, 2100, 100)]) is None
@@ -122,7 +122,7 @@ def test_an_overload_ends_when_its_throughput_is_steady() -> None:
     assert found["completed"] < 6000
 
 
-def test_a_run_that_is_not_steady_ends_at_the_limit_of_its_cost(
+def test_a_run_that_does_not_converge_ends_at_its_cost_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(margins, "UNTIL_STEADY_CPU_S_MAX", 0.05)

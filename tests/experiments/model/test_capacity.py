@@ -99,7 +99,7 @@ def test_an_instance_orders_as_many_ids_as_fit_a_value() -> None:
     assert few[Place.LEADER].bytes_out > many[Place.LEADER].bytes_out
 
 
-def test_the_busiest_resource_of_the_busiest_host_is_the_limit() -> None:
+def test_the_busiest_resource_of_the_busiest_host_is_the_bottleneck() -> None:
     network = {**UNBATCHED, "egress_mbit_s": 8.0, "ingress_mbit_s": 8.0}
     assert capacity(WorkloadConfig(**network)) == Capacity(
         pytest.approx(1e6 / (REPLY + 2 * PROPOSE)), Bottleneck(Cause.UPLINK, Place.LEADER)
@@ -171,7 +171,7 @@ SATURATED = {
     "requests_per_frame_max": 128,
     "window": 4,
     "dissemination_window": 4,
-    "clients": 20_000,  # Where the CPU limits, a batch is a piece: one in 32 clients.
+    "clients": 20_000,  # If CPU-bound, a batch is one piece: 1/32 of the clients.
 }
 CASES = [
     *(("ethernet-100mbit", protocol, 3) for protocol in ("jpaxos", "spaxos")),
@@ -223,7 +223,7 @@ def test_all_repeats_of_a_point_have_the_same_capacity() -> None:
 
 
 @pytest.mark.parametrize("keys", [1000, 1_000_000])
-def test_the_capacity_of_a_store_is_that_after_its_loading(keys: int) -> None:
+def test_the_capacity_assumes_a_loaded_store(keys: int) -> None:
     """The first requests insert all keys. Then each read returns a value of 1,000 bytes."""
     reads = {"service": "kv", "kv_get_fraction": 1.0, "kv_writes": "put", "request_bytes": 1000}
     config = WorkloadConfig(protocol="unreplicated", replicas=1, kv_keys=keys, **reads)
@@ -232,7 +232,7 @@ def test_the_capacity_of_a_store_is_that_after_its_loading(keys: int) -> None:
 
 @pytest.mark.sampled(every=2)
 @pytest.mark.parametrize("reads", [0.5, 0.95])
-def test_the_capacity_of_a_store_uses_the_mean_sizes_of_requests(reads: float) -> None:
+def test_the_capacity_of_a_store_uses_mean_request_sizes(reads: float) -> None:
     run = WorkloadConfig(
         service="kv",
         kv_writes="put",

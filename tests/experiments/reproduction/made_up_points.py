@@ -47,7 +47,7 @@ def by_replicas(
 
 
 def saturating(at: int) -> dict[str, pd.DataFrame]:
-    """Return points where JPaxos reaches its peak with so many clients, and S-Paxos twice that."""
+    """Return points where JPaxos reaches its peak with `at` clients, and S-Paxos twice that."""
     clients = (10, 100, 1000, 2000, 4000)
     jpaxos = [70e3 * min(1.0, count / at) for count in clients]
     spaxos = [2 * rate for rate in jpaxos]
@@ -55,7 +55,7 @@ def saturating(at: int) -> dict[str, pd.DataFrame]:
 
 
 def with_too_few_clients(points: Points, protocol: str) -> Mapping[str, pd.DataFrame]:
-    """Return the points with those of one protocol limited by their clients."""
+    """Return the points, with one protocol made client-bound."""
     return {
         suite: rows.assign(
             limited_by=rows["limited_by"].mask(rows["protocol"] == protocol, "clients")

@@ -75,7 +75,7 @@ def test_our_checks_and_the_objections_do_not_count_for_the_paper(scores: list[S
     assert " of 10 " in PAPER.tally(grouped[PAPER])
 
 
-def test_a_ratio_of_the_family_is_a_bound_unless_both_sides_are_peaks() -> None:
+def test_a_protocol_family_ratio_is_a_bound_unless_both_sides_are_peaks() -> None:
     assert score("pigpaxos-ratio", FAMILY)["verdict"] == "reproduced"
     assert score("pigpaxos-ratio", with_too_few_clients(FAMILY, "jpaxos"))["verdict"] == "undecided"
     found = score("compartmentalized-ratio", with_too_few_clients(FAMILY, "compartmentalized"))

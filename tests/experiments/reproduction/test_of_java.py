@@ -7,7 +7,7 @@ from tests.experiments.reproduction.made_up_points import score, table, with_too
 POINTS = {"java17_replicas": table("replicas", (3, 11), jpaxos=[20, 20], spaxos=[45, 90])}
 
 
-def test_the_ratio_is_that_of_the_peaks_beside_that_of_the_measured_cpu_times() -> None:
+def test_the_peak_ratio_is_shown_beside_the_measured_cpu_time_ratio() -> None:
     found = score("java-ratio", POINTS)
     assert (found["ours"], found["verdict"]) == ("4.5 times", "trend")
     _, real = found["evidence"].series

@@ -57,7 +57,7 @@ def test_s_paxos_is_judged_by_its_peak_its_ratio_and_its_growth(
         ("jpaxos", 77e3, "at most 1.1 times", "not reproduced"),
     ],
 )
-def test_a_run_that_its_clients_limit_gives_only_a_bound(
+def test_a_client_bound_run_gives_only_a_bound(
     limited: str, most_rps: float, ours: str, verdict: str
 ) -> None:
     points = with_too_few_clients(by_replicas(spaxos=[70e3, 70e3, most_rps]), limited)
@@ -94,7 +94,7 @@ def test_the_peak_is_judged_on_as_many_hosts_as_the_ratio() -> None:
     assert (found["ours"], found["verdict"]) == ("368,000 requests/s", "trend")
 
 
-def test_the_assumed_share_is_that_of_the_profile() -> None:
+def test_the_assumed_share_matches_the_profile() -> None:
     profile = PROFILES["srds12"]
     execution_us = profile["cpu_us_per_executed_request"]
     share = execution_us / (execution_us + profile["cpu_us_per_client_request"])
@@ -180,7 +180,9 @@ def test_latency_is_judged_by_its_mean_for_every_number_of_replicas(
         ([0.4, 0.4, math.nan, math.nan], "not measured", []),
     ],
 )
-def test_overloaded_hosts_have_no_latency_and_leave_the_verdict_open(latencies_ms, verdict, stated):
+def test_overloaded_hosts_have_no_latency_and_an_inconclusive_verdict(
+    latencies_ms, verdict, stated
+):
     rows = table("replicas", (3, 5), jpaxos=[100, 100], spaxos=[100, 100])
     found = score("latency", {"srds12_unloaded": rows.assign(latency_ms_mean=latencies_ms)})
     assert (found["verdict"], numbers(found["ours"])) == (verdict, stated)

@@ -129,7 +129,7 @@ def test_the_model_is_not_tested_by_throughputs_below_the_peak() -> None:
     assert score("real-model", points)["verdict"] == "not measured"
 
 
-def test_noise_leaves_the_model_and_the_saturation_undecided() -> None:
+def test_noise_makes_the_model_and_saturation_claims_inconclusive() -> None:
     points = {name: with_interval(rows, 0.3) for name, rows in all_points().items()}
     assert score("real-model", points)["verdict"] == "undecided"
     assert score("real-jpaxos-saturates", points)["verdict"] == "undecided"

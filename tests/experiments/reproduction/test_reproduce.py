@@ -29,7 +29,7 @@ from tests.support.fake_reproduction import Stage, invoke
 
 
 def fail_one(config: RunConfig) -> RunResult:
-    """Fail the run of S-Paxos with the fewest clients, and measure all others."""
+    """Fail the S-Paxos run with the fewest clients, and measure all others."""
     if config.protocol == "spaxos" and config.clients == 3:
         raise RunFailed("no quorum")
     return measured(config)
@@ -276,7 +276,7 @@ def test_a_folder_that_cannot_be_written_is_reported(stage: Stage) -> None:
 
 
 @pytest.mark.long
-def test_a_damaged_file_of_commands_is_tolerated(stage: Stage) -> None:
+def test_a_damaged_commands_file_is_tolerated(stage: Stage) -> None:
     stage.folder.mkdir()
     (stage.folder / "commands.txt").write_bytes(b"\xff\n")
     assert stage.run("--figure", "messages").exit_code == 0

@@ -43,7 +43,7 @@ def test_every_miss_has_a_cause() -> None:
 
 
 @pytest.mark.parametrize("study", STUDIES.values(), ids=STUDIES)
-def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> None:
+def test_the_built_in_scorecard_has_the_stored_measurements(study: Source) -> None:
     built_in = BUILT_IN[study.name]
     assert [(point.measured_rps, point.cause) for point in built_in.points] == [
         (peak.peak_rps, peak.cause) for peak in study.measurements
@@ -58,7 +58,7 @@ def test_the_shipped_scorecard_has_the_stored_measurements(study: Source) -> Non
 
 @pytest.mark.release
 @pytest.mark.timeout(1800)  # Alone, it takes most of the usual limit.
-def test_the_shipped_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
+def test_the_built_in_scorecard_is_what_the_validation_computes(tmp_path: Path) -> None:
     for study in validation.validate(tmp_path, Terminal(quiet=True)).studies:
         errors = _errors_of(BUILT_IN[study.name])
         assert _errors_of(study) == pytest.approx(errors, abs=0.01), "run `make scorecard`"
@@ -89,7 +89,7 @@ def test_a_scorecard_of_an_earlier_release_opens(tmp_path: Path) -> None:
     assert Situation.LINK.text not in report, "it does not say what limited the real system"
 
 
-def test_a_99th_percentile_may_err_twice_as_much_as_a_mean() -> None:
+def test_a_p99_has_twice_the_error_tolerance_of_a_mean() -> None:
     latencies = [
         Latency("a", HELD_OUT, Situation.LINK, statistic, model_ms=12.5, measured_ms=10)
         for statistic in Statistic

@@ -39,9 +39,9 @@ Behaviour = Callable[[RunConfig], RunResult]
 
 
 def scattered(spaxos: float, jpaxos: float = 0.0, faster: float = 0.0) -> Behaviour:
-    """Return runs whose throughput differs by a share of its own in each protocol.
+    """Return runs whose throughput scatters by the given share for each protocol.
 
-    S-Paxos is faster than JPaxos by another share.
+    S-Paxos is faster than JPaxos by the share `faster`.
     """
 
     def behave(config: RunConfig) -> RunResult:
@@ -104,7 +104,7 @@ def test_every_point_has_an_interval_before_one_gets_more_runs(sweeps: Sweeps) -
 
 
 @pytest.mark.long
-def test_an_open_comparison_gets_more_runs_of_exact_points(sweeps: Sweeps) -> None:
+def test_an_inconclusive_comparison_gets_more_runs_of_exact_points(sweeps: Sweeps) -> None:
     alone = Counter(sweeps.run(scattered(0.03, 0.03, faster=0.5)))
     compared = Sweeps(sweeps.folder.with_name("compared"), sweeps.monkeypatch)
     ran = Counter(compared.run(CLOSE))
@@ -114,7 +114,7 @@ def test_an_open_comparison_gets_more_runs_of_exact_points(sweeps: Sweeps) -> No
 
 
 @pytest.mark.long
-def test_a_comparison_that_stays_open_is_named(sweeps: Sweeps) -> None:
+def test_a_comparison_that_stays_inconclusive_is_named(sweeps: Sweeps) -> None:
     few = replace(SUITE, repeats_max=5)
     sweeps.run(CLOSE, few)
     text = " ".join(sweeps.screen.getvalue().split())
@@ -172,7 +172,7 @@ def test_runs_of_a_suite_without_a_precision_count(sweeps: Sweeps) -> None:
 
 
 @pytest.mark.long
-def test_a_point_whose_runs_all_fail_is_given_up_and_tried_again_by_the_next_sweep(
+def test_a_point_whose_runs_all_fail_is_given_up_and_retried_by_the_next_sweep(
     sweeps: Sweeps,
 ) -> None:
     def fail(config: RunConfig) -> RunResult:
@@ -210,7 +210,7 @@ def test_a_failed_run_is_replaced_by_another_one(sweeps: Sweeps) -> None:
 
 
 @pytest.mark.long
-def test_a_damaged_run_is_repeated(sweeps: Sweeps) -> None:
+def test_a_damaged_run_is_retried(sweeps: Sweeps) -> None:
     sweeps.run(measured)
     damaged = next((sweeps.folder / "latency").iterdir())
     damaged.write_bytes(b"")
@@ -219,7 +219,7 @@ def test_a_damaged_run_is_repeated(sweeps: Sweeps) -> None:
 
 
 @pytest.mark.system
-def test_a_point_in_virtual_time_without_chance_runs_once(sweeps: Sweeps) -> None:
+def test_a_deterministic_simulated_point_runs_once(sweeps: Sweeps) -> None:
     base = SUITE.base | {"backend": "simulation", "network_delay_ms": 1.0}
     fixed = replace(SUITE, base=base | {"run_length": "fixed"})
     assert Counter(sweeps.run(measured, fixed)) == {"jpaxos": 1, "spaxos": 1}

@@ -100,7 +100,7 @@ def test_a_second_sweep_repeats_no_finished_run(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("is_missing", [True, False])
 @pytest.mark.long
-def test_a_run_with_damaged_tables_is_repeated(
+def test_a_run_with_damaged_tables_is_retried(
     tmp_path: Path, caplog: pytest.LogCaptureFixture, *, is_missing: bool
 ) -> None:
     _sweep(tmp_path, FakeBackend())
@@ -184,7 +184,7 @@ def test_a_run_with_invalid_tables_fails_and_the_sweep_continues(
 
 
 @pytest.mark.long
-def test_failed_runs_are_repeated_by_the_next_sweep(tmp_path: Path) -> None:
+def test_failed_runs_are_retried_by_the_next_sweep(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend(_fail_spaxos))
     again = FakeBackend()
     _sweep(tmp_path, again)
@@ -195,7 +195,7 @@ def test_failed_runs_are_repeated_by_the_next_sweep(tmp_path: Path) -> None:
     assert runs["throughput_rps"].notna().all()
 
 
-def test_observers_get_the_reason_why_a_run_starts_again(tmp_path: Path) -> None:
+def test_observers_get_the_reason_for_a_retry(tmp_path: Path) -> None:
     recorder = _sweep(tmp_path, RestartingBackend(), ONE_RUN)
     events = [event for event, _ in recorder.reports]
     assert events == ["started", "a process died", "started", "ok"]
@@ -204,7 +204,7 @@ def test_observers_get_the_reason_why_a_run_starts_again(tmp_path: Path) -> None
 def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """It takes commands of the service, which may be the user's own."""
+    """Computing it calls the service, which may be the user's own."""
     failing = {"service": "tests.support.deliberate_bugs:FAILING_SERVICE", "egress_mbit_s": 100.0}
     suite = msgspec.structs.replace(ONE_RUN, base=SUITE.base | failing)
     _sweep(tmp_path, FakeBackend(), suite)
@@ -215,7 +215,7 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
 
 
 @pytest.mark.long
-def test_a_run_with_another_outcome_than_ok_has_no_numbers(tmp_path: Path) -> None:
+def test_a_run_whose_outcome_is_not_ok_has_no_numbers(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend(lambda config: measured(config, outcome="leader changed")))
     row = store.read_runs(tmp_path).iloc[0]
     assert row["outcome"] == "leader changed"
@@ -296,7 +296,7 @@ SERVICE = ServiceDefinition(
 
 
 def _again(folder: Path, *overrides: str) -> int:
-    """Run what is missing of a suite, and return how many runs that were."""
+    """Run what is missing of a suite, and return the number of runs."""
     (folder / "s.toml").write_text("")
     backend = FakeBackend()
     _sweep(folder / "results", backend, load_suite(str(folder / "s.toml"), overrides))
@@ -321,7 +321,7 @@ def test_a_changed_service_runs_again_beside_its_earlier_results(
 
 
 @pytest.mark.long
-def test_runs_of_a_fixed_length_count_with_a_precision_also_with_own_files(
+def test_fixed_length_runs_count_towards_a_precision_even_with_user_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -331,7 +331,7 @@ def test_runs_of_a_fixed_length_count_with_a_precision_also_with_own_files(
 
 
 @pytest.mark.long
-def test_a_trace_counts_by_its_content(tmp_path: Path) -> None:
+def test_a_trace_is_identified_by_its_content(tmp_path: Path) -> None:
     trace, moved = tmp_path / "a.csv", tmp_path / "b.csv"
     trace.write_text(TRACE)
     assert _again(tmp_path, "service=kv", f"kv_trace={trace}") == 1
@@ -389,7 +389,7 @@ def test_results_of_the_release_stay_finished(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_limit(tmp_path: Path) -> None:
+def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_bottleneck(tmp_path: Path) -> None:
     """Earlier releases did not store it, so it is derived from their other columns."""
     first, *others = expand(SUITE)
     with ResultsWriter(tmp_path, SUITE) as writer, FakeBackend() as backend:

@@ -130,7 +130,7 @@ def test_the_readme_says_how_to_repeat_the_reproduction(folder: Path) -> None:
     assert "{" not in readme
 
 
-def test_versions_are_those_that_the_runs_recorded(folder: Path) -> None:
+def test_versions_come_from_the_runs(folder: Path) -> None:
     members = _members(bundle.write(folder))
     versions = json.loads(members["reproduction/versions.json"])
     assert set(versions) == {"a_suite", "b_suite"}

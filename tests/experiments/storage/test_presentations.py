@@ -1,4 +1,4 @@
-"""The label, colour and paper of a protocol stand in its `PROTOCOL`, and nowhere else."""
+"""The label, colour and paper of a protocol are defined in its `PROTOCOL`, and nowhere else."""
 
 import json
 import os
@@ -69,12 +69,12 @@ def run_quick(folder: Path, code: Path) -> Path:
     return folder / "results" / "s"
 
 
-def test_shipped_protocols_have_labels_and_colours_of_their_own() -> None:
+def test_built_in_protocols_have_distinct_labels_and_colours() -> None:
     labels, colours = zip(*theme.PROTOCOLS.values(), strict=True)
     assert len({*labels} - {""}) == len({*colours} - {""}) == len(PROTOCOLS.built_in())
 
 
-def test_shipped_protocols_name_only_shipped_ones() -> None:
+def test_built_in_protocols_name_only_built_in_ones() -> None:
     for each in presentations.built_in_protocols().values():
         named = {*each.combines, each.baseline, *(n for names in each.comparisons for n in names)}
         assert named - {""} <= PROTOCOLS.built_in().keys()
@@ -151,7 +151,7 @@ def test_the_text_of_a_paper_stays_text_in_bibtex() -> None:
 
 
 def test_a_protocol_without_these_fields_goes_by_its_name(tmp_path: Path) -> None:
-    """Also one that was derived from a shipped protocol, and has inherited its fields."""
+    """Also one that was derived from a built-in protocol, and has inherited its fields."""
     spare = theme.colour("quick")
     for text in (source(), derived()):
         PROTOCOLS.load("quick", text)
@@ -212,7 +212,7 @@ def test_a_damaged_file_is_refused(tmp_path: Path, content: str) -> None:
     assert presentations.find_presentation("a") == Presentation()
 
 
-def test_a_folder_cannot_change_a_shipped_protocol(tmp_path: Path) -> None:
+def test_a_folder_cannot_change_a_built_in_protocol(tmp_path: Path) -> None:
     (tmp_path / presentations.FILE).write_text('{"raft": {"label": "Other"}}')
     presentations.load(tmp_path)
     assert protocol_name("raft") == "Raft"

@@ -35,7 +35,7 @@ def _paxoscope(*arguments: object) -> Result:
     return CliRunner(env={"COLUMNS": "200"}).invoke(app, [*map(str, arguments)])
 
 
-def test_they_give_the_figures_that_they_gave(folder: Path) -> None:
+def test_their_numbers_are_unchanged(folder: Path) -> None:
     points = aggregate_repeats(store.read_runs(folder))
     throughput = points.set_index(["case", "protocol"])["throughput_rps"].round(1)
     assert throughput.to_dict() == THROUGHPUT_RPS
@@ -70,7 +70,7 @@ def test_a_repeated_command_runs_nothing_again(folder: Path) -> None:
     pd.testing.assert_frame_equal(pd.read_parquet(folder / "runs.parquet"), before)
 
 
-def test_a_suite_of_today_continues_a_released_folder_with_its_windows(
+def test_a_current_suite_continues_a_released_folder_with_its_windows(
     folder: Path, tmp_path: Path
 ) -> None:
     mine = shutil.copy(folder / "suite.toml", tmp_path / "mine.toml")

@@ -22,7 +22,7 @@ def test_searched_peaks_replace_the_runs_with_fixed_clients(tmp_path: Path) -> N
     assert counted_clients(tmp_path, Suite(name="mixed", peak=True), EARLIER, peaks) == {100}
 
 
-def test_runs_of_todays_length_replace_those_of_another(tmp_path: Path) -> None:
+def test_runs_of_the_current_length_replace_other_lengths(tmp_path: Path) -> None:
     suite = Suite(name="mixed", base={"duration_s": 0.3})
     assert counted_clients(tmp_path, suite, EARLIER, LATER) == {100}
 

@@ -249,7 +249,7 @@ def test_another_suite_is_refused(tmp_path: Path) -> None:
     )
 
 
-def test_a_folder_of_something_else_is_refused_and_left_alone(tmp_path: Path) -> None:
+def test_an_unrelated_folder_is_refused_and_left_alone(tmp_path: Path) -> None:
     (tmp_path / "thesis.tex").touch()
     reason = "holds thesis.tex, but no suite.toml; choose another folder"
     assert _message(tmp_path) == f"{tmp_path}: {reason}"
@@ -349,7 +349,7 @@ def test_a_run_id_that_is_not_a_plain_name_is_refused(tmp_path: Path, run_id: st
 
 
 def _forget_checksums(folder: Path) -> None:
-    """Turn the rows into those of the release, which do not know their tables."""
+    """Remove the table checksums from the rows, as in released results."""
     table = store.read_runs(folder).drop(columns="checksums")
     (folder / "runs.parquet").write_bytes(encode(arrow(table)))
 

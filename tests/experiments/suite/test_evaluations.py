@@ -12,7 +12,7 @@ ALL_SUITES = {*SUITES, *NAMES}
 
 
 @pytest.mark.parametrize("name", SUITES)
-def test_every_suite_of_the_evaluation_is_shipped_and_has_a_shorter_form(name: str) -> None:
+def test_every_suite_of_the_evaluation_is_built_in_and_has_a_shorter_form(name: str) -> None:
     whole = load_suite(name)
     quick = load_suite(name, SUITES[name])
     load_s = [sum(run.config.load_s for run in expand(suite)) for suite in (whole, quick)]

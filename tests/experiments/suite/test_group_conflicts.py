@@ -1,4 +1,4 @@
-"""Tests of what cannot be combined with groups."""
+"""What cannot be combined with groups."""
 
 from pathlib import Path
 
@@ -27,7 +27,7 @@ def test_what_cannot_work_is_refused_once(settings: dict[str, object], key: str)
     assert [each for each, _ in conflicts(RunConfig(**settings))] == [key]
 
 
-def test_a_real_system_has_no_groups() -> None:
+def test_an_external_system_has_no_groups() -> None:
     assert "groups" in dict(conflicts(RunConfig(protocol="etcd", service="kv", groups=3)))
 
 

@@ -105,7 +105,7 @@ def test_round_trips_may_be_written_in_any_ordinary_way(tmp_path: Path, text: st
     assert read(tmp_path, text) == TABLE
 
 
-def test_a_matrix_may_be_unicode_text_of_excel(tmp_path: Path) -> None:
+def test_a_matrix_may_be_excel_unicode_text(tmp_path: Path) -> None:
     assert read(tmp_path, MATRIX.replace(",", "\t"), encoding="utf-16") == TABLE
 
 
@@ -120,7 +120,7 @@ def test_several_spaces_separate_names_of_several_words(tmp_path: Path) -> None:
     assert read(tmp_path, text) == "east-us west-us-2 69"
 
 
-def test_a_table_may_be_in_a_file_of_markdown(tmp_path: Path) -> None:
+def test_a_table_may_be_in_a_markdown_file(tmp_path: Path) -> None:
     (tmp_path / "pings.md").write_text(MARKDOWN)
     assert check_setting("regions", str(tmp_path / "pings.md")) == TABLE
 

@@ -94,7 +94,7 @@ def test_a_setting_may_be_written_in_several_ways(key: str, written: object, val
     assert check_setting(key, written) == value
 
 
-def test_an_own_protocol_is_found_by_its_label(
+def test_a_user_protocol_is_found_by_its_label(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -104,7 +104,7 @@ def test_an_own_protocol_is_found_by_its_label(
     assert [PROTOCOLS.name_of(label) for label in ("jpaxos", "JPaxos")] == ["jpaxos", "JPaxos"]
 
 
-def test_a_file_named_like_a_shipped_protocol_is_still_found_by_its_path(
+def test_a_file_named_like_a_built_in_protocol_is_still_found_by_its_path(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)

@@ -136,7 +136,7 @@ def test_the_last_override_of_a_key_counts(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", sorted(built_in_suites()))
-def test_shipped_suites_are_valid_and_have_a_description(name: str) -> None:
+def test_built_in_suites_are_valid_and_have_a_description(name: str) -> None:
     suite = load_suite(name)
     assert suite.name == name
     assert suite.description
@@ -550,7 +550,7 @@ def path(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @st.composite
 def edited(draw: st.DrawFn) -> bytes:
-    """Draw a shipped suite with some places cut out, doubled or written over."""
+    """Draw a built-in suite with some places cut out, doubled or written over."""
     content = draw(st.sampled_from(BUILT_IN))
     for _ in range(draw(st.integers(1, 4))):
         start = draw(st.integers(0, len(content)))
@@ -664,7 +664,7 @@ def test_runs_take_as_long_as_needed_with_a_precision_unless_told_otherwise() ->
         assert {point.run_length for point in other.points()} == {"fixed"}
 
 
-def test_finished_runs_of_a_fixed_length_count_with_a_precision() -> None:
+def test_finished_fixed_length_runs_count_towards_a_precision() -> None:
     fixed = Suite(name="s", repeats=2)
     exact = replace(fixed, precision=5.0)
     assert {(run.run_id,) for run in expand(fixed)} < {run.earlier_ids for run in expand(exact)}

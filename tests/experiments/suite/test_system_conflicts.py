@@ -21,7 +21,7 @@ from experiments.suite import load_suite
         ("protocol_options=fast=1", "serializable"),
     ],
 )
-def test_what_a_real_system_cannot_do_is_refused_with_what_to_use(
+def test_what_an_external_system_cannot_do_is_refused_with_an_alternative(
     setting: str, instead: str
 ) -> None:
     with pytest.raises(InputError, match=instead) as refused:

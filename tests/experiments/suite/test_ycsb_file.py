@@ -1,4 +1,4 @@
-"""Files of YCSB's properties as workloads, and quantities as the docs write them."""
+"""YCSB property files as workloads, and quantities as the docs write them."""
 
 import tomllib
 from pathlib import Path
@@ -30,7 +30,7 @@ def _point(text: str, folder: Path) -> RunConfig:
 
 
 @pytest.mark.parametrize("name", MIXES)
-def test_the_core_workloads_are_ours_of_the_same_name(
+def test_the_core_workloads_equal_the_built_in_ones(
     name: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     point = _point(CORE + MIXES[name], tmp_path)
@@ -65,7 +65,7 @@ def test_a_write_of_all_fields_or_of_the_only_one_replaces_the_record(
         ("readproportion=1\nmaxscanlength=10", ""),
     ],
 )
-def test_scans_of_another_length_than_ours_are_named_even_by_default(
+def test_a_different_scan_length_is_named_even_if_it_is_the_default(
     text: str, warning: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     _point(text, tmp_path)
@@ -123,7 +123,7 @@ def test_an_ambiguous_unit_is_refused(key: str, text: str) -> None:
         check_setting(key, text)
 
 
-def test_a_stored_suite_has_numbers_and_so_opens_whatever_units_are_refused_later() -> None:
+def test_a_stored_suite_has_plain_numbers_and_no_units() -> None:
     suite = parse({"name": "x", "axes": {"request_bytes": ["1 kB"]}}, {"kv_keys": "2k"})
     stored = tomllib.loads(suite.to_toml())
     assert (stored["axes"]["request_bytes"], stored["base"]["kv_keys"]) == ([1000], 2000)

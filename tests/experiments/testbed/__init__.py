@@ -43,7 +43,7 @@ def assert_no_network_is_left(network: Network, processes: Iterable[int] = ()) -
     """Check that a network, and `processes` that ran on it, are gone."""
     assert f"{network.name}." not in output("ip", "netns", "list")
     assert not any((root / network.name).exists() for root in cgroups.trees())
-    # Links disappear with their namespaces, unless they were left in that of the machine.
+    # Links disappear with their namespaces, unless they were left in the machine's own.
     assert not {"head", "host-0", "switch"} & set(output("ip", "-brief", "link").split())
     # Zombies have ended, and only wait until their exit code is read.
     there = psutil.process_iter(["pid", "status"])

@@ -1,4 +1,4 @@
-"""The commands of the cluster guide work over ssh, with the shipped cluster file and script.
+"""The commands of the cluster guide work over ssh, with the built-in cluster file and script.
 
 Only the addresses in the file are replaced. The hosts have no network, so their environments see
 the packages of this one. The hosts have all the obstacles that the guide names, at once.
@@ -42,7 +42,7 @@ CHECKOUT = ("actors", "dashboards", "docs/cluster", "experiments", "paxoscope")
 FILES = ("pyproject.toml", "constraints.txt", "README.md", "LICENSE")
 
 REPRODUCTION_S = 3600
-"""The longest that the quick reproduction may take, beside other tests on a slow machine."""
+"""The timeout for the quick reproduction, beside other tests on a slow machine."""
 
 VARIABLES = {
     "PIP_NO_INDEX": "1",

@@ -55,7 +55,7 @@ def _measure_on_one_core(out: Path, *options: str) -> None:
 
 
 @pytest.mark.long
-def test_on_its_own_test_bed_the_links_give_the_gain_that_arithmetic_gives(tmp_path: Path) -> None:
+def test_on_its_own_test_bed_the_links_give_the_computed_speedup(tmp_path: Path) -> None:
     """The leader of JPaxos sends each request twice, and a host of S-Paxos receives it once."""
     _measure_on_one_core(tmp_path, "--claim=real-leader-network")
     measurement = summarise(tmp_path)

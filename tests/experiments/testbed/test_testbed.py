@@ -152,7 +152,7 @@ def test_a_slow_host_gets_a_slower_link_for_its_run(bed: Testbed, tmp_path: Path
 
 
 @pytest.mark.long
-def test_the_fault_limit_changes_a_real_quota_until_the_heal(bed: Testbed, tmp_path: Path) -> None:
+def test_a_limit_fault_changes_a_real_quota_until_the_heal(bed: Testbed, tmp_path: Path) -> None:
     faults = "faults=0.5 limit host 1 cpu to 50%; 0.5 limit host 1 link to 50%; 1.5 heal"
     with _sweep(bed, tmp_path, faults, "protocol=jpaxos", LIGHT) as sweep:
         assert set(sweep.rows()["outcome"]) == {"ok"}
@@ -186,7 +186,7 @@ with RayBackend("auto") as backend:
 """
 
 
-def test_the_same_actors_name_the_limits_that_their_hosts_have_now(bed: Testbed) -> None:
+def test_reused_actors_name_the_current_bottleneck_of_their_hosts(bed: Testbed) -> None:
     if cgroups.cgroup_root() is None:
         pytest.skip("there are no control groups here that limit the CPU")
     program = bed.command([sys.executable, "-c", TWO_LIMITS])
@@ -202,7 +202,7 @@ def test_the_same_actors_name_the_limits_that_their_hosts_have_now(bed: Testbed)
 
 @pytest.mark.long
 @pytest.mark.alone
-def test_drawn_runs_gain_from_more_of_the_limit_that_they_name(bed: Testbed) -> None:
+def test_drawn_runs_speed_up_if_their_named_bottleneck_is_relaxed(bed: Testbed) -> None:
     if cgroups.cgroup_root() is None:
         pytest.skip("there are no control groups here that limit the CPU")
     program = bed.command([sys.executable, "-m", "tests.benchmarks.real_bottlenecks"])

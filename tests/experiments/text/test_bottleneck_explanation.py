@@ -32,13 +32,13 @@ def counters(run: dict[str, Any], cores: float = 0.5) -> pd.DataFrame:
 
 
 def explained(run: dict[str, Any], table: pd.DataFrame) -> BottleneckSummary:
-    """Explain a run after finding its limit from the counters, as a sweep does."""
+    """Explain a run after finding its bottleneck from the counters, as a sweep does."""
     measured = run | evidence(config_of(run), table, run)
     return explain(measured | {"limited_by": limited_by(measured)}, table)
 
 
 def with_bottleneck(explanation: BottleneckSummary) -> tuple[bool, str]:
-    """Return whether the headline reports a peak, and the limit that it names."""
+    """Return whether the headline reports a peak, and the bottleneck that it names."""
     return "below" not in explanation.headline, explanation.headline.partition(" the ")[2]
 
 
@@ -83,7 +83,7 @@ def test_cpu_is_limited_only_if_it_is_modelled() -> None:
     assert own_capacities(LIMITED)["cpu_cores"] == 1.0
 
 
-def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:
+def test_a_run_at_its_capacity_names_the_bottleneck() -> None:
     run = LIMITED | {"throughput_rps": 1.01 * LIMITED["capacity_rps"]}
     explanation = explained(run, counters(run, cores=1.02))
     assert with_bottleneck(explanation) == (True, "CPU of the leader")
@@ -91,7 +91,7 @@ def test_a_run_at_its_computed_limit_names_the_bottleneck() -> None:
     assert numbers(explanation.sentences[1])[::3] == ["100%", "10%"], "CPU of leader and others"
 
 
-def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
+def test_a_saturated_host_is_named_even_below_the_capacity() -> None:
     run = LIMITED | {"capacity_rps": 2 * RUN["throughput_rps"]}
     _, limit = with_bottleneck(explained(run, counters(run, cores=0.95)))
     assert limit.startswith("CPU of the leader")
@@ -105,7 +105,7 @@ def test_a_saturated_host_is_named_even_below_the_computed_limit() -> None:
         (9_000.0, 100.0, "client count (1,000)"),
     ],
 )
-def test_a_run_below_its_limit_names_another_reason(
+def test_a_run_below_its_capacity_names_another_reason(
     rate_rps: float, answered_rps: float, words: str
 ) -> None:
     run = LIMITED | {
@@ -119,6 +119,6 @@ def test_a_run_below_its_limit_names_another_reason(
     assert "--peak" in explanation.sentences[-1]
 
 
-def test_a_tiny_share_of_the_limit_is_not_shown_as_0() -> None:
+def test_a_tiny_share_of_the_capacity_is_not_shown_as_0() -> None:
     run = LIMITED | {"capacity_rps": 1e4 * RUN["throughput_rps"]}
     assert "less than 1%" in explained(run, counters(run)).sentences[0]

@@ -110,7 +110,7 @@ def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
     assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]
 
 
-def test_a_p99_has_its_own_ends_and_an_older_one_starts_at_the_median() -> None:
+def test_a_p99_interval_uses_its_stored_ends_or_starts_at_the_median() -> None:
     runs = PAIR.assign(
         run_length="until_steady",
         latency_ms_p50=120.0,

@@ -27,5 +27,5 @@ def test_targets_and_times_are_named(faults: str, facts: list[str]) -> None:
     assert [fact for fact in facts if fact not in text] == []
 
 
-def test_no_faults_need_no_words() -> None:
+def test_an_empty_schedule_needs_no_description() -> None:
     assert describe_faults("") == ""

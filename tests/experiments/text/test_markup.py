@@ -52,7 +52,7 @@ AWKWARD = (
 
 names = st.sampled_from(AWKWARD) | st.text(st.characters(exclude_categories=["C", "Z"]), min_size=1)
 
-# --- What the readers of each language make of a text --------------------------------------------
+# --- How each markup language renders text ------------------------------------------------------
 
 
 def drawn(text: str) -> str:
@@ -178,7 +178,7 @@ def test_figures_show_names_unchanged(at: int) -> None:
 
 
 @pytest.mark.system
-def test_names_have_places_of_their_own_even_if_they_begin_and_end_alike() -> None:
+def test_names_get_separate_ticks_even_if_they_begin_and_end_alike() -> None:
     """Plotly would also put numbers at their distance, not side by side."""
     long = ["x" * 30 + middle + "x" * 30 for middle in "abc"]
     for names in (["10", "20", "1000"], ["load [low]", "load [high]", "load"], long):

@@ -33,7 +33,7 @@ def test_no_heading_is_the_name_of_a_setting() -> None:
     assert [key for key in SETTINGS if "_" in setting_names.setting_heading(key)] == []
 
 
-def test_the_size_in_a_key_value_store_is_that_of_a_record() -> None:
+def test_the_size_in_a_key_value_store_is_the_record_size() -> None:
     assert "record" in setting_names.setting_phrase("request_bytes", 100, ["kv"])
     assert "request" in setting_names.setting_phrase("request_bytes", 100, ["kv", "null"])
 

@@ -1,4 +1,4 @@
-"""The table as text: each mark has one footnote, and a row names what its gain costs."""
+"""The table as text: each mark has one footnote, and a row names what its speedup costs."""
 
 import math
 from typing import Any
@@ -56,7 +56,7 @@ def test_bars_are_proportional_and_further_rows_are_counted() -> None:
     assert ([row.bar_share for row in texts.rows], texts.further_rows) == ([0.5, 1.0, 0.25], 1)
 
 
-def test_a_gain_names_the_crashes_that_it_no_longer_tolerates() -> None:
+def test_a_speedup_names_the_crashes_that_it_no_longer_tolerates() -> None:
     runs = sweep_of(protocol=["raft"], replicas=[5], groups=[1, 5]).assign(group_replicas=[0, 3])
     assert [numbers(note) for note in remarks_on_protocols(runs)] == [[], ["1", "2"]]
 

@@ -34,7 +34,7 @@ def along_windows(**rates: Sequence[float]) -> Form | None:
     return form_of(study_of(results, protocol=list(rates), window=WINDOWS))
 
 
-def test_a_gain_is_stated_at_both_ends_of_the_subject() -> None:
+def test_a_speedup_is_stated_at_both_ends_of_the_subject() -> None:
     form = form_of(study_of(speedup_by_hosts, replicas=[3, 5, 7]))
     assert isinstance(form, Speedup)
     assert [(row.settings["replicas"], ratio.times.value) for row, ratio in form.ends] == [
@@ -43,7 +43,7 @@ def test_a_gain_is_stated_at_both_ends_of_the_subject() -> None:
     ]
 
 
-def test_an_end_whose_direction_is_open_is_left_out() -> None:
+def test_an_inconclusive_end_is_left_out() -> None:
     runs = missed_peaks(sweep_of(speedup_by_hosts, replicas=[3, 5]), "replicas == 5")
     form = form_of(Sweep(without_noise(runs)))
     assert isinstance(form, Speedup)
@@ -98,7 +98,9 @@ def test_ends_that_agree_do_not_hide_a_reversal_between_them() -> None:
 
 
 @pytest.mark.parametrize(("gain_of_large", "has_answer"), [(3.0, True), (0.5, False)])
-def test_a_further_setting_must_tell_the_same(gain_of_large: float, has_answer: bool) -> None:
+def test_a_second_setting_must_not_contradict_the_answer(
+    gain_of_large: float, has_answer: bool
+) -> None:
     def results(protocol: str, request_bytes: int, **_: Any) -> dict[str, Any]:
         gain = gain_of_large if request_bytes == 200 else 2.0
         return {"throughput_rps": 100 * (gain if protocol == "spaxos" else 1.0)}
@@ -113,7 +115,7 @@ def test_three_varied_settings_have_no_answer() -> None:
     assert form_of(study_of(speedup_by_hosts, **axes)) is None
 
 
-def test_a_tie_of_the_protocols_gives_way_to_the_effect_of_the_subject() -> None:
+def test_if_protocols_tie_the_answer_is_the_effect_of_the_subject() -> None:
     assert isinstance(along_windows(jpaxos=[100, 200, 300, 400], raft=[100, 200, 300, 400]), Cost)
     assert isinstance(along_windows(jpaxos=[100] * 4, raft=[100] * 4), Speedup)
 
@@ -124,7 +126,7 @@ def test_a_protocol_that_ties_does_not_hide_one_that_is_behind() -> None:
     assert {row.protocol for row, _ in form.ends} == {"raft"}
 
 
-def test_no_value_is_named_for_its_gain_while_another_is_below_its_peak() -> None:
+def test_no_value_is_named_best_while_another_is_below_its_peak() -> None:
     runs = sweep_of(protocol=["raft"], case=["a", "b", "c"]).assign(throughput_rps=[1.0, 2.0, 3.0])
     assert isinstance(form_of(Sweep(without_noise(runs))), Cost)
     assert form_of(Sweep(without_noise(missed_peaks(runs, "case == 'b'")))) is None

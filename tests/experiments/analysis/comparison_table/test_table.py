@@ -25,7 +25,7 @@ def table_of(runs: pd.DataFrame, *, by_load: bool = False) -> pd.DataFrame:
     return as_frame(Sweep(without_noise(runs)).table(), by_load=by_load)
 
 
-def test_a_row_is_set_against_the_first_protocol_and_against_the_first_value() -> None:
+def test_a_row_is_compared_with_the_first_protocol_and_the_first_value() -> None:
     table = table_of(sweep_of(speedup_by_hosts, replicas=[5, 3]))
     assert table[["replicas", "protocol", "vs_protocol", "vs_first"]].to_numpy().tolist() == [
         [3, "jpaxos", NAN, NAN],
@@ -78,7 +78,7 @@ def test_a_folded_row_has_the_highest_throughput_and_the_latency_at_the_lowest_l
         ("clients > 0", INCONCLUSIVE, "open"),
     ],
 )
-def test_a_throughput_that_is_no_peak_makes_its_ratio_a_bound(
+def test_a_throughput_below_the_peak_makes_its_ratio_a_bound(
     without_peak: str, marks: str, direction: str
 ) -> None:
     runs = missed_peaks(sweep_of(speedup_by_hosts), without_peak)
@@ -106,7 +106,7 @@ def test_a_throughput_above_the_capacity_gives_way_to_another_peak(
 
 @pytest.mark.system
 @pytest.mark.parametrize(("times", "direction"), [(1.2, "open"), (2.0, "better")])
-def test_one_noisy_run_each_shows_only_a_large_gain(times: float, direction: str) -> None:
+def test_one_noisy_run_each_shows_only_a_large_speedup(times: float, direction: str) -> None:
     runs = sweep_of().assign(throughput_rps=[1000.0, 1000.0 * times])
     assert as_frame(Sweep(runs).table())["vs_protocol_direction"][1] == direction
     assert table_of(runs)["vs_protocol_direction"][1] == "better", "a simulation has no noise"
@@ -142,7 +142,7 @@ def test_protocols_are_compared_only_with_equal_settings() -> None:
     assert list(table["vs_protocol"]) == [NAN, 4.0, 6.0]
 
 
-def test_a_simulated_case_is_not_set_against_one_that_ran_on_ray() -> None:
+def test_a_simulated_case_is_not_compared_with_one_on_ray() -> None:
     runs = sweep_of(speedup_by_hosts, case=["a", "b"]).assign(backend=["ray", "simulation"] * 2)
     assert as_frame(Sweep(runs).table())["vs_first"].isna().all()
 

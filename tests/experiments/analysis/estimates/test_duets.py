@@ -28,7 +28,7 @@ def runs_of(pairing: str, day: int = 1) -> pd.DataFrame:
 
 
 def points_of(runs: pd.DataFrame) -> list:
-    """Return the points of S-Paxos and of JPaxos."""
+    """Return the S-Paxos and JPaxos points."""
     return [*points_in(aggregate_repeats(runs).sort_values("protocol", ascending=False))]
 
 
@@ -38,19 +38,19 @@ def test_the_speed_of_the_machine_cancels_within_a_duet() -> None:
     assert 2.5 < times.low < times.high < 3.6
 
 
-def test_runs_in_turn_keep_the_ratio_of_their_medians_and_its_wide_interval() -> None:
+def test_sequential_runs_keep_the_ratio_of_medians_and_its_wide_interval() -> None:
     times = speedup(*points_of(runs_of("in_turn"))).times
     assert times.value == pytest.approx(2.8)
     assert times.low < 1.5
 
 
-def test_duets_of_another_day_are_no_partners() -> None:
+def test_duets_from_different_days_are_not_paired() -> None:
     spaxos, _ = points_of(runs_of("duet"))
     _, jpaxos = points_of(runs_of("duet", day=2))
     assert speedup(spaxos, jpaxos).times.low < 1.5
 
 
-def test_a_run_that_has_lost_its_partner_is_compared_as_one_in_turn() -> None:
+def test_a_run_without_its_partner_is_compared_as_a_sequential_run() -> None:
     runs = runs_of("duet")
     is_lost = (runs["protocol"] == "jpaxos") & (runs["repeat"] == 2)
     assert speedup(*points_of(runs[~is_lost])).times.value == pytest.approx(5600 / 1500)

@@ -19,7 +19,7 @@ P99 = "latency_ms_p99"
 
 
 def p99(value: float, low: float = 0, high: float = 0, **marks: float) -> dict[str, float]:
-    """Return a point that is exact, unless it has the ends of three repeats."""
+    """Return a point that is exact, unless it has the interval of three repeats."""
     ends = {f"{P99}_low": low or value, f"{P99}_high": high or value}
     return {P99: value, **ends, "repeats": 3 if low else 1, "noise_share": 0.0, **marks}
 
@@ -61,7 +61,7 @@ def test_only_a_known_latency_is_within_a_bound() -> None:
     assert [is_at_most(each, P99, 20) for each in points] == [True, False, False, False]
 
 
-def test_no_throughput_does_not_tie_for_the_best() -> None:
+def test_zero_throughput_does_not_tie_for_the_best() -> None:
     assert leading([{THROUGHPUT: 0.0}, {THROUGHPUT: 100.0}], THROUGHPUT) == [{THROUGHPUT: 100.0}]
 
 

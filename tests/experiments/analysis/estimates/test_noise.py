@@ -40,19 +40,21 @@ def point_of(*throughputs: float, **columns: object) -> Point:
 
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
-def test_of_two_equal_protocols_one_is_ahead_in_at_most_5_percent(few: int, many: int) -> None:
+def test_equal_protocols_have_a_false_winner_in_at_most_5_percent_of_draws(
+    few: int, many: int
+) -> None:
     assert share_called({BETTER, WORSE}, drawn(0, few), drawn(1, many)) <= 0.05
 
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
-def test_the_interval_of_a_ratio_contains_the_true_one_in_95_percent(few: int, many: int) -> None:
+def test_a_ratio_interval_has_95_percent_coverage(few: int, many: int) -> None:
     pairs = zip(drawn(0, few), drawn(1, many), strict=True)
     ratios = [times_of(*pair, THROUGHPUT) for pair in pairs]
     assert np.mean([times.low <= 1 <= times.high for times in ratios]) >= 0.95
 
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
-def test_a_gain_of_two_is_nearly_always_stated(few: int, many: int) -> None:
+def test_a_twofold_speedup_is_nearly_always_stated(few: int, many: int) -> None:
     assert share_called({WORSE}, drawn(0, few), drawn(1, many, median=2.0)) >= 0.98
 
 
@@ -68,7 +70,7 @@ def test_many_quiet_repeats_lend_no_confidence_to_two_noisy_ones(
 
 
 @pytest.mark.parametrize("repeats", [1, 2, 3])
-def test_a_gain_of_a_quarter_is_rarely_called_a_tie(repeats: int) -> None:
+def test_a_25_percent_speedup_is_rarely_called_a_tie(repeats: int) -> None:
     assert share_called({TIE}, drawn(0, repeats), drawn(1, repeats, median=1.25)) <= 0.025
 
 
@@ -116,7 +118,7 @@ def test_points_with_a_precision_differ_if_their_intervals_do_not_overlap(faster
     assert (times_of(other, one, THROUGHPUT).low > 1) == are_apart
 
 
-def test_a_repeat_without_replies_leaves_a_ratio_open() -> None:
+def test_a_repeat_without_replies_makes_a_ratio_inconclusive() -> None:
     assert compare(point_of(0, 100, 100), point_of(150), THROUGHPUT).as_measured == INCONCLUSIVE
 
 

@@ -32,7 +32,7 @@ def test_95_of_100_intervals_contain_the_true_median_whatever_the_scatter(
 
 @pytest.mark.parametrize("name", HARD_SCATTERS)
 @pytest.mark.long
-def test_equal_protocols_are_seldom_told_apart_even_if_their_median_is_unclear(name: str) -> None:
+def test_equal_protocols_are_seldom_told_apart_even_if_their_median_is_uncertain(name: str) -> None:
     found = [coverage(HARD_SCATTERS[name], each, 0.0, 5.0, 4000) for each in DEVIATIONS]
     assert max(each.told_apart for each in found) <= 0.07
 
@@ -46,7 +46,7 @@ def test_reports_show_the_interval_that_ended_a_sweep(repeats: int) -> None:
     assert point["throughput_rps_high"] == pytest.approx(known.median * (1 + known.share))
 
 
-def test_intervals_that_overlap_are_asked_to_reach_no_further_than_to_each_other() -> None:
+def test_overlapping_intervals_need_to_shrink_only_until_they_touch() -> None:
     assert reaches_apart([100, 108], [5, 5], 0.05).tolist() == [4, 4]
     assert reaches_apart([100, 106], [1.5, 5], 0.05).tolist() == [3, 4.5]
 
@@ -56,7 +56,7 @@ def test_intervals_that_overlap_are_asked_to_reach_no_further_than_to_each_other
     [([100, 108], [3, 4]), ([100, 104], [5, 5]), ([100, 108], [1, 20])],
     ids=["apart", "near", "inexact"],
 )
-def test_a_comparison_is_not_open_if_it_is_clear_or_small_or_impossible(
+def test_a_clear_small_or_impossible_comparison_is_not_inconclusive(
     medians: list[float], reaches: list[float]
 ) -> None:
     assert reaches_apart(medians, reaches, 0.05).tolist() == [math.inf, math.inf]
@@ -70,14 +70,14 @@ def test_the_scatter_and_the_rounding_of_repeats_make_a_measure_inexact() -> Non
     assert str(known) == "p99 within 0.9%"
 
 
-def test_the_reason_is_what_makes_a_measure_most_inexact() -> None:
+def test_the_reason_names_the_largest_source_of_error() -> None:
     bursts = [{"throughput_rps": each, "burst_share": 0.04} for each in (99, 100, 101)]
     assert "longer" in exactness(bursts, "throughput_rps", 0.03, 3, 30).reason
     known = exactness(_rows(90, 100, 110), "throughput_rps", 0.05, 3, 30)
     assert known.reason == "single runs differ by 10%"
 
 
-def test_repeats_that_are_rounded_too_much_go_on_until_the_rounding_prevails() -> None:
+def test_coarsely_rounded_repeats_continue_until_rounding_error_dominates() -> None:
     bursts = [{"throughput_rps": each, "burst_share": 0.02} for each in (97, 100, 103)]
     known = exactness(bursts, "throughput_rps", 0.01, 3, 30)
     assert known.repeats_needed == 22, "t(21) * 1.48 * 3% / 22**0.5 is less than 2%"
@@ -111,7 +111,7 @@ def test_fewer_runs_than_needed_are_not_exact_whatever_they_measured() -> None:
     assert exactness(_rows(100, 100), "throughput_rps", 0.05, 3, 30).share == math.inf
 
 
-def test_more_repeats_are_not_expected_to_answer_requests() -> None:
+def test_a_point_without_replies_gets_no_extra_repeats() -> None:
     known = exactness(_rows(0, 0, 0), "throughput_rps", 0.05, 3, 30)
     assert (known.share, known.repeats_needed) == (math.inf, 3)
 
@@ -120,7 +120,7 @@ def test_more_repeats_are_not_expected_to_answer_requests() -> None:
     "settings",
     [{"backend": "ray"}, {"jitter_ms": 1.0}, {"service": "kv"}, {"faults": "1..2 kill host 0"}],
 )
-def test_a_run_in_virtual_time_is_exact_unless_its_settings_use_chance(
+def test_a_simulated_run_is_exact_unless_its_settings_are_random(
     settings: dict[str, object],
 ) -> None:
     assert not is_random(RunConfig(**SIMULATED))

@@ -39,7 +39,7 @@ def _point(throughput_rps: float, cause: Cause, **more: object) -> dict[str, obj
         (Cause.LAGGING_FOLLOWER, Cause.UPLINK, "at most", "at most 2.5 times"),
     ],
 )
-def test_a_gain_is_exact_only_between_two_peaks(
+def test_a_speedup_is_exact_only_between_two_peaks(
     of_design: Cause, of_baseline: Cause, bound: str, words: str
 ) -> None:
     gain = speedup(_point(248.0, of_design), _point(100.0, of_baseline))
@@ -62,14 +62,14 @@ def test_groups_of_three_give_up_a_crash_and_the_total_order() -> None:
     assert (loss.tolerates_fewer_crashes, loss.loses_total_order) == (True, True)
 
 
-def test_a_ratio_with_a_wait_until_the_end_of_the_run_is_a_bound() -> None:
+def test_downtime_until_the_end_of_the_run_makes_its_ratio_a_bound() -> None:
     ended = {"unavailability_s": 1.0}
     endless = {"unavailability_s": 3.0, "unrecovered": 1.0}
     assert compare(endless, ended, "unavailability_s").times.bound == "at least"
 
 
 @pytest.mark.parametrize("cause", Cause)
-def test_every_limit_is_read_as_it_was_stored_and_has_words(cause: Cause) -> None:
+def test_every_bottleneck_is_read_as_stored_and_has_a_description(cause: Cause) -> None:
     places = set(Place) - {Place.NOWHERE} if cause in RESOURCES else {Place.NOWHERE}
     config = point()
     settings = {key: getattr(config, key) for key in config.__struct_fields__}
@@ -113,7 +113,7 @@ def test_a_saturated_resource_is_a_peak_unless_there_is_untried_room(columns: di
 
 
 @pytest.mark.parametrize(("throughput_rps", "is_burst"), [(1015.0, False), (1025.0, True)])
-def test_a_burst_begins_at_the_same_throughput_everywhere(
+def test_the_capacity_and_overload_checks_share_one_burst_threshold(
     throughput_rps: float, *, is_burst: bool
 ) -> None:
     row = _point(throughput_rps, Cause.UPLINK, capacity_rps=1000.0, arrival_rate_rps=1030.0)

@@ -40,7 +40,7 @@ def rules(runs: pd.DataFrame, percentile: str = PERCENTILE) -> dict[str, str]:
 
 
 def judged(runs: pd.DataFrame = FAULTLESS, **columns: object) -> pd.DataFrame:
-    """Return runs with other values, and the limit that follows. By default, no host is busy."""
+    """Return runs with other values, and the resulting bottleneck. By default, no host is busy."""
     idle = {"busiest_resource": "CPU of the leader", "busiest_share": 0.4, "backlog_share": 0.0}
     runs = runs.assign(**(idle | {"machine_share": 0.5} | columns))
     return runs.assign(limited_by=[*map(limited_by, runs.to_dict("records"))])
@@ -254,7 +254,7 @@ def test_simulated_runs_need_repeats_only_if_they_depend_on_the_seed(
     assert "few-repeats" in rules(simulated.assign(**settings))
 
 
-def test_lag_is_reported_if_it_distorts_the_latency_of_limited_hosts() -> None:
+def test_lag_is_reported_if_it_distorts_the_latency_of_modelled_hosts() -> None:
     limited = FAULTLESS.assign(network_delay_ms=0.1, latency_ms_p50=1.0, lag_ms=0.2)
     assert numbers(rules(limited)["lag"]) == ["0.20", "1.00"]
     assert not rules(limited.assign(latency_ms_p50=10.0))
@@ -506,7 +506,7 @@ def test_resent_requests_and_dropped_frames_are_reported() -> None:
     ("retry_wait_s", "latency_ms", "is_reported"),
     [(0.3, 8.0, True), (0.1, 8.0, False), (0.3, 150.0, False), (math.nan, 8.0, False)],
 )
-def test_a_wait_that_is_largely_due_to_the_timeout_of_the_clients_is_reported(
+def test_downtime_largely_due_to_the_client_timeout_is_reported(
     retry_wait_s: float, latency_ms: float, is_reported: bool
 ) -> None:
     failover = FAULTLESS.assign(faults="1 kill host leader", unavailability_s=0.52)
@@ -548,7 +548,7 @@ def test_between_regions_a_full_window_is_reported_without_a_full_batch() -> Non
         assert "full-window" not in rules(judged(far, **no_limit)), no_limit
 
 
-def test_a_run_that_should_have_become_steady_and_has_not_is_named() -> None:
+def test_an_until_steady_run_that_does_not_converge_is_reported() -> None:
     changing = TOP.assign(run_length="until_steady", p99_error_share=0.2)
     assert "unsteady" in rules(changing)
     assert "unsteady" not in rules(changing.assign(p99_error_share=0.02))
@@ -561,7 +561,7 @@ def test_backpressure_is_reported_like_a_full_window() -> None:
 
 
 @pytest.mark.long
-def test_a_window_between_regions_is_reported_only_if_a_larger_one_has_more_throughput() -> None:
+def test_a_wan_window_is_reported_only_if_a_larger_one_has_more_throughput() -> None:
     """Measured in virtual time."""
     base = {
         "backend": "simulation",
@@ -658,7 +658,7 @@ def test_runs_of_several_commits_are_reported() -> None:
         ({"unknown": 3}, None),
     ],
 )
-def test_a_verdict_on_a_real_system_says_why_it_may_miss_violations(
+def test_a_verdict_on_an_external_system_says_why_it_may_miss_violations(
     settings: dict[str, object], reason: str | None
 ) -> None:
     exact = {"service": "kv", "kv_writes": "put", "linearizability_checked": 1.0, "unknown": 0}

@@ -1,4 +1,4 @@
-"""Which design suits some hosts: against arithmetic, and whatever the user did not choose."""
+"""The design advice agrees with arithmetic, and does not depend on incidental choices."""
 
 import random
 from pathlib import Path
@@ -18,10 +18,10 @@ from experiments.model.model_errors import Situation, built_in_validation
 from tests.experiments.extras.advice.questions import computed
 
 LINK_RPS = 1e9 / 8 / 2008
-"""How many requests with their headers fill a link."""
+"""The request rate that fills a link, headers included."""
 
 
-def test_the_computed_peaks_are_those_of_the_links() -> None:
+def test_the_computed_peaks_match_the_link_capacity() -> None:
     table = computed().table.set_index("design")
     links = table["peak_rps"] / LINK_RPS
     assert links["one leader"] == pytest.approx(1 / 4, rel=0.01)
@@ -82,7 +82,7 @@ def test_the_settings_say_how_many_copies_a_leader_with_relays_sends(replicas: i
     assert advice.designs[1].peak_rps == pytest.approx(1e9 / 8 / 16_000 / groups, rel=0.02)
 
 
-def test_a_wait_is_shown_although_large_requests_take_as_long() -> None:
+def test_follower_wait_is_shown_although_large_requests_take_as_long() -> None:
     advice = computed()
     advice.designs[1] = replace(advice.designs[1], latency_ms=300.0, follower_wait_s=0.2)
     assert "0.2" in cells_of_row(advice, 1)
@@ -165,7 +165,7 @@ def test_nothing_is_recommended_if_no_design_is_clearly_enough(
 
 
 @pytest.mark.long
-def test_a_recommended_design_serves_the_load_and_gains_more_than_the_model_errs() -> None:
+def test_a_recommended_design_serves_the_load_and_its_speedup_exceeds_the_model_error() -> None:
     errors = built_in_validation().peak_errors()
     error = max(errors[Situation.LINK].highest, errors[Situation.CPU].highest)
     draw = random.Random(70)

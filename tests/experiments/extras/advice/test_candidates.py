@@ -67,7 +67,7 @@ def test_large_requests_get_large_batches() -> None:
 
 
 @pytest.mark.long
-def test_the_least_latency_is_the_way_to_the_leader_and_to_its_quorum() -> None:
+def test_the_minimum_latency_is_the_round_trips_to_the_leader_and_its_quorum() -> None:
     advice = computed(regions="aws-2021", p99_ms=1000, crashes=1)
     in_ireland, _ = named(advice, "one leader").under_load
     in_canada, without_one = named(advice, "leader in canada").under_load

@@ -1,4 +1,4 @@
-"""A run under load measures the steady latency of a design that suits that load."""
+"""A run under load measures the steady latency of a design that can serve that load."""
 
 import pytest
 
@@ -23,7 +23,7 @@ def p99_ms_of_one_leader(advice: Advice) -> float:
 
 @pytest.mark.long
 def test_loading_the_store_does_not_count_as_latency() -> None:
-    """A whole record takes 1.1 ms to reach four followers, and those of the store 0.2 s."""
+    """One record takes 1.1 ms to reach four followers, and loading the store takes 0.2 s."""
     advice = computed(link_mbit_s=200, workload="ycsb-a", request_bytes=7000, load_rps=3500)
     assert p99_ms_of_one_leader(advice) < 20
 

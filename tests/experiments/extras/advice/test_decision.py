@@ -1,4 +1,4 @@
-"""The record of a decision, and what the tables and the sentences make of it."""
+"""The decision record, and the tables and sentences derived from it."""
 
 import io
 import re
@@ -31,7 +31,7 @@ def answer(**given: Any) -> Advice:
     return of_designs_alone(Question.of(FIVE | given, {}))
 
 
-def test_the_words_follow_the_record_and_not_the_rules() -> None:
+def test_the_text_follows_the_decision_record_and_not_the_rules() -> None:
     advice = answer(load_rps=20_000, cpu_us=10)
     decision = advice.decision
     assert isinstance(decision.conclusion, Recommended)
@@ -117,14 +117,14 @@ def test_the_highest_peak_is_named_even_if_one_leader_is_about_as_near() -> None
 
 
 @pytest.mark.long
-def test_if_the_load_is_served_the_latency_says_which_design_is_nearest() -> None:
+def test_if_the_load_is_served_latency_picks_the_nearest_design() -> None:
     advice = answer(load_rps=10_000, p99_ms=10)
     advice = with_p99(advice, {each.name: 20.0 for each in advice.designs} | {"relays": 19.0})
     conclusion = advice.decision.conclusion
     assert (conclusion.nearest.design.name, conclusion.nearness) == ("relays", Nearness.LATENCY)
 
 
-def test_the_hosts_that_are_down_stand_in_the_headings_and_in_a_row_with_fewer() -> None:
+def test_hosts_down_are_counted_in_the_heading_and_in_rows_that_differ() -> None:
     *_, under_load = answer(load_rps=10_000).tables()
     (column,) = (at for at, heading in enumerate(under_load.headings) if "2 hosts" in heading)
     assert [row[0] for row in under_load.rows if "(1 " in row[column]] == ["groups of three"]

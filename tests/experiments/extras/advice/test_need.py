@@ -107,7 +107,7 @@ def test_a_built_design_must_clearly_beat_a_setting_that_gains_too_little() -> N
 
 
 @pytest.mark.system
-def test_more_hosts_are_no_remedy_if_they_only_slow_the_baseline_down() -> None:
+def test_more_hosts_are_no_fix_if_they_only_slow_the_baseline_down() -> None:
     remedies = with_a_setting_that_gains_too_little(shared_ms=20.0).remedies
     assert (Quantity.LINK, "one leader") in {(each.quantity, each.design) for each in remedies}
     assert "3 replicas" not in {each.design for each in remedies}
@@ -135,7 +135,7 @@ def test_a_design_that_gives_up_the_order_is_named_if_it_may_be_quick_enough() -
     assert strict.table.set_index("design")["verdict"]["groups"] == "excluded"
 
 
-def test_a_peak_without_reserve_needs_no_simulation_to_be_called_so() -> None:
+def test_the_no_reserve_verdict_needs_no_simulation() -> None:
     assert computed(load_rps=14_500).table["verdict"][0] == "no reserve"
 
 
@@ -169,7 +169,7 @@ def test_an_overload_below_the_peak_is_believed_only_after_a_longer_run() -> Non
     assert {case.design for case in later} == {"relays"}
 
 
-def test_a_run_whose_queues_may_still_grow_is_repeated_once_for_longer() -> None:
+def test_a_run_whose_queues_may_still_grow_is_retried_once_for_longer() -> None:
     advice = computed(load_rps=10_000, p99_ms=100)
     first = {case.name: case for case in plan.further_cases(advice.question, advice.designs, {})}
     advice = with_p99(advice, {"one leader": 40.0})

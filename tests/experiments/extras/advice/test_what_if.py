@@ -33,7 +33,7 @@ def test_a_cpu_time_that_may_be_execution_is_named() -> None:
     assert executed.doubts == []
 
 
-def test_the_least_share_of_execution_that_decides_is_named() -> None:
+def test_the_smallest_execution_share_that_changes_the_advice_is_named() -> None:
     """Four hosts of two cores serve 2 / (45 + 105 / 4 µs) = 28,000 requests/s: no reserve."""
     hosts = {"link_mbit_s": 10_000, "request_bytes": 200, "cpu_us": 150, "cores": 2}
     (doubt,) = computed(**hosts, load_rps=25_000, crashes=1).doubts
@@ -68,7 +68,7 @@ def test_asking_again_confirms_each_doubt(load_rps: int) -> None:
         {"workload": "ycsb-a", "delay_ms": 10, "p99_ms": 15, "crashes": 0},
     ],
 )
-def test_asking_again_confirms_each_remedy(asked: dict[str, object]) -> None:
+def test_asking_again_confirms_each_hardware_upgrade(asked: dict[str, object]) -> None:
     fields = {
         Quantity.LINK: "link_mbit_s",
         Quantity.CORES: "cores",

@@ -65,7 +65,9 @@ class TestACalibration:
         assert roles == {(3, FITTED), (5, HELD_OUT)}
         assert calibration.error_percent <= 5
 
-    def test_names_the_peak_its_limit_and_that_of_relays(self, calibration: Calibration) -> None:
+    def test_names_the_peak_its_bottleneck_and_the_peak_with_relays(
+        self, calibration: Calibration
+    ) -> None:
         peaks = {e.protocol: e for e in calibration.points if e.name == calibration.main}
         assert peaks["pigraft"].role == peaks["sraft"].role == PREDICTED
         assert peaks["pigraft"].model_rps > 3 * peaks["raft"].measured_rps
@@ -139,7 +141,7 @@ def test_groups_are_not_taken_for_the_single_leader(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("key", ["system_version", "protocol_options"])
-def test_a_faster_kind_of_real_run_does_not_hide_a_slower_one(
+def test_a_faster_external_system_variant_does_not_hide_a_slower_one(
     results: paxoscope.Results, key: str
 ) -> None:
     runs = results.runs.assign(system_version="1")
@@ -160,14 +162,14 @@ def test_a_throughput_that_leaves_a_follower_behind_is_not_fitted(
         fit_runs(lagging, None, None, {})
 
 
-def test_a_real_run_whose_replies_nobody_checked_is_undecided(results: paxoscope.Results) -> None:
+def test_an_external_run_with_unchecked_replies_is_inconclusive(results: paxoscope.Results) -> None:
     own = results.runs.iloc[0].to_dict()
     real = own | {"system_version": "1"}
     checked = real | {"linearizability_checked": 1.0, "undecided": ""}
     assert [*map(is_undecided, (own, real, checked))] == [False, True, False]
 
 
-def test_a_real_system_gets_the_cores_that_it_used_when_they_limited_it(
+def test_a_cpu_bound_external_system_gets_the_cores_that_it_used(
     results: paxoscope.Results,
 ) -> None:
     real = results.runs.assign(
@@ -180,7 +182,7 @@ def test_a_real_system_gets_the_cores_that_it_used_when_they_limited_it(
     assert hosts.usable_cores(measured.highest(points.assign(limited_by="CPU"))) == 0.3
 
 
-def test_a_run_that_saturated_no_host_gives_no_error_and_no_false_gain() -> None:
+def test_an_unsaturated_run_gives_no_model_error_and_no_false_speedup() -> None:
     common = {"replicas": 3, "conditions": ""}
     points = [
         CalibratedPoint("a", FITTED, 8000, "", 1000, protocol="raft", **common),

@@ -105,7 +105,9 @@ def test_events_on_one_line_keep_their_order(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("form", ["maps", "log", "JSON"])
-def test_a_failed_compare_and_set_has_observed_only_on_request(form: str, tmp_path: Path) -> None:
+def test_a_failed_compare_and_set_counts_as_an_observation_only_on_request(
+    form: str, tmp_path: Path
+) -> None:
     code, output = _judge(_text(FAILED_CAS, form), tmp_path)
     assert (code, " ".join(OBSERVED) in output) == (0, True)
     assert _judge(_text(FAILED_CAS, form), tmp_path, *OBSERVED)[0] == 1
@@ -265,7 +267,7 @@ def test_a_log_of_two_tests_is_refused_where_the_second_begins(tmp_path: Path) -
 @pytest.mark.parametrize(
     ("indexes", "code"), [("0 1 0 1", 2), ("0 1 2 3", 0), ("0 0 0 0", 0), ("0 0 1 1", 0)]
 )
-def test_an_index_that_counts_anew_shows_a_second_test(
+def test_an_index_that_restarts_reveals_a_second_test(
     indexes: str, code: int, tmp_path: Path
 ) -> None:
     maps = _text(f"{WRITE}; {WRITE}").replace("}", ", :index %s}")
@@ -283,7 +285,7 @@ def test_an_index_that_counts_anew_shows_a_second_test(
         ("0 0 0 0 0 0", 0),
     ],
 )
-def test_a_time_that_begins_anew_shows_a_second_test(times: str, code: int, tmp_path: Path) -> None:
+def test_a_time_that_restarts_reveals_a_second_test(times: str, code: int, tmp_path: Path) -> None:
     maps = _text(f"{WRITE}; {WRITE}; {WRITE}").replace("}", ", :time %s}")
     assert _judge(maps % tuple(times.split()), tmp_path)[0] == code
 
@@ -369,7 +371,7 @@ def test_a_file_that_is_no_history_or_too_large_is_refused(
     assert _judge(content, tmp_path)[0] == 2
 
 
-def test_a_search_at_its_bound_is_undecided(
+def test_a_search_at_its_bound_is_inconclusive(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     events = "0 invoke cas [1 2]; 1 invoke write 1; 2 invoke read nil; 2 ok read 2; 0 ok cas [1 2]"

@@ -21,7 +21,7 @@ def invoke(*arguments: str) -> Result:
 
 @pytest.fixture(autouse=True)
 def _few_requests(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Simulate fewer requests, by longer delays, and in this process, which starts faster."""
+    """Use longer delays for fewer requests, and simulate in this process, which starts faster."""
     monkeypatch.setitem(message_counts._SETTINGS, "network_delay_ms", 1.0)
     monkeypatch.setattr(message_counts, "run_parallel", lambda configs: [*map(simulate, configs)])
 
@@ -62,7 +62,7 @@ def test_the_messages_of_a_request_match_the_formula(
         ("spaxos", "all", [26, 62]),
     ],
 )
-def test_the_formulas_are_those_of_the_literature(
+def test_the_formulas_match_the_literature(
     protocol: str, accept_to: AcceptTo, formulas: list[int]
 ) -> None:
     assert [PROTOCOLS.find(protocol).formulas[accept_to].value(n) for n in (3, 5)] == formulas

@@ -30,7 +30,7 @@ def test_each_seed_is_checked_with_every_protocol_and_size() -> None:
 
 
 def test_all_scenarios_take_turns() -> None:
-    """If drawn at random, only a fifth of the cases had crashes and restarts."""
+    """If drawn at random, only a fifth of the cases would have crashes and restarts."""
     number = len(SCENARIOS_IN_TURN)
     turns = [case.scenario for case in cases(["spaxos"], [5], range(2 * number), "all")]
     assert turns == [*SCENARIOS_IN_TURN, *extra_scenarios("spaxos")] * 2

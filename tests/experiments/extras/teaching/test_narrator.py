@@ -1,4 +1,4 @@
-"""The story of a play. tests/dashboards/playground/test_lessons.py has those of the lessons."""
+"""The narration of a play. Lessons are tested in tests/dashboards/playground/test_lessons.py."""
 
 from typing import Any
 
@@ -42,8 +42,8 @@ def test_a_partition_is_narrated_with_its_sides_and_the_votes_that_remain() -> N
     assert (said["cannot_decide"].votes, said["cannot_decide"].needed) == (2, 3)
 
 
-def test_clients_that_do_not_reach_the_leader_of_a_majority_are_named_as_the_reason() -> None:
-    """The play used to end without a reply and without a word, as if a majority could not work."""
+def test_clients_cut_off_from_the_majority_leader_are_named_as_the_reason() -> None:
+    """An unexplained lack of replies would suggest that a majority cannot work."""
     cuts = [f"0.01 cut host {one} from host {other}" for one in (0, 1) for other in (2, 3, 4)]
     a_play = played(faults="; ".join(cuts), duration_ms=200)
     waits = [(each.host, each.other) for _, each in told(a_play, "clients_elsewhere")]

@@ -44,7 +44,7 @@ def test_no_majority_is_promised_to_a_protocol_without_votes() -> None:
 
 
 def test_captions_count_votes_by_the_rule_of_the_exercise() -> None:
-    """With a quorum of all, they used to say that 2 votes are needed and that work goes on."""
+    """With a quorum of all, captions must not say that 2 votes suffice and work goes on."""
     source = re.sub(r"return replicas .*", "return replicas == 3", FILES["small_quorum"].source)
     query = "protocols=small_quorum&faults=0.01 kill host 2"
     (a_play,) = json.loads(answer_edited(query, "small_quorum", source))["plays"]
@@ -61,7 +61,7 @@ def test_no_quorum_is_claimed_for_a_leader_that_skips_phase_1() -> None:
 
 @pytest.mark.parametrize("name", ["forgetful_backup", "lost_message", "late_message"])
 @pytest.mark.sampled(every=3)
-def test_a_failed_test_is_shown_in_the_words_of_its_verdict(name: str) -> None:
+def test_a_failed_test_is_shown_with_the_text_of_its_verdict(name: str) -> None:
     answer = json.loads(answer_verdict(name, FILES[name].source))
     (shown,) = answer["play"]["plays"]
     assert shown["safety"] == answer["text"]
@@ -79,7 +79,7 @@ def test_a_play_in_which_clients_wait_forever_ends_soon() -> None:
 
 
 @pytest.mark.long
-def test_a_vote_for_a_late_proposal_is_not_told_as_a_refusal() -> None:
+def test_a_vote_for_a_late_proposal_is_not_narrated_as_a_refusal() -> None:
     answer = json.loads(answer_verdict("late_message", FILES["late_message"].source))
     (shown,) = answer["play"]["plays"]
     assert shown["refused"] == []

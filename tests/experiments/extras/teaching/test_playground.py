@@ -124,7 +124,7 @@ def test_a_lost_vote_is_sent_again_if_no_other_decides() -> None:
 
 
 def test_the_leader_accepts_a_request_after_the_client_has_sent_it() -> None:
-    """The picture used to show a value in the log before any message."""
+    """The picture must not show a value in the log before any message."""
     for a_play in lesson("1").values():
         request = a_play["messages"][0]
         states = [(at, state) for at, _, state in a_play["states"]]
@@ -133,7 +133,7 @@ def test_the_leader_accepts_a_request_after_the_client_has_sent_it() -> None:
 
 @pytest.mark.long
 def test_a_full_network_is_no_reason_for_a_new_leader() -> None:
-    """7 hosts and 48 clients used to elect new leaders, and never answered."""
+    """Otherwise 7 hosts with 48 clients would keep electing leaders and never answer."""
     for a_play in lesson("2", hosts=7, clients=48).values():
         assert a_play["faults"] == []
         assert a_play["safety"] == "ok"
@@ -141,7 +141,7 @@ def test_a_full_network_is_no_reason_for_a_new_leader() -> None:
 
 
 def test_the_end_of_a_play_repairs_nothing() -> None:
-    """The last frame used to say that all links work again."""
+    """The last frame must not say that all links work again."""
     for a_play in lesson("4", faults="0.01 cut host 0; 0.02 pause host 1").values():
         events = {event for _, event, *_ in a_play["faults"]}
         assert events == {"cut", "pause", "view"}

@@ -1,4 +1,4 @@
-"""What limits hosts that are busy, but not saturated."""
+"""The bottleneck of hosts that are busy, but not saturated."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_busy_hosts_at_their_capacity_are_at_their_peak(
 
 
 @pytest.mark.parametrize(("completed", "is_open"), [(60, True), (6000, False)])
-def test_a_busy_run_of_few_batches_has_no_known_limit(completed: int, is_open: bool) -> None:
+def test_a_busy_run_of_few_batches_has_no_known_bottleneck(completed: int, is_open: bool) -> None:
     runs = sweep_of(speedup_by_hosts, replicas=[3, 5]).assign(
         egress_mbit_s=10.0, capacity_rps=700.0
     )
@@ -31,7 +31,7 @@ def test_a_busy_run_of_few_batches_has_no_known_limit(completed: int, is_open: b
     assert ("undetermined-limit" in set(check_results(runs)["rule"])) == is_open
 
 
-def test_an_offered_rate_near_saturation_is_not_the_only_limit_named() -> None:
+def test_an_offered_rate_near_saturation_also_names_the_busiest_resource() -> None:
     runs = sweep_of(protocol=["spaxos"], limited_by=["offered rate"], busiest_share=[0.5, 0.93])
     runs = runs.assign(busiest_resource="downlink of every host", arrival_rate_rps=600.0)
     assert ["downlink" in describe_bottleneck(run) for run in runs_in(runs)] == [False, True]

@@ -1,4 +1,4 @@
-"""`limited_by` names what limited a run. Each case is built so that arithmetic knows the answer."""
+"""`limited_by` names the bottleneck of a run. Each case can be computed by hand."""
 
 import math
 
@@ -61,12 +61,12 @@ def row(**settings: object) -> dict:
     ],
 )
 @pytest.mark.sampled(every=15, first=5)
-def test_a_run_names_what_limited_it(settings: dict, limit: str) -> None:
+def test_a_run_names_its_bottleneck(settings: dict, limit: str) -> None:
     assert bottleneck_name(row(**settings)) == limit
 
 
 @pytest.mark.long
-def test_a_full_window_of_small_batches_is_no_limit() -> None:
+def test_a_full_window_of_small_batches_is_not_the_bottleneck() -> None:
     """The window of 2 is always full, but its batches grow with the clients."""
     few, many = (row(**FAR | {"batch_bytes_max": 65_507, "clients": each}) for each in (8, 16))
     assert few["window_full_share"] >= 0.5
@@ -91,14 +91,14 @@ def test_the_utilization_is_the_share_of_the_link_that_requests_take() -> None:
         ({}, Cause.CLIENTS),
     ],
 )
-def test_on_real_machines_the_harness_may_be_the_limit(measured: dict, limit: str) -> None:
+def test_on_real_machines_the_harness_may_be_the_bottleneck(measured: dict, limit: str) -> None:
     (run,) = runs_of(("jpaxos",), clients=(10,), repeats=1).to_dict("records")
     assert limited_by(run | measured) == limit
 
 
 @pytest.mark.parametrize("settings", [{**SLOW, "clients": 60}, FAR, {**CPU, "clients": 60}])
 @pytest.mark.sampled(every=3, first=1)
-def test_results_without_the_column_get_the_same_limit(settings: dict) -> None:
+def test_results_without_the_column_get_the_same_bottleneck(settings: dict) -> None:
     new = pd.DataFrame([row(**settings)])
     older = new.drop(columns=["limited_by", "busiest_resource", *EVIDENCE])
     both = with_bottlenecks(pd.concat([older, new], ignore_index=True))

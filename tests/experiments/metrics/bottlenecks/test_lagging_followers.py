@@ -88,7 +88,7 @@ def sweep() -> Sweep:
     return study_of(results, slow_hosts=["", SLOW])
 
 
-def test_an_upper_bound_proves_a_loss_but_no_gain(sweep: Sweep) -> None:
+def test_an_upper_bound_proves_a_slowdown_but_no_speedup(sweep: Sweep) -> None:
     table = sweep.table()
     ratios = [table.against_first(row) for row in table.rows if row.origin]
     assert [(ratio.times.bound, ratio.verdict) for ratio in ratios] == [

@@ -46,7 +46,7 @@ def peaks(client_us: float = 9.0, execution_us: float = 1.0) -> pd.DataFrame:
 
 
 def with_interval(rows: pd.DataFrame, share: float) -> pd.DataFrame:
-    """Return points whose throughputs are known to a precision, which is this share."""
+    """Return points whose throughputs have the relative precision `share`."""
     rates = rows["throughput_rps"]
     return rows.assign(
         repeats=3,

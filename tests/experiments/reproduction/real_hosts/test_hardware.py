@@ -36,7 +36,7 @@ def test_a_fourth_machine_adds_links_and_takes_no_hosts_away() -> None:
     assert (found.hosts_max, found.hosts_apart_max) == (cluster(3, 16).hosts_max, 3)
 
 
-def test_idle_cores_of_nodes_for_hosts_are_of_no_use_to_clients() -> None:
+def test_clients_cannot_use_idle_cores_of_host_nodes() -> None:
     (head,) = machines(1, 4, takes_hosts=False)
     workers = machines(4, 16, takes_clients=False)[1:]
     found = hardware.on_nodes([head, *workers], Setup.CLUSTER)
@@ -52,7 +52,7 @@ def test_pods_with_cores_of_their_own_add_up() -> None:
     assert (found.hosts_max, found.cores) == (9, 24)
 
 
-def test_the_rest_of_a_core_holds_no_further_actor() -> None:
+def test_a_fractional_core_holds_no_extra_actor() -> None:
     pods = [pod._replace(quota_cores=2.5) for pod in machines(4, 16)]
     found = hardware.on_nodes(pods, Setup.CLUSTER)
     assert (found.hosts_max, found.client_actors_apart) == (3, 2)
@@ -77,13 +77,15 @@ def test_nodes_on_one_machine_do_not_count_its_cores_twice() -> None:
     assert (found.machines, found.cores) == (1, 2)
 
 
-def test_a_link_without_a_known_speed_has_none() -> None:
+def test_an_unknown_link_speed_is_none() -> None:
     assert cluster().link_mbit_s is None
     assert cluster(link_mbit_s=1000.0).link_mbit_s == 1000
 
 
 @pytest.mark.parametrize(("slowness", "hosts"), [(1, 7), (3, 5), (4, 3), (9, 3)])
-def test_a_slower_machine_has_fewer_hosts_for_cpus_but_not_for_links(slowness, hosts) -> None:
+def test_a_slower_machine_fits_fewer_cpu_bound_hosts_but_as_many_link_bound_ones(
+    slowness, hosts
+) -> None:
     found = bed_on(2, slowness)
     assert (found.hosts_max, found.hosts_apart_max) == (hosts, 7)
     assert hardware.are_too_small(found.host_cores, slowness) == (slowness == 9)

@@ -24,7 +24,7 @@ from tests.support.virtual_clock import run_in_virtual_time
 
 
 class Box(NamedTuple):
-    """A Ray node. Its physical cores are numbered, and those with unlike speed come last."""
+    """A Ray node. Its physical cores are numbered, and cores of another speed come last."""
 
     machine: str
     cores: range

@@ -1,4 +1,4 @@
-"""The measurement that comes with Paxoscope."""
+"""The built-in measurement on real hosts."""
 
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.readings import peaks_by, select
@@ -15,7 +15,7 @@ def test_it_has_all_suites_and_an_answer_to_every_claim() -> None:
     assert "not measured" not in {row["verdict"] for row in scores}
 
 
-def test_its_peaks_with_large_requests_are_those_that_arithmetic_gives_its_links() -> None:
+def test_its_peaks_with_large_requests_match_the_link_capacity() -> None:
     """The leader of JPaxos sends a request to all others. Each host of S-Paxos receives it once."""
     rows = BUILT_IN.points[LINKS]
     link_rps = BUILT_IN.hardware.link_mbit_s * 1e6 / 8 / rows["request_bytes"].max()

@@ -63,10 +63,10 @@ def draining() -> Iterator[Head]:
 
 
 @pytest.mark.parametrize("connection", ["gcs", "client"])
-def test_hosts_share_the_nodes_that_are_not_draining_and_only_that_is_warned_of(
+def test_hosts_share_the_non_draining_nodes_and_get_no_other_warning(
     draining: Head, tmp_path: Path, connection: str
 ) -> None:
-    """A Ray client used to print a traceback for each call that was cancelled after a run."""
+    """A Ray client must not print a traceback for each call that is cancelled after a run."""
     (tmp_path / "tiny.toml").write_text(SUITE)
     address = getattr(draining, connection)
     ended = Command(

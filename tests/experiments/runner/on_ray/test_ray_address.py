@@ -99,7 +99,7 @@ def test_a_ray_of_ray_start_or_of_another_user_is_not_used(options: list[str]) -
         (None, "http://head:8265", None, "this machine"),
     ],
 )
-def test_a_given_address_comes_before_that_of_the_environment(
+def test_a_given_address_overrides_the_environment(
     monkeypatch: pytest.MonkeyPatch,
     given: str | None,
     variable: str,

@@ -324,7 +324,7 @@ def test_a_failed_start_of_ray_is_reported_and_leaves_no_process(
                 process.wait()
 
 
-# --- Repeated runs ------------------------------------------------------------------------------
+# --- Retries ------------------------------------------------------------------------------------
 
 
 LIMITED = Suite(name="s", base=SHORT | {"profile": "ethernet-100mbit", "dilation": 2})
@@ -379,7 +379,7 @@ class Machine:
         return recorder
 
 
-def test_a_run_that_falls_behind_is_repeated_with_more_dilation(
+def test_a_run_that_falls_behind_is_retried_with_more_dilation(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     machine = Machine(keeps_up_from=8)
@@ -453,7 +453,7 @@ def test_a_run_is_not_slowed_down_if_other_programs_saturate_the_machine(
     assert store.read_runs(tmp_path)["limited_by"].to_list() == [Cause.MACHINE]
 
 
-def test_hosts_without_limits_are_not_slowed_down(
+def test_unmodelled_hosts_are_not_slowed_down(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     machine = BusyMachine(0.5)
@@ -465,7 +465,7 @@ def test_hosts_without_limits_are_not_slowed_down(
 
 
 class PausedMachine(Machine):
-    """Stands still for the whole window of each run."""
+    """Stalls for the whole window of each run."""
 
     def run(self, config: RunConfig, _run_id: str) -> RunResult:
         found = super().run(config, _run_id)
@@ -477,7 +477,7 @@ class PausedMachine(Machine):
         return invalidate_if_late(config, found._replace(tables=tables))
 
 
-def test_a_run_on_a_machine_that_was_paused_is_repeated_at_the_same_speed(
+def test_a_run_on_a_paused_machine_is_retried_at_the_same_speed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     machine = PausedMachine()
@@ -488,8 +488,8 @@ def test_a_run_on_a_machine_that_was_paused_is_repeated_at_the_same_speed(
     )
 
 
-def test_a_run_during_which_the_machine_stood_still_is_invalid() -> None:
-    """On hosts without limits, too: their throughput would be too low."""
+def test_a_run_during_which_the_machine_stalled_is_invalid() -> None:
+    """On unmodelled hosts, too: their throughput would be too low."""
     assert "stood still" in PausedMachine().run(RunConfig(**SHORT), "").outcome
 
 
@@ -522,7 +522,7 @@ def test_a_lag_makes_a_run_invalid_only_if_it_changes_the_results(
     assert (invalidate_if_late(run.config, found).outcome == "ok") == is_valid
 
 
-def test_an_unsafe_run_is_never_repeated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unsafe_run_is_never_retried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     machine = Machine()
     monkeypatch.setattr(
         machine, "run", lambda config, _: measured(config, "too late", "executed twice")
@@ -531,7 +531,7 @@ def test_an_unsafe_run_is_never_repeated(tmp_path: Path, monkeypatch: pytest.Mon
     assert store.read_runs(tmp_path)["safety"].to_list() == ["executed twice"]
 
 
-def test_a_run_during_which_ray_dies_is_repeated_on_a_new_ray(
+def test_a_run_during_which_ray_dies_is_retried_on_a_new_ray(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recorder = Machine(deaths=1).sweep(tmp_path, monkeypatch)

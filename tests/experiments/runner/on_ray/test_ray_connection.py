@@ -92,7 +92,7 @@ def test_the_folder_of_a_local_ray_is_on_a_disk_with_free_space(
 
 
 def test_nothing_is_left_of_a_ray_that_does_not_start() -> None:
-    """Its agents would outlive a raylet that has died by a minute, and write to its folder."""
+    """Its agents would outlive a dead raylet by a minute, and write to its folder."""
     before = psutil.Process().children(recursive=True)
     raylet = subprocess.Popen(
         ["/bin/sh", "-c", "sleep 1000 & echo $!"], stdout=subprocess.PIPE, process_group=0
@@ -205,7 +205,7 @@ def _auth_mode(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 @pytest.mark.usefixtures("_auth_mode")
 @pytest.mark.parametrize("scheme", ["", "ray://"])
 @pytest.mark.parametrize("answer", [b"", b"HTTP/1.1 400 Bad Request\r\n\r\n"])
-def test_another_program_than_ray_is_recognized(
+def test_a_server_other_than_ray_is_recognized(
     monkeypatch: pytest.MonkeyPatch, scheme: str, answer: bytes
 ) -> None:
     monkeypatch.setattr(ray_connection, "CONNECT_TIMEOUT_S", 0.1)
@@ -232,7 +232,7 @@ def test_an_address_of_a_cluster_has_a_host_and_a_port(
 
 
 def test_an_invalid_address_in_the_environment_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is right for other commands of Ray."""
+    """The address is valid for other Ray commands."""
     monkeypatch.setenv("RAY_ADDRESS", "http://head:8265")
     monkeypatch.setattr(ray, "is_initialized", lambda: False)
     monkeypatch.setattr(ray, "shutdown", lambda: None)

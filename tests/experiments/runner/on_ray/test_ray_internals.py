@@ -101,7 +101,7 @@ print(ray.get(ray.remote(lambda: 7).remote()))
 
 
 @pytest.mark.long
-def test_the_ray_of_the_program_is_used_or_refused_with_a_way_on(tmp_path: Path) -> None:
+def test_a_programs_own_ray_is_used_or_refused_with_a_fix(tmp_path: Path) -> None:
     with refusing_address() as other:
         lines = execute(tmp_path, AFTER_INIT.replace("OTHER", other))
     own, elsewhere, too_small, without_address, has_simulated, answer = lines
@@ -132,7 +132,7 @@ for address in (None, "auto"):
 
 
 def test_a_connection_goes_on_without_the_private_parts_that_ray_lacks(tmp_path: Path) -> None:
-    """This Ray needs them itself, so its start is replaced."""
+    """The installed Ray needs these parts to start, so its start is mocked."""
     lines = execute(tmp_path, WITHOUT_INTERNALS)
     assert lines == ["local: no private options", "auto: no private options"]
 

@@ -92,7 +92,7 @@ def test_a_sweep_stops_until_its_lost_node_is_back(lab: Lab, nodes: int) -> None
 
 
 @pytest.mark.long
-def test_even_the_first_run_waits_for_a_replacement_and_is_repeated(lab: Lab) -> None:
+def test_even_the_first_run_waits_for_a_replacement_and_is_retried(lab: Lab) -> None:
     lab.launch(delay_s=50)
     lab.during_runs = [lab.crash]
     assert lab.sweep(new_nodes=3) == [3, 3]
@@ -128,12 +128,12 @@ def test_hosts_that_share_nodes_or_are_modelled_continue_on_the_rest(
 
 @pytest.mark.parametrize("precision", [0.0, 5.0])
 @pytest.mark.sampled(every=2)
-def test_runs_on_shared_nodes_are_repeated_if_the_cluster_grows(lab: Lab, precision: float) -> None:
+def test_runs_on_shared_nodes_are_retried_if_the_cluster_grows(lab: Lab, precision: float) -> None:
     lab.during_runs = [lab.launch]
     assert set(lab.sweep(replace(SUITE, repeats=3, precision=precision), new_nodes=2)) == {3}
 
 
-def test_a_stored_misplaced_run_is_not_pooled_but_repeated_and_kept(lab: Lab) -> None:
+def test_a_stored_misplaced_run_is_not_pooled_but_retried_and_kept(lab: Lab) -> None:
     store_runs(lab.folder, 3, 2)
     assert aggregate_repeats(store.read_runs(lab.folder))["repeats"].to_list() == [1]
     _, run_id = store.read_runs(lab.folder)["run_id"]
@@ -145,14 +145,14 @@ def test_a_stored_misplaced_run_is_not_pooled_but_repeated_and_kept(lab: Lab) ->
 
 
 @pytest.mark.long
-def test_a_whole_point_on_shared_nodes_is_repeated(lab: Lab) -> None:
+def test_a_whole_point_on_shared_nodes_is_retried(lab: Lab) -> None:
     suite = replace(SUITE, repeats=1, axes={"clients": [1, 2]})
     store_runs(lab.folder, 3, 2, suite=suite)
     assert lab.sweep(suite, new_nodes=3) == [3, 3]
 
 
 @pytest.mark.long
-def test_other_settings_in_the_folder_do_not_bind_a_sweep(lab: Lab) -> None:
+def test_stored_runs_with_other_settings_do_not_set_the_node_count(lab: Lab) -> None:
     store_runs(lab.folder, 3, 3)
     assert lab.sweep(replace(SUITE, base=SUITE.base | {"clients": 7}), new_nodes=1) == [1, 1]
 
@@ -170,7 +170,7 @@ def test_a_download_replaces_a_misplaced_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_a_run_beside_its_clients_is_repeated_once_they_have_a_node(lab: Lab) -> None:
+def test_a_run_beside_its_clients_is_retried_once_they_have_a_node(lab: Lab) -> None:
     lab.during_runs = [lab.launch]
     lab.sweep(new_nodes=3)
     assert store.read_runs(lab.folder)["clients_apart"].to_list() == [1, 1]

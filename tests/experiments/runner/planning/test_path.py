@@ -60,7 +60,7 @@ FAR = {"profile": "ethernet-10mbit", "network_delay_ms": DELAY_MS, "request_byte
 
 @pytest.fixture
 def asks_first(monkeypatch: pytest.MonkeyPatch) -> str:
-    """Ship a protocol with one more round trip than JPaxos, and return its name."""
+    """Add a built-in protocol with one more round trip than JPaxos, and return its name."""
     protocol = load(monkeypatch, "asks_first", ASKS_FIRST)
     built_in = PROTOCOLS.built_in() | {protocol.name: protocol}
     monkeypatch.setattr(PROTOCOLS, "built_in", lambda: built_in)

@@ -1,4 +1,4 @@
-"""Windows that a suite leaves open are planned for each run, and are not what it has varied."""
+"""Windows that a suite leaves unset are planned per run, and do not count as swept settings."""
 
 from pathlib import Path
 

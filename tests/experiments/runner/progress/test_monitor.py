@@ -340,7 +340,7 @@ def test_the_previous_run_is_kept_until_the_current_one_has_lines(
     assert first.previous_run is second.previous_run is None
 
 
-def test_a_repeated_run_has_its_reason(tmp_path: Path, watched: Watched) -> None:
+def test_a_retried_run_has_its_reason(tmp_path: Path, watched: Watched) -> None:
     suite = Suite(name="small", repeats=1, precision=5.0)
     first, second, *_ = expand(suite)
     monitor, sweep = monitored(tmp_path, suite)

@@ -23,7 +23,7 @@ RUNS = [RunSpec(f"{repeat}", CONFIG, repeat) for repeat in range(3)]
 
 @pytest.fixture(autouse=True)
 def _reference_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let first guesses hold as they are, whatever the speed of this machine."""
+    """Do not scale first guesses by the speed of this machine."""
     monkeypatch.setattr(time_estimate, "slowness", lambda: 1.0)
     monkeypatch.setattr(time_estimate, "SIMULATION_FACTOR", 1.0)
 
@@ -59,7 +59,7 @@ def test_an_estimate_uses_the_overhead_of_runs_that_found_their_actors_started()
 
 
 @pytest.mark.parametrize(("wasted_s", "wall_s"), [(0, 2), (30, 40)])
-def test_runs_on_ray_that_end_early_or_are_repeated_correct_the_estimate(
+def test_runs_on_ray_that_end_early_or_are_retried_correct_the_estimate(
     wasted_s: float, wall_s: float
 ) -> None:
     clock = Clock()
@@ -175,7 +175,7 @@ def simulate_at(pace: float, run: RunSpec, countdown: SweepProgress, clock: Cloc
 
 
 @pytest.mark.parametrize("pace", [0.01, 1, 50])
-def test_a_tenth_of_the_first_run_shows_the_time_of_all_like_it(pace: float) -> None:
+def test_a_tenth_of_the_first_run_predicts_the_time_of_similar_runs(pace: float) -> None:
     clock, runs = Clock(), simulated(3)
     countdown = tracking(runs, clock)
     simulate_at(pace, runs[0], countdown, clock)
@@ -215,7 +215,7 @@ def test_a_new_forecast_keeps_the_progress_of_an_active_run() -> None:
 def test_an_update_takes_as_long_with_many_runs_as_with_few(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """It computes the expected time of one run, before it starts, then and in the end."""
+    """Only one run's expected time is computed: before it starts, at its start and at its end."""
     computed = 0
     expected = time_estimate.run_s
 

@@ -74,7 +74,7 @@ def test_smaller_loads_have_the_settings_of_their_peak(found) -> None:
 
 
 @pytest.mark.long
-def test_the_report_shows_the_chosen_settings_and_the_limits(found) -> None:
+def test_the_report_shows_the_chosen_settings_and_the_bottlenecks(found) -> None:
     page = found.report().read_text()
     section = page[page.index("Settings at the peaks") :].partition("</section>")[0]
     peak = found.points.query("peak_role == 'at' and protocol == 'jpaxos'").iloc[0]
@@ -125,7 +125,7 @@ def test_an_unsafe_trial_becomes_the_result_of_its_search() -> None:
 
 
 @pytest.mark.long
-def test_a_setting_of_the_user_stays_and_is_named_if_it_limits(tmp_path: Path) -> None:
+def test_a_user_setting_stays_and_is_named_if_it_is_the_bottleneck(tmp_path: Path) -> None:
     results = run(tmp_path, peak=True, window=2, batch_bytes_max=4096)
     jpaxos = results.points.query("protocol == 'jpaxos'").iloc[0]
     assert (jpaxos["window"], jpaxos["batch_bytes_max"], jpaxos["limited_by"]) == (

@@ -24,7 +24,7 @@ from experiments.runner.simulated.local_pool import (
 )
 
 TIMEOUT_S = 120.0
-"""Not that of `tests.support.on_ray`, because each worker process would import Ray."""
+"""Not imported from `tests.support.on_ray`, because each worker process would import Ray."""
 
 
 class ImmediatePool:
@@ -74,7 +74,7 @@ def test_as_many_calls_run_at_once_as_there_are_free_slots(
 
 
 @pytest.mark.parametrize(("losses", "tries", "begun"), [(0, 3, 1), (2, 3, 3), (9, 3, 3), (9, 1, 1)])
-def test_a_lost_call_is_repeated_a_limited_number_of_times(
+def test_a_lost_call_is_retried_a_limited_number_of_times(
     losses: int, tries: int, begun: int
 ) -> None:
     workers = ImmediatePool(2)

@@ -1,4 +1,4 @@
-"""Pilots choose the windows that a suite leaves open, and name only bottlenecks that matter."""
+"""Pilots choose the windows that a suite leaves unset, and name only bottlenecks that matter."""
 
 from pathlib import Path
 
@@ -89,7 +89,9 @@ def test_real_hosts_get_pilots_with_their_round_trip(piloted: list[WorkloadConfi
         ((1, 0.7, 2), False),
     ],
 )
-def test_the_tail_counts_and_a_median_buys_no_loss(mean_median_p99: tuple, is_better: bool) -> None:
+def test_the_tail_counts_and_a_better_median_excuses_no_loss(
+    mean_median_p99: tuple, is_better: bool
+) -> None:
     assert pilots.is_better(Pilot(1, *mean_median_p99, {}), Pilot(1, 1, 1, 1, {})) == is_better
 
 

@@ -43,7 +43,7 @@ def test_simulated_client_actors_have_no_cpu_and_steady_requests_in_flight() -> 
 
 
 @pytest.mark.long
-def test_a_run_that_takes_as_long_as_needed_has_a_window_of_its_own() -> None:
+def test_as_needed_run_stores_its_measured_window() -> None:
     config = RunConfig(**BASE | {"duration_s": 30.0, "run_length": "as_needed"})
     measured = simulate(config)
     assert measured.tables["timeline"]["time_s"].max() < 2.0

@@ -55,7 +55,7 @@ def test_the_echo_services_in_java_are_not_said_to_do_the_same_work(
     assert not about("snapshot", runs())
 
 
-def test_the_window_of_a_real_system_is_stated_if_it_was_changed() -> None:
+def test_the_window_of_an_external_system_is_stated_if_it_was_changed() -> None:
     assert "window = 17" in text_of(runs(protocol="jpaxos_java", system_version="1", window=17))
 
 
@@ -63,7 +63,7 @@ def test_the_window_of_a_real_system_is_stated_if_it_was_changed() -> None:
 
 
 @pytest.mark.long
-def test_sizes_of_requests_and_replies_are_measured(tmp_path: Path) -> None:
+def test_request_and_reply_sizes_are_measured(tmp_path: Path) -> None:
     """In YCSB A, half of the requests have 7 bytes and half 107; half of the replies a record."""
     suite = tmp_path / "suite.toml"
     suite.write_text('[base]\nbackend = "simulation"\nnetwork_delay_ms = 1\nworkload = "ycsb-a"\n')
@@ -82,7 +82,7 @@ def test_without_counters_no_size_is_made_up(tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-def test_the_mix_and_the_skew_are_those_of_the_settings() -> None:
+def test_the_mix_and_the_skew_match_the_settings() -> None:
     assert "50% reads and 50% updates" in about("YCSB A", ycsb("a"))
     assert "95% scans" in about("YCSB E", ycsb("e"))
     assert "0.99" in about("Zipf", ycsb("a"))
@@ -178,7 +178,7 @@ def test_disks_are_named_only_if_requests_are_written(backend: str) -> None:
 
 
 @pytest.mark.long
-def test_faults_are_in_words_with_the_timeouts() -> None:
+def test_faults_are_described_with_the_timeouts() -> None:
     crash = runs(faults="3 kill host leader", suspect_timeout_ms=500.0)
     assert "3 s" in about("killed", crash)
     assert "500 ms" in about("suspecting", crash)

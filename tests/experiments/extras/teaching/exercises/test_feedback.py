@@ -76,7 +76,7 @@ def test_a_mistake_that_needs_no_fault_is_shown_without_one(mistake: str) -> Non
 
 
 @pytest.mark.long
-def test_a_small_quorum_is_shown_with_another_that_it_does_not_meet() -> None:
+def test_a_small_quorum_is_shown_with_a_disjoint_one() -> None:
     """Two replicas are a quorum of three, but not of five."""
     verdict, replay = judged("quorum of two")
     voters, promisers, *_ = map(numbers, re.findall(r"\{.*?\}", verdict.reason))

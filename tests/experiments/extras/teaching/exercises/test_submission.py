@@ -17,7 +17,7 @@ TEXT = 'NAME = "Zoë"\nAGE = 20\n'
         "# By Zoë\r\n".encode("cp1252") + TEXT.encode(),
     ],
 )
-def test_what_python_runs_is_read(content: bytes) -> None:
+def test_any_file_that_python_runs_is_read(content: bytes) -> None:
     assert decode(content).splitlines()[-2:] == TEXT.splitlines()
 
 

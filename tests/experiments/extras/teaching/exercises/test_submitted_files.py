@@ -1,4 +1,4 @@
-"""What students hand in is found in folders and zip files, and bad uploads fail alone."""
+"""Submissions are found in folders and zip files, and bad uploads fail alone."""
 
 import zipfile
 from collections.abc import Mapping
