@@ -48,7 +48,7 @@ _OWN_TABLES = """\
 Each figure is a function from tables to a Plotly figure, in a module of `dashboards.figures`.
 
 - `points` come from `results.points`, and `regions` from
-  `experiments.analysis.released_statistics.latency_by_region`.
+  `experiments.analysis.regions.latency_by_region`.
 - `runs` are valid runs, `run` is one of their rows, and `trials` are all runs with faults.
 - `comparison` comes from `dashboards.findings.find`, `load` from `dashboards.findings.host_load`,
   and `table` from `transport_cost.cost_per_curve`.
