@@ -1,8 +1,9 @@
 """Lets a package export names without importing them until they are used (PEP 562).
 
-The package lists its exports once, as imports under `if TYPE_CHECKING:`. Importing them all would
-load pandas and Plotly with any module of the package. That takes a second, even for
-`paxoscope --help`, and fails in a browser, whose Python has neither.
+The package lists its exports once, as absolute imports under `if TYPE_CHECKING:`, without renaming
+them. This module reads them from its source. Importing them all would load pandas and Plotly with
+any module of the package. That takes a second, even for `paxoscope --help`, and fails in a browser,
+whose Python has neither.
 """
 
 import sys

@@ -4,7 +4,14 @@ from collections.abc import Sequence
 from typing import Any, assert_never
 
 from actors.notation.formatting import format_three_digits, listed
-from experiments.analysis.comparison_table.answer import Answer, Cost, Enough, Form, Lead, Speedup
+from experiments.analysis.comparison_table.answer_form import (
+    Answer,
+    Cost,
+    Enough,
+    Form,
+    Lead,
+    Speedup,
+)
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.ratio import TIE, Ratio

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from experiments.analysis.comparison_table.answer import answer
+from experiments.analysis.comparison_table.answer_form import answer
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
 from experiments.text import tags

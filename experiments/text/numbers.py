@@ -72,7 +72,7 @@ def format_ends(
 ) -> str:
     """Return the ends of an interval, or "" if they look alike."""
     texts = format_number(low), format_number(high)
-    return "" if texts[0] == texts[1] else joint.join(texts)
+    return joint.join(texts) if low < high and texts[0] != texts[1] else ""
 
 
 def ends_text(estimate: Estimate) -> str:

@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from actors.runtime.metrics import end_of_bin_s
 from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.windows import free_windows, widest, with_planned_windows
-from experiments.runner.simulated.pilots import with_piloted_windows
+from experiments.runner.simulated.window_pilots import with_piloted_windows
 from experiments.suite.run_config import RunConfig
 from tests.properties.drawn import PATIENT, REGIONS, Draw, row, system
 from tests.support.simulated import point

@@ -2,7 +2,7 @@
 
 import pytest
 
-from experiments.runner.simulated.pilots import with_piloted_windows
+from experiments.runner.simulated.window_pilots import with_piloted_windows
 from tests.benchmarks.windows import misses
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import PATIENT, Settings

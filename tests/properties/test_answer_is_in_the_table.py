@@ -17,7 +17,7 @@ from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline_of
 from tests.properties.drawn import Draw, stored
-from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
+from tests.support.sweeps import analysed, speedup_by_hosts, sweep_of, without_noise
 
 PROTOCOLS = {"JPaxos": "jpaxos", "S-Paxos": "spaxos", "Raft": "raft"}
 MEASURES = {
@@ -217,14 +217,14 @@ def by_window(**rates: list[float]) -> Sweep:
     def results(protocol: str, window: int) -> dict[str, Any]:
         return {"throughput_rps": rates[protocol][window - 1]}
 
-    return study_of(results, protocol=list(rates), window=[1, 2, 3])
+    return analysed(results, protocol=list(rates), window=[1, 2, 3])
 
 
 @pytest.mark.parametrize(
     ("sweep", "form", "right", "wrong"),
     [
-        (study_of(speedup_by_hosts, replicas=[3, 5]), "gain", "S-Paxos", "JPaxos"),
-        (study_of(speedup_by_hosts, replicas=[3, 5]), "gain", "4.0", "4.1"),
+        (analysed(speedup_by_hosts, replicas=[3, 5]), "gain", "S-Paxos", "JPaxos"),
+        (analysed(speedup_by_hosts, replicas=[3, 5]), "gain", "4.0", "4.1"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "S-Paxos", "JPaxos"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "2", "1"),
         (by_window(jpaxos=[1.0, 5.0, 5.0]), "enough", "2", "3"),

@@ -49,7 +49,7 @@ def without_noise(runs: pd.DataFrame) -> pd.DataFrame:
     return runs.assign(backend="simulation", duration_s=5.0)
 
 
-def study_of(
+def analysed(
     results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
 ) -> Sweep:
     """Return a noise-free `sweep_of` as a `Sweep`."""

@@ -17,8 +17,8 @@ The first of these causes that applies is the bottleneck:
 
 The columns that end in `_share` are fractions from 0 to 1.
 
-Counters do not always show a cause. For a simulated run, `experiments.runner.simulated.causes` then
-tests the `suspects` with pilots.
+Counters do not always show a cause. For a simulated run,
+`experiments.runner.simulated.bottleneck_pilots` then tests the `suspects` with pilots.
 """
 
 import math

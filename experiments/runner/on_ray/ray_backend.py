@@ -45,7 +45,7 @@ from experiments.runner.on_ray.machine_speed import (
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
-from experiments.runner.simulated.pilots import with_piloted_windows_isolated
+from experiments.runner.simulated.window_pilots import with_piloted_windows_isolated
 from experiments.runner.sweep import execute_together
 from experiments.schema.validity import OK
 from experiments.signals import run_async

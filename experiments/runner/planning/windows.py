@@ -1,7 +1,7 @@
 """Guesses the windows that the user has not set, from the bandwidth-delay product.
 
 The guess is instant, so dry runs and time estimates use it. Before a run starts, pilots improve it
-(`experiments.runner.simulated.pilots`).
+(`experiments.runner.simulated.window_pilots`).
 """
 
 import math

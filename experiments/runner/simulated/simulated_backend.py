@@ -15,7 +15,7 @@ from experiments.metrics.run_result import RunResult, to_tables
 from experiments.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
 from experiments.runner.planning import simulation_cost
-from experiments.runner.simulated.causes import cause
+from experiments.runner.simulated.bottleneck_pilots import cause
 from experiments.runner.simulated.local_pool import (
     LocalWorkerPool,
     Report,
@@ -24,7 +24,7 @@ from experiments.runner.simulated.local_pool import (
     map_unordered,
     report,
 )
-from experiments.runner.simulated.pilots import with_piloted_windows
+from experiments.runner.simulated.window_pilots import with_piloted_windows
 from experiments.runner.sweep import execute, failure, with_bottleneck
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig

@@ -11,7 +11,7 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import latency_by_throughput
 from experiments.analysis.sweep import Sweep
 from tests.support.results.result_set import legend_of, with_data
-from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, study_of, sweep_of
+from tests.support.sweeps import analysed, below_peak, missed_peaks, speedup_by_hosts, sweep_of
 
 
 def throughput(sweep: Sweep) -> go.Figure:
@@ -22,26 +22,26 @@ def along_windows(*spaxos_rps: float) -> go.Figure:
     def results(protocol: str, window: int) -> dict[str, Any]:
         return {"throughput_rps": spaxos_rps[window - 1] if protocol == "spaxos" else 100.0}
 
-    return throughput(study_of(results, window=range(1, len(spaxos_rps) + 1)))
+    return throughput(analysed(results, window=range(1, len(spaxos_rps) + 1)))
 
 
 @pytest.mark.parametrize(("clients", "x"), [([10, 20], "window"), ([10, 20, 40], "clients")])
 def test_the_x_axis_has_the_subject_unless_the_load_has_more_values(
     clients: list[int], x: str
 ) -> None:
-    facts = throughput(study_of(window=[1, 2], clients=clients)).layout.meta
+    facts = throughput(analysed(window=[1, 2], clients=clients)).layout.meta
     assert (facts["x"], facts["shape"]) == (x, [1, 2])
 
 
 def test_numbers_get_lines_and_categories_get_bars() -> None:
     for axes, has_lines in (({"window": [1, 2]}, True), ({"case": ["a", "b"]}, False)):
-        traces = with_data(throughput(study_of(**axes)))
+        traces = with_data(throughput(analysed(**axes)))
         assert any(trace.type == "bar" for trace in traces) != has_lines
         assert any("lines" in getattr(trace, "mode", "") for trace in traces) == has_lines
 
 
 def test_one_protocol_has_shades_for_the_next_setting() -> None:
-    figure = throughput(study_of(protocol=["raft"], replicas=[3, 5, 7], window=[1, 2]))
+    figure = throughput(analysed(protocol=["raft"], replicas=[3, 5, 7], window=[1, 2]))
     assert figure.layout.meta["shape"] == [1, 1]
     assert len({trace.line.color for trace in with_data(figure)}) > 1
 
@@ -81,14 +81,14 @@ def test_the_crossover_is_on_both_lines_on_any_scale(
     def results(protocol: str, clients: int) -> dict[str, Any]:
         return {"throughput_rps": clients**2 / 10 if protocol == "spaxos" else 100.0}
 
-    points = study_of(results, clients=[10, 100]).points
+    points = analysed(results, clients=[10, 100]).points
     figure = headline.throughput(None, points, View(log_x=log_x, log_y=log_y))
     (cross,) = figure.select_traces({"meta": crossings.NAME})
     assert (cross.x[0], cross.y[0]) == pytest.approx((clients, 100), rel=1e-3)
 
 
 def test_hover_labels_show_the_chosen_percentile() -> None:
-    points, view = study_of(clients=[10, 100]).points, View(percentile="p95")
+    points, view = analysed(clients=[10, 100]).points, View(percentile="p95")
     figures = [
         headline.throughput(None, points, view),
         headline.latency(points, view),
@@ -99,13 +99,13 @@ def test_hover_labels_show_the_chosen_percentile() -> None:
 
 
 def test_the_latency_has_the_median_and_the_p99() -> None:
-    points = study_of(protocol=["raft"], window=[1, 2]).points
+    points = analysed(protocol=["raft"], window=[1, 2]).points
     drawn = [list(trace.y) for trace in with_data(headline.latency(points))]
     assert drawn == [list(points[column]) for column in ("latency_ms_p50", "latency_ms_p99")]
 
 
 def test_the_only_bar_of_a_category_is_not_offset() -> None:
-    assert {trace.offsetgroup for trace in throughput(study_of()).data} == {None}
+    assert {trace.offsetgroup for trace in throughput(analysed()).data} == {None}
 
 
 def test_a_low_load_in_its_own_panel_is_not_marked_as_a_bound() -> None:

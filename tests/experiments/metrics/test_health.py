@@ -83,7 +83,7 @@ def test_write_downtime_counts_although_reads_succeed(
     row = _row(config, _real(writes, errors))
     assert row["write_unavailability_s"] == pytest.approx(wait_s, nan_ok=True)
     wait = Estimate.of(row, "unavailability_s")
-    assert (wait.value, wait.is_lower_bound) == (np.nan_to_num(wait_s), not has_recovered)
+    assert (wait.value, wait.may_be_higher) == (np.nan_to_num(wait_s), not has_recovered)
     assert is_valid_run(row)
     assert bool(row["outage"]) == is_down
 

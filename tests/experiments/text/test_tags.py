@@ -10,7 +10,7 @@ from experiments.analysis.sweep import Sweep
 from experiments.text import tags
 from experiments.text.headline import WORDS_MAX, count_words, headline_of
 from tests.support.facts import numbers
-from tests.support.sweeps import speedup_by_hosts, study_of, sweep_of, without_noise
+from tests.support.sweeps import analysed, speedup_by_hosts, sweep_of, without_noise
 
 
 def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
@@ -42,7 +42,7 @@ def test_a_test_bed_names_its_link_rate_and_its_quota() -> None:
 def test_regions_and_the_leader_are_named_but_no_negligible_delay(
     delay_ms: float, is_named: bool
 ) -> None:
-    points = study_of(regions=["paris tokyo 220"], network_delay_ms=[delay_ms]).points
+    points = analysed(regions=["paris tokyo 220"], network_delay_ms=[delay_ms]).points
     text = " | ".join(tags.conditions(points))
     assert (text.count("Paris"), text.count("Tokyo")) == (2, 1)
     assert (f"{delay_ms:g}" in numbers(text)) == is_named
@@ -56,7 +56,7 @@ def test_slow_motion_is_named_unless_time_is_virtual(backend: str, shown: list[s
 
 
 def test_only_the_settings_that_all_points_share_are_conditions() -> None:
-    points = study_of(replicas=[3, 5], request_bytes=[777], clients=[42]).points
+    points = analysed(replicas=[3, 5], request_bytes=[777], clients=[42]).points
     assert numbers(" ".join(tags.conditions(points))) == ["777", "42"]
 
 

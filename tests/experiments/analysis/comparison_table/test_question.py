@@ -10,7 +10,7 @@ from experiments.errors import InputError
 from experiments.storage import store
 from experiments.suite import Suite, parse
 from tests.support.results.folders import write_results
-from tests.support.sweeps import study_of, sweep_of
+from tests.support.sweeps import analysed, sweep_of
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ from tests.support.sweeps import study_of, sweep_of
 def test_the_subject_and_the_measure_follow_from_what_was_varied(
     axes: dict[str, Any], subject: str, measure: str
 ) -> None:
-    question = study_of(**axes).table().question
+    question = analysed(**axes).table().question
     assert (question.subject, question.measure) == (subject, measure)
 
 
@@ -61,7 +61,7 @@ def test_a_wrong_subject_or_measure_is_refused_with_the_right_one(
     named: dict[str, str], right: str
 ) -> None:
     with pytest.raises(InputError, match=right):
-        study_of(window=[1, 2]).table(**named)
+        analysed(window=[1, 2]).table(**named)
     with pytest.raises(InputError, match=next(iter(named))):
         parse({"name": "s", "axes": {"window": [1, 2]}, **named})
 

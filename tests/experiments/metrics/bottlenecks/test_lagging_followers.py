@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 from dashboards.figures import headline
-from experiments.analysis.comparison_table.answer import answer
+from experiments.analysis.comparison_table.answer_form import answer
 from experiments.analysis.estimates.estimate import AT_MOST
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import Verdict
@@ -17,7 +17,7 @@ from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.schema.rows import points_in, runs_in
 from experiments.text.text_table import text_table_of
 from tests.support.results.diagnosed import with_detected_bottlenecks
-from tests.support.sweeps import study_of, sweep_of
+from tests.support.sweeps import analysed, sweep_of
 
 SLOW = "follower link 5%"
 
@@ -85,7 +85,7 @@ def sweep() -> Sweep:
             return {"throughput_rps": 1140.0, "limited_by": Cause.LAGGING_FOLLOWER.value}
         return {"throughput_rps": 600.0 if protocol == "jpaxos" else 1500.0}
 
-    return study_of(results, slow_hosts=["", SLOW])
+    return analysed(results, slow_hosts=["", SLOW])
 
 
 def test_an_upper_bound_proves_a_slowdown_but_no_speedup(sweep: Sweep) -> None:

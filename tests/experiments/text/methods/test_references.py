@@ -9,7 +9,7 @@ from actors.protocols.registry import replicated_protocols
 from experiments import __version__
 from experiments.text.methods import references
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 def test_every_replicated_protocol_has_a_reference() -> None:

@@ -54,7 +54,7 @@ def test_the_first_exercise_cannot_import_its_solution_as_later_ones_do() -> Non
     assert (verdict.passed, "primary_backup" in verdict.reason) == (False, True)
 
 
-RELEASED = Path(__file__).parents[3] / "released" / "exercises-f0a051a2"
+RELEASED = Path(__file__).parents[4] / "released" / "exercises-f0a051a2"
 RELEASED_SOLUTIONS = {
     "lost_message": {
         '50 milliseconds."""': '''50 milliseconds."""

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from experiments.metrics.bottlenecks import detection
 from experiments.model.capacity import batch_settings, open_batches
-from experiments.runner.simulated.pilots import run_pilot
+from experiments.runner.simulated.window_pilots import run_pilot
 from experiments.schema.bottleneck import SATURATED_SHARE, WINDOWS, Cause, cause_of
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.rows import Run

@@ -9,9 +9,12 @@ from actors.protocols.config import WorkloadConfig
 from actors.simulation.pilot import Pilot, simulate_pilot
 from actors.simulation.run import SimulationError
 from experiments.runner.planning.windows import with_planned_windows
-from experiments.runner.simulated import pilots
-from experiments.runner.simulated.causes import cause
-from experiments.runner.simulated.pilots import with_piloted_windows, with_piloted_windows_isolated
+from experiments.runner.simulated import window_pilots
+from experiments.runner.simulated.bottleneck_pilots import cause
+from experiments.runner.simulated.window_pilots import (
+    with_piloted_windows,
+    with_piloted_windows_isolated,
+)
 from experiments.schema.rows import Run
 from tests.properties.drawn import row
 from tests.support.simulated import point
@@ -34,7 +37,7 @@ def piloted(monkeypatch: pytest.MonkeyPatch) -> list[WorkloadConfig]:
         configs.append(config)
         return simulate_pilot(config, *length)
 
-    monkeypatch.setattr(pilots, "simulate_pilot", record)
+    monkeypatch.setattr(window_pilots, "simulate_pilot", record)
     return configs
 
 
@@ -47,7 +50,7 @@ def test_pilots_widen_a_window_and_change_nothing_else(piloted: list[WorkloadCon
     chosen = with_piloted_windows(config)
     assert chosen.window > with_planned_windows(config).window
     assert replace(chosen, window=config.window) == config
-    assert {pilot.seed for pilot in piloted} == {pilots.SEED}
+    assert {pilot.seed for pilot in piloted} == {window_pilots.SEED}
 
 
 @pytest.mark.system
@@ -92,14 +95,16 @@ def test_real_hosts_get_pilots_with_their_round_trip(piloted: list[WorkloadConfi
 def test_the_tail_counts_and_a_better_median_excuses_no_loss(
     mean_median_p99: tuple, is_better: bool
 ) -> None:
-    assert pilots.is_better(Pilot(1, *mean_median_p99, {}), Pilot(1, 1, 1, 1, {})) == is_better
+    assert (
+        window_pilots.is_better(Pilot(1, *mean_median_p99, {}), Pilot(1, 1, 1, 1, {})) == is_better
+    )
 
 
 def test_a_failed_pilot_leaves_the_guess(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object) -> None:
         raise SimulationError("a replica stopped")
 
-    monkeypatch.setattr(pilots, "simulate_pilot", fail)
+    monkeypatch.setattr(window_pilots, "simulate_pilot", fail)
     assert with_piloted_windows(point(**CONVOY)) == with_planned_windows(point(**CONVOY))
 
 

@@ -6,15 +6,22 @@ from typing import Any
 import pandas as pd
 import pytest
 
-from experiments.analysis.comparison_table.answer import Cost, Enough, Form, Lead, Speedup, answer
+from experiments.analysis.comparison_table.answer_form import (
+    Cost,
+    Enough,
+    Form,
+    Lead,
+    Speedup,
+    answer,
+)
 from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline_of
 from tests.support.facts import facts
 from tests.support.sweeps import (
+    analysed,
     below_peak,
     missed_peaks,
     speedup_by_hosts,
-    study_of,
     sweep_of,
     without_noise,
 )
@@ -31,11 +38,11 @@ def along_windows(**rates: Sequence[float]) -> Form | None:
     def results(protocol: str, window: int) -> dict[str, Any]:
         return {"throughput_rps": float(rates[protocol][WINDOWS.index(window)])}
 
-    return form_of(study_of(results, protocol=list(rates), window=WINDOWS))
+    return form_of(analysed(results, protocol=list(rates), window=WINDOWS))
 
 
 def test_a_speedup_is_stated_at_both_ends_of_the_subject() -> None:
-    form = form_of(study_of(speedup_by_hosts, replicas=[3, 5, 7]))
+    form = form_of(analysed(speedup_by_hosts, replicas=[3, 5, 7]))
     assert isinstance(form, Speedup)
     assert [(row.settings["replicas"], ratio.times.value) for row, ratio in form.ends] == [
         (3, 2.0),
@@ -105,14 +112,14 @@ def test_a_second_setting_must_not_contradict_the_answer(
         gain = gain_of_large if request_bytes == 200 else 2.0
         return {"throughput_rps": 100 * (gain if protocol == "spaxos" else 1.0)}
 
-    table = study_of(results, replicas=[3, 5], request_bytes=[100, 200]).table("replicas")
+    table = analysed(results, replicas=[3, 5], request_bytes=[100, 200]).table("replicas")
     found = answer(table)
     assert (found and found.section) == ({"request_bytes": 100} if has_answer else None)
 
 
 def test_three_varied_settings_have_no_answer() -> None:
     axes = {"replicas": [3, 5], "window": [1, 2], "request_bytes": [1, 2]}
-    assert form_of(study_of(speedup_by_hosts, **axes)) is None
+    assert form_of(analysed(speedup_by_hosts, **axes)) is None
 
 
 def test_if_protocols_tie_the_answer_is_the_effect_of_the_subject() -> None:
@@ -135,7 +142,7 @@ def test_no_value_is_named_best_while_another_is_below_its_peak() -> None:
 def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
     form = form_of(Sweep(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
     assert isinstance(form, Cost)
-    assert [ratio.verdict.name for _, ratio in form.changes] == ["OPEN", "WORSE"]
+    assert [ratio.verdict.name for _, ratio in form.changes] == ["INCONCLUSIVE", "WORSE"]
 
 
 @pytest.mark.parametrize(("spread", "is_enough"), [(0.0, True), (80.0, False)])
@@ -168,7 +175,7 @@ def test_a_latency_is_stated_with_its_load_if_the_other_loads_agree(
         of_jpaxos = 2.0 if arrival_rate_rps == 100 else busy_ms
         return {"latency_ms_p99": of_jpaxos if protocol == "jpaxos" else 8.0}
 
-    found = answer(study_of(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]).table())
+    found = answer(analysed(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]).table())
     assert (found and found.section["arrival_rate_rps"]) == load
 
 
