@@ -1,4 +1,4 @@
-"""Writes a sweep's answer line. `comparison_table.answer` has decided what it says."""
+"""Writes a sweep's answer line. `answer_form` has decided what it says."""
 
 from collections.abc import Sequence
 from typing import Any, assert_never

@@ -227,9 +227,14 @@ class Retransmitter(Generic[Key]):
         return key in self.unanswered and not self.unanswered[key].is_routed
 
     def choose_receiver(self, key: Key, holders: Sequence[ReplicaId], now: float) -> NodeId:
-        """Record a query, and return its receiver: the next of the `holders` that may be up."""
+        """Record a query, and return its receiver: the next of the `holders` that may be up.
+
+        Holders that report not hearing this replica come last. Behind a one-way cut, each query
+        would otherwise begin with their timeouts.
+        """
         suspects = self._peers.suspects(now)
-        holders = [holder for holder in holders if holder not in suspects] or holders
+        heard = [holder for holder in holders if holder not in suspects] or holders
+        holders = sorted(heard, key=lambda holder: not self._peers.is_connected(holder, now))
         if not self.is_queried(key):
             self.record_sent(key, holders[:1], now)
             return NodeId("replica", holders[0])

@@ -94,6 +94,15 @@ def test_queries_rotate_through_the_replicas_that_know_more() -> None:
     assert query_receivers(nodes)[:5] == [3, 4, 1, 0, 3]
 
 
+def test_replicas_that_do_not_hear_this_one_are_asked_last() -> None:
+    """Each query would otherwise begin with their timeouts, and a log could outrun the fetching."""
+    nodes = lagging(5)
+    nodes.deliver(Alive, to=R2)
+    for deaf in (R3, R4):
+        nodes.nodes[R2].on_message(deaf, Alive(0, len(VALUES), 0, silent=[2]), nodes.now)
+    assert query_receivers(nodes)[:4] == [1, 0, 3, 4]
+
+
 def test_queries_go_to_the_leader_if_no_other_replica_knows_more() -> None:
     nodes = lagging()
     nodes.deliver(Alive, sender=R0, to=R2)
