@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import psutil
 
-from actors.operating_system import ResidentMemory, busy_and_idle_s
+from actors.operating_system import busy_and_idle_s
 from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - a released import path.
 from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - as above.
 
@@ -37,11 +37,6 @@ class CpuUsed(NamedTuple):
 
 CpuInterval = tuple[CpuUsed, CpuUsed]
 """What was used before a process took part in a run, and at the end."""
-
-
-def resident_bytes() -> int:
-    """Return the resident memory of this process."""
-    return ResidentMemory().size_bytes()
 
 
 def declared_link_mbit_s() -> float | None:

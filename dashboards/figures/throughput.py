@@ -1,17 +1,35 @@
 """Plots throughput by clients, replicas, request size or workload, with the computed capacity."""
 
+from collections.abc import Sequence
+from typing import Any
+
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.figures.drawing import bound_marks
 from dashboards.figures.drawing.bar_groups import bar_number
 from dashboards.figures.drawing.builders import Axis
-from dashboards.figures.drawing.curves import has_closed_loads, varies
+from dashboards.figures.drawing.curves import Curve, has_closed_loads, varies
 from dashboards.figures.drawing.facets import Shown, bars, lines, title_against
-from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
-from dashboards.figures.drawing.peak_marks import throughput_lines
+from dashboards.figures.drawing.guides import legend_entry
+from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
+from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
 from experiments.analysis import ENDS, swept_settings
-from experiments.schema import THROUGHPUT, as_asked, points_in, with_variants, without_lower_loads
+from experiments.schema import (
+    AT,
+    THROUGHPUT,
+    Bottleneck,
+    Bound,
+    Point,
+    as_asked,
+    points_in,
+    with_variants,
+    without_lower_loads,
+)
+from experiments.suite import SUITES_OF_PEAKS
+
+_MEASURES = (Shown(Axis.of(THROUGHPUT)),)
 
 
 @theme.plot(
@@ -121,3 +139,34 @@ def landscape(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     layout = place_settings(points, view, x="replicas", directions=["columns"])
     title = title_against(layout, "replicas", landscape.title, "Throughput and latency")
     return lines(title, layout, measures, has_capacity=True)
+
+
+def throughput_lines(
+    title: str, layout: Layout, notes: Sequence[str] = (), **options: Any
+) -> go.Figure:
+    """Plot the throughput as `lines` does, with hollow markers where it is only a bound."""
+    if bounds := set(map(_bound, points_in(layout.points))) - {"exact"}:
+        explained = bound_marks.explanations(bounds, has_bars=False)
+        notes = [*notes, *(sentence for _, sentence in explained)]
+        options["draw"] = _marked_line
+    return lines(title, layout, _MEASURES, notes=notes, **options)
+
+
+def _bound(point: Point) -> Bound:
+    """Return a marker's bound. A throughput at a load that the user chose is no lower bound."""
+    bound = Bottleneck.of(point).bound
+    stands_for_peak = point["peak_role"] == AT or point["suite"] in SUITES_OF_PEAKS
+    return "exact" if bound == "at least" and not stands_for_peak else bound
+
+
+def _marked_line(curve: Curve, x: str, y: str) -> list[dict[str, Any]]:
+    trace = measured_line(curve, x, y)
+    shape = trace["marker"]["symbol"]
+    symbols = [bound_marks.symbol(shape, _bound(point)) for point in curve.records]
+    outline = {"width": 2, "color": theme.colour(curve.protocol)}
+    marked = trace | {"marker": trace["marker"] | {"symbol": symbols, "line": outline}}
+    if symbols[0] == shape:
+        return [marked]
+    # The legend would show the first marker, and a hollow one never stands for a protocol.
+    entry = legend_entry(curve.name, marker=trace["marker"], line=trace["line"])
+    return [marked | {"showlegend": False}, entry.update(legendgroup=curve.name).to_plotly_json()]

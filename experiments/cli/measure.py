@@ -10,12 +10,11 @@ from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.scorecards import show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
-from experiments.reproduction.measure import MeasurementPlan
+from experiments.reproduction.measure import MeasurementPlan, disturbance_of
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
-from experiments.reproduction.real_hosts.disturbance import disturbance_of
 from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.runner.progress.machine_pace import least_slowness

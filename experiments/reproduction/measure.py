@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 import msgspec
+import pandas as pd
 
 from actors.notation.formatting import listed
 from actors.operating_system import equal_cores, pin_thread
+from experiments.analysis.warnings.result_checks import check_results, group_by_rule
 from experiments.errors import InputError
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
@@ -26,11 +28,12 @@ from experiments.reproduction.real_hosts.hardware import (
     Hardware,
     Setup,
 )
-from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
+from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of, runs_by_suite
 from experiments.reproduction.real_hosts.survey import find_hardware
 from experiments.reproduction.selection import wanted_figures
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import missing_runs
+from experiments.schema.validity import is_valid
 from experiments.storage.reproduction_files import known_options
 from experiments.suite import RunSpec, Suite, evaluations
 from experiments.terminal import Terminal
@@ -43,6 +46,9 @@ OWN_TEST_BED_VARIABLE = "PAXOSCOPE_MEASURES_ON"
 
 _ACTORS_START_S = 5.0
 """How long each repeat of a suite waits for new actors, on hosts with a whole core."""
+
+
+_RULE = "busy-machine"
 
 
 class MeasurementPlan(NamedTuple):
@@ -158,3 +164,13 @@ def _set_limits(plan: MeasurementPlan, suite: Suite) -> None:
             cores=plan.hardware.host_cores if suite.name in suites.WITH_QUOTA else 0,
         )
         testbed.find(int(os.environ[OWN_TEST_BED_VARIABLE])).set_limits(limits)
+
+
+def disturbance_of(folder: Path) -> str:
+    """Return the warning about other programs in the runs of a measurement; "" if there is none."""
+    tables = runs_by_suite(folder).values()
+    if not tables:
+        return ""
+    runs = pd.concat(tables, ignore_index=True)
+    summaries = group_by_rule(check_results(runs[is_valid(runs)]))
+    return next((summary.text for summary in summaries if summary.name == _RULE), "")

@@ -8,8 +8,7 @@ import pandas as pd
 
 from experiments.metrics.host_usage import usage_by_role
 from experiments.metrics.measurement_window import measured_window
-from experiments.metrics.network_cost import NETWORK_COSTS
-from experiments.metrics.role_costs import role_costs
+from experiments.metrics.role_costs import NETWORK_COSTS, role_costs
 from experiments.schema.rows import runs_in
 from experiments.storage.table_files import (
     ResultsError,

@@ -12,8 +12,8 @@ from dash import ALL, html
 
 from dashboards.app.components import help_button, select
 from experiments.errors import ArgumentError, InputError
-from experiments.extras.advice.form_limits import CHOICES, MAXIMA
 from experiments.extras.advice.question import Question, format_link
+from experiments.extras.advice.question_numbers import CHOICES, MAXIMA
 from experiments.text import listed
 
 FORM = {"design-field": ALL}

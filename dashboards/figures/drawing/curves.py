@@ -15,7 +15,6 @@ from typing import Any, Self
 import numpy as np
 import pandas as pd
 
-from dashboards.figures.drawing.guides import halo
 from dashboards.figures.style import theme
 from experiments.analysis import (
     SETTINGS,
@@ -46,8 +45,6 @@ LATENCIES: Mapping[str, str] = MappingProxyType({**PERCENTILE_COLUMNS, "mean": "
 
 _LINES_MAX = 12
 """More curves cannot be told apart in one figure."""
-
-ring_around = halo  # Release 0.1.0 had it here, under this name.
 
 
 @dataclass(frozen=True)

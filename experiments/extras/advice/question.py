@@ -18,8 +18,7 @@ from actors.notation.spelling import format_number
 from actors.protocols.clients import regions
 from actors.services.workloads import WORKLOADS
 from experiments.errors import ArgumentError, InputError
-from experiments.extras.advice.form_limits import form_accepts
-from experiments.extras.advice.question_numbers import NUMBERS
+from experiments.extras.advice.question_numbers import NUMBERS, form_accepts
 from experiments.suite import Suite
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import (

@@ -11,7 +11,7 @@ import pandas as pd
 
 from experiments.analysis.estimates import duets
 from experiments.analysis.estimates.estimate import ENDS
-from experiments.metrics.network_cost import NETWORK_COSTS
+from experiments.metrics.role_costs import NETWORK_COSTS
 from experiments.reproduction.readings import Points, points_of
 from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.schema.bottleneck import DELAYS, WINDOWS, Cause

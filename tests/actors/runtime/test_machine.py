@@ -9,16 +9,16 @@ import pytest
 from actors.runtime.machine import (
     CpuInterval,
     CpuUsed,
+    ResidentMemory,
     background_cpu_share,
     clock_id,
     cpu_used,
     machine_id,
-    resident_bytes,
 )
 
 
 def test_the_resident_memory_is_measured_for_this_process() -> None:
-    assert resident_bytes() > 1 << 20
+    assert ResidentMemory().size_bytes() > 1 << 20
 
 
 def interval(

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 import paxoscope
-from experiments.metrics.network_cost import NETWORK_COSTS
+from experiments.metrics.role_costs import NETWORK_COSTS
 from experiments.schema.phases import PHASE_COLUMNS
 from experiments.storage import store
 from experiments.suite.definition import MAIN_MEASURES
