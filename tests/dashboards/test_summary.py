@@ -1,8 +1,8 @@
 """`Findings` gives programs the answer and the rows of the comparison table."""
 
 import pandas as pd
-from dashboards.findings import Findings, find
 
+from dashboards.summary import Findings, find
 from experiments.analysis.estimates.points import aggregate_repeats
 from tests.support.facts import facts, numbers
 from tests.support.sweeps import speedup_by_hosts, sweep_of

@@ -6,10 +6,10 @@ import sys
 
 import pytest
 
+from actors.operating_system import ResidentMemory
 from actors.runtime.machine import (
     CpuInterval,
     CpuUsed,
-    ResidentMemory,
     background_cpu_share,
     clock_id,
     cpu_used,

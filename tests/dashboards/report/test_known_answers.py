@@ -10,9 +10,9 @@ from typing import Any
 import numpy as np
 import plotly.graph_objects as go
 import pytest
-from dashboards.findings import compared_runs, find, host_load
 
 from dashboards.figures import headline
+from dashboards.figures.host_load import compared_runs, host_load
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency import (
     latency_by_clients,
@@ -27,6 +27,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.tuning import best_settings, readers, reads_and_writes
+from dashboards.summary import find
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all

@@ -6,8 +6,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 import pytest
-from dashboards.findings import find
 
+from dashboards.summary import find
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.warnings.result_checks import check_results

@@ -2,9 +2,10 @@
 
 import pandas as pd
 import pytest
-from dashboards.findings import compared_runs, find
 
+from dashboards.figures.host_load import compared_runs
 from dashboards.figures.throughput import throughput_by_clients
+from dashboards.summary import find
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.schema.variants import with_variants
 from experiments.storage.presentations import protocol_name

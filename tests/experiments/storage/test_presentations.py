@@ -109,11 +109,11 @@ def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path:
     assert "QuickPaxos" in report
     assert "#12AB34" in report
     program = (
-        "from dashboards.export import methods as m, references as r\n"
+        "from experiments.text.methods import paragraph as m, references as r\n"
         "from dashboards.figures.offloading import way\n"
         "from experiments.storage import presentations, store\n"
-        "runs = store.runs('results/s')\n"
-        "print(m.methods(runs, r.LATEX), r.bibtex(m.cited(runs)))\n"
+        "runs = store.read_runs('results/s')\n"
+        "print(m.methods_paragraph(runs, r.LATEX), r.bibtex(m.cited(runs)))\n"
         "print(way('quick'), presentations.comparisons())"
     )
     printed = python(tmp_path, code, "-c", program)
