@@ -14,7 +14,7 @@ from experiments.storage import store
 
 before = psutil.Process().num_threads()
 folder = "tests/released/results-aecb5053"
-for table in (store.runs(folder), store.counters(folder)):
+for table in (store.read_runs(folder), store.counters(folder)):
     store.encode(store.arrow(table))
 print(psutil.Process().num_threads() - before)
 """
