@@ -19,8 +19,8 @@ from rich.text import Text
 
 from actors.runtime.cores import available_cores
 from experiments.runner import backends
-from experiments.runner.events import SweepObserver
 from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster

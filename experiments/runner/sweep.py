@@ -29,7 +29,8 @@ from experiments.metrics.redundancy import replicas_behind
 from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import capacity
-from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started, SweepObserver
+from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
+from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import GridPlan, Plan
 from experiments.runner.point_windows import PointWindows
 from experiments.runner.suite_plan import first_stage

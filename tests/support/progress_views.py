@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Sequence
 
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import GridPlan
 from experiments.runner.progress.state import CommandProgress
 from experiments.schema.rows import Run

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from pandas.testing import assert_frame_equal
 
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.sweep import Backend, pending_runs, run_all
 from experiments.storage import store
 from experiments.storage.journal import Row

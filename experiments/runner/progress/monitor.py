@@ -30,7 +30,7 @@ from actors.protocols.clients.latency_histogram import (
     bucket_value_s,
     percentile_s,
 )
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.state import CommandProgress
 from experiments.storage import progress_file
 from experiments.suite import RunSpec, describe_run

@@ -11,7 +11,7 @@ from rich.text import Text
 from actors.notation.formatting import MISSING_VALUE, format_duration
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.metrics.health import failure_reason
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.state import CommandProgress
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name

@@ -16,7 +16,7 @@ from typing import NamedTuple, Self
 
 from actors.notation.formatting import counted, format_duration
 from actors.runtime.cores import available_cores
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import Forecast
 from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.simulation_cost import run_s

@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.runner import backends, suite_run
-from experiments.runner.events import SweepObserver
+from experiments.runner.observer import SweepObserver
 from experiments.runner.open_backends import OpenBackends
 from experiments.runner.progress import monitor
 from experiments.runner.suite_run import Command
