@@ -28,8 +28,8 @@ import pandas as pd
 import uvloop
 
 # Workers run this file in older checkouts too, so these two use their old paths.
-from experiments.results.estimates.student_t import student_t_975  # type: ignore[import-not-found]
 from experiments.results.metrics.run_metrics import run_metrics  # type: ignore[import-not-found]
+from experiments.results.statistics import student_t_975  # type: ignore[import-not-found]
 from msgspec.structs import replace
 
 from actors.protocols.types import NodeId
