@@ -14,7 +14,7 @@ from pathlib import PurePath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.export.tables import table_caveats
+from dashboards.export.tables import shown_rows, table_caveats
 from dashboards.figures.catalogue import entry_of
 from dashboards.figures.drawing.curves import at_lowest_load, size_name, varies
 from dashboards.figures.drawing.grid import facts_of
@@ -24,7 +24,15 @@ from dashboards.figures.latency import delay_measures
 from dashboards.figures.offloading import baseline_protocol, low_load_points
 from dashboards.figures.style import theme
 from experiments.analysis import KEYS, REGION, Sweep, aggregate_repeats, place_in_regions
-from experiments.schema import BELOW, DOWNTIME, MEAN_LATENCY, P99, has_peaks, is_valid, runs_in
+from experiments.schema import (
+    DOWNTIME,
+    LOWER_LOADS,
+    MEAN_LATENCY,
+    P99,
+    has_peaks,
+    is_valid,
+    runs_in,
+)
 from experiments.storage import protocol_name
 from experiments.suite import PERCENTILE_COLUMNS
 from experiments.text import (
@@ -59,7 +67,7 @@ def of_table(sweep: Sweep) -> str:
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
     is_p99_shown = P99 in (PERCENTILE_COLUMNS[sweep.percentile], table.question.measure)
-    if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in table.unfolded):
+    if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in shown_rows(table)):
         parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
     if (table.points["overloaded"] > 0).any():
         parts.append("A dash replaces the latency of an overloaded point.")
@@ -130,7 +138,7 @@ def _drawn_load_phrase(runs: pd.DataFrame) -> str:
     rates = runs["arrival_rate_rps"]
     if len(at_highest_load(runs)) < len(runs):
         return "at each load"
-    if has_peaks(runs) and runs["tuned"].all() and (runs["peak_role"] != BELOW).all():
+    if has_peaks(runs) and runs["tuned"].all() and not runs["peak_role"].isin(LOWER_LOADS).any():
         return "at the peak"
     if varies(rates) or (not rates.any() and varies(runs["clients"])):
         return "at the load that the figure names for each line"

@@ -6,7 +6,9 @@
 
 import math
 from collections.abc import Iterable, Sequence
+from itertools import groupby
 from numbers import Real
+from operator import attrgetter
 from typing import Any, NamedTuple, Self
 
 import pandas as pd
@@ -24,14 +26,17 @@ from experiments.analysis import (
     Marking,
     Row,
     Sweep,
+    is_latency,
     is_quantity,
     swept_settings,
 )
 from experiments.schema import (
     MEASURES,
+    MEDIAN,
     THROUGHPUT,
     cell,
     has_own_latencies,
+    has_rates,
     in_tables,
     named_by_suite,
     points_in,
@@ -44,11 +49,13 @@ from experiments.text import (
     ends_text,
     footnotes,
     format_significant,
+    group_headings,
     latex_text,
     markdown_text,
     marked_caveats,
     marked_heading,
     measure_heading,
+    queueing_caveats,
     safely_rounded,
     setting_heading,
     sweep_caveats,
@@ -95,46 +102,69 @@ def latex_with_notes(sweep: Sweep, table: ComparisonTable, percentile: str = "")
 
 def table_caveats(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
     """Return the caveats of the whole sweep, and then the footnotes of the `result_table`."""
-    columns = list(_number_columns(table, percentile).values())
-    return [*sweep_caveats(sweep, table), *marked_caveats(sweep, table, table.unfolded, columns)]
+    columns = [column.marks for column in _number_columns(table, percentile)]
+    marked = marked_caveats(sweep, table, shown_rows(table), columns)
+    return [*sweep_caveats(sweep, table), *marked, *queueing_caveats(table)]
+
+
+def shown_rows(table: ComparisonTable) -> Sequence[Row]:
+    """Return a row for each point or, with `load = "auto"`, for each peak and reference rate."""
+    return table.folded if has_rates(table.points) else table.unfolded
 
 
 def result_table(table: ComparisonTable, percentile: str = "") -> pd.DataFrame:
-    """Return a row for each point of a comparison table: its settings, measures and ratios.
+    """Return the `shown_rows` of a comparison table: their settings, measures and ratios.
 
-    Column titles contain their units. `percentile`, such as "p95", defaults to the suite's.
+    Column titles contain their units. If rows have two loads, each title is a pair that begins with
+    the heading of its group. `percentile`, such as "p95", defaults to the suite's.
     """
-    rows, question = table.unfolded, table.question
+    rows, question = shown_rows(table), table.question
     names = Names(table)
-    columns: dict[str, Sequence[object]] = {
-        "Protocol": [names.contender(row.contender) for row in rows]
+    columns: dict[tuple[str, str], Sequence[object]] = {
+        ("", "Protocol"): [names.contender(row.contender) for row in rows]
     }
     chosen = [key for key in swept_settings(table.points) if key in (*LOADS, *SHOWN_CHOICES)]
+    if has_rates(table.points):  # They differ between the two loads of a row.
+        chosen = []
     varied = [each for key in table.keys for each in (key, *question.companions(key))]
     for key in dict.fromkeys([*varied, *question.contender.companions, *chosen]):
         title, values = _setting_column(key, [cell(row.highest, key) for row in rows], table)
-        columns[title] = values
-    for title, column in _number_columns(table, percentile).items():
+        columns["", title] = values
+    for group, title, marks in _number_columns(table, percentile):
         name, _, unit = title.partition(" (")
-        cells = [Marked.of(column, row) for row in rows]
+        cells = [Marked.of(marks, row) for row in rows]
         # Smaller throughputs keep their unit, because 392 requests/s would read 0.392.
-        if title == MEASURES[THROUGHPUT].title and table.points[THROUGHPUT].min() >= 1e3:
+        if title == MEASURES[THROUGHPUT].title and min(r.highest[THROUGHPUT] for r in rows) >= 1e3:
             unit = f"k {unit}"
             cells = [each and each._replace(estimate=each.estimate.per(1e3)) for each in cells]
-        heading = marked_heading(name, column.heading)
-        columns[f"{heading} ({unit}" if unit else heading] = cells
-    return pd.DataFrame(columns, dtype=object)
+        heading = marked_heading(name, marks.heading)
+        columns[group, f"{heading} ({unit}" if unit else heading] = cells
+    frame = pd.DataFrame(columns, dtype=object)
+    return frame if has_rates(table.points) else frame.droplevel(0, axis=1)
 
 
-def _number_columns(table: ComparisonTable, percentile: str) -> dict[str, ColumnMarks]:
-    """Return the measure and ratio columns by title."""
-    marking = Marking(table, table.unfolded)
-    titles = _measure_titles(table, percentile)
-    columns = {title: marking.of_measure(measure) for measure, title in titles.items()}
-    main = measure_heading(table.question.measure)
-    for base, ratio_of in Names(table).ratios(table.unfolded):
-        columns[f"{main} ratio (vs. {base})"] = marking.of_ratios(ratio_of)
-    return columns
+class _NumberColumn(NamedTuple):
+    group: str
+    title: str
+    marks: ColumnMarks
+
+
+def _number_columns(table: ComparisonTable, percentile: str) -> list[_NumberColumn]:
+    """Return the columns of measures and then of ratios, in two groups if rows have two loads."""
+    rows, main = shown_rows(table), table.question.measure
+    marking, titles = Marking(table, rows), _measure_titles(table, percentile)
+    groups = group_headings(rows) if has_rates(table.points) else ("", "")
+    columns = [
+        _NumberColumn(groups[is_latency(measure)], title, marking.of_measure(measure))
+        for measure, title in titles.items()
+    ]
+    other = THROUGHPUT if is_latency(main) else MEDIAN
+    for measure in [main, other] if any(groups) else [main]:
+        for base, ratio_of in Names(table).ratios(rows, measure):
+            title = f"{measure_heading(measure)} ratio (vs. {base})"
+            marks = marking.of_ratios(ratio_of, measure)
+            columns.append(_NumberColumn(groups[is_latency(measure)], title, marks))
+    return sorted(columns, key=lambda column: groups.index(column.group))
 
 
 def _setting_column(
@@ -185,8 +215,8 @@ def to_latex(table: pd.DataFrame, notes: Sequence[str] = ()) -> str:
     layout = "".join(map(_latex_layout, columns))
     names, units = zip(*map(_split_title, columns), strict=True)
     rows = zip(*(_latex_cells(column) for column in columns), strict=True)
-    span = len(columns) + sum(any(column.remarks) for column in columns)
-    header = [_latex_row(map(_latex_head, columns, names))]
+    span = _latex_span(columns)
+    header = [*_latex_groups(columns), _latex_row(map(_latex_head, columns, names))]
     if any(units):
         header.append(_latex_row(map(_latex_head, columns, units)))
     return "\n".join(
@@ -222,6 +252,7 @@ class _Column(NamedTuple):
     remarks: Sequence[str]
     """What follows each number: its other marks, and its interval in parentheses."""
     is_number: bool
+    group: str
 
 
 def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
@@ -231,7 +262,8 @@ def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
     is_number = bool(present) and all(isinstance(cell, Marked | Real) for cell in present)
     texts = ["" if _is_missing(cell) else _format_cell(cell) for cell in cells]
     remarks = [_remarks(cell) if isinstance(cell, Marked) else "" for cell in cells]
-    return _Column(str(title), texts, remarks, is_number)
+    group, name = title if isinstance(title, tuple) else ("", title)
+    return _Column(str(name), texts, remarks, is_number, group)
 
 
 def _as_marked(value: object) -> object:
@@ -265,7 +297,7 @@ def _remarks(cell: Marked) -> str:
 
 def _markdown_column(column: _Column) -> list[str]:
     """Return the title, the rule below it and the cells of a column, padded to one width."""
-    title = markdown_text(column.title)
+    title = markdown_text(f"{column.group}: {column.title}" if column.group else column.title)
     if column.is_number:
         cells = [
             f"{number} {interval}" if interval else number
@@ -297,6 +329,21 @@ def _latex_layout(column: _Column) -> str:
     bound_sign = r"\geq" if any(cell[:1] in _RELATIONS for cell in column.cells) else ""
     interval_column = "@{ }l" if any(column.remarks) else ""
     return f"S[table-format={bound_sign}{whole_digits}.{decimal_digits}]{interval_column}"
+
+
+def _latex_span(columns: Iterable[_Column]) -> int:
+    return sum(2 if any(column.remarks) else 1 for column in columns)
+
+
+def _latex_groups(columns: Sequence[_Column]) -> list[str]:
+    """Return the row with the headings of the column groups, and the rules below it, if any."""
+    headings, rules, end = [], [], 0
+    for name, group in groupby(columns, attrgetter("group")):
+        span = _latex_span(group)
+        headings.append(rf"\multicolumn{{{span}}}{{c}}{{{latex_text(name)}}}")
+        rules += [rf"\cmidrule(lr){{{end + 1}-{end + span}}}"] if name else []
+        end += span
+    return [_latex_row(headings), " ".join(rules)] if rules else []
 
 
 def _split_title(column: _Column) -> tuple[str, str]:

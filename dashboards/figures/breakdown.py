@@ -24,9 +24,22 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, usual_load
+from experiments.analysis import LOADS, reference_order, usual_load
 from experiments.errors import InputError
-from experiments.schema import ALL, PHASE_COLUMNS, PHASES, SLOWEST, Phase, has_peaks, mean_phases
+from experiments.schema import (
+    ALL,
+    PHASE_COLUMNS,
+    PHASES,
+    POINT,
+    SLOWEST,
+    Phase,
+    as_asked,
+    at_rates,
+    has_peaks,
+    has_rates,
+    mean_phases,
+    varying,
+)
 from experiments.suite import one_of
 from experiments.text import OVERLOADED, format_three_digits, setting_phrase
 
@@ -48,6 +61,7 @@ _COLOURS = {
 """Each phase's fill and text colour. The network legs are grey. No protocol has these fills."""
 
 _BAR_PIXELS = 32
+_RATE = "arrival_rate_rps"
 
 
 class _Bar(NamedTuple):
@@ -132,6 +146,8 @@ def _place(runs: pd.DataFrame, view: View) -> Layout:
     load = usual_load(runs)
     if view.columns or load in (view.rows, *view.where):
         return place_settings(runs, view, x="")
+    if has_rates(runs):
+        return _place_rates(at_rates(runs), view)
     if has_peaks(runs):
         return _place_search(runs, view)
     curves = split_into_curves(runs, load)
@@ -154,14 +170,37 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
     has_lower_loads = set(lowest.points["run_id"]) != set(peak.points["run_id"])
     if not (peak.tuning and has_lower_loads and have_same_rows and peak.printed == lowest.printed):
         return place_settings(runs, view, x="")
-    panels = [
-        panel._replace(column=column, settings={"clients": label}, labels=[*panel.labels, label])
-        for pair in zip(lowest.panels, peak.panels, strict=True)
-        for column, (label, panel) in enumerate(zip(("lowest load", "peak"), pair, strict=True))
-    ]
-    points = pd.concat([lowest.points, peak.points])
     tuning = "with the client counts and settings from the peak search"
-    return replace(peak, panels=panels, points=points, tuning=tuning)
+    return replace(_side_by_side("clients", {"lowest load": lowest, "peak": peak}), tuning=tuning)
+
+
+def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
+    """Put the reference rate beside each protocol's highest rate, if that is another one."""
+    rates, asked = runs[_RATE], as_asked(runs)
+    designs = asked.groupby(varying(asked, [key for key in POINT if key != _RATE])).ngroup()
+    ranks = rates.map(reference_order(runs).index)
+    is_reference = ranks == ranks.groupby(designs).transform("min")
+    is_highest = rates == rates.groupby(designs).transform("max")
+    if is_reference.equals(is_highest):
+        return place_settings(runs[is_reference], view, x="", pooled=[_RATE])
+    reference, highest = (
+        place_settings(runs[is_chosen], view, x="", directions=["rows"], pooled=[_RATE])
+        for is_chosen in (is_reference, is_highest)
+    )
+    if [row.labels for row in reference.panels] != [row.labels for row in highest.panels]:
+        return reference
+    return _side_by_side(_RATE, {"reference rate": reference, "highest rate": highest})
+
+
+def _side_by_side(load: str, layouts: Mapping[str, Layout]) -> Layout:
+    """Join single-column layouts that have the same rows. Their names label the columns."""
+    panels = [
+        panel._replace(column=column, settings={load: label}, labels=[*panel.labels, label])
+        for row in zip(*(layout.panels for layout in layouts.values()), strict=True)
+        for column, (label, panel) in enumerate(zip(layouts, row, strict=True))
+    ]
+    *_, last = layouts.values()
+    return replace(last, panels=panels, points=pd.concat(each.points for each in layouts.values()))
 
 
 def _splits(layout: Layout, phases: pd.DataFrame, *, by_host: bool | None) -> Mapping[str, Split]:

@@ -19,6 +19,7 @@ from dashboards.figures.breakdown import latency_breakdown, traced_runs
 from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.designs import designs
 from dashboards.figures.distribution import latency_cdf, latency_distribution
+from dashboards.figures.drawing.curves import at_lowest_load
 from dashboards.figures.drawing.grid import facts_of, with_printed_values
 from dashboards.figures.drawing.layout import AUTOMATIC, View, offered_values
 from dashboards.figures.host_load import compared_settings, host_usage, read_load
@@ -36,7 +37,7 @@ from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.figures.transport_cost import cost_per_curve, transport_costs
 from experiments.analysis import WARNINGS, Sweep, accepted_p99_ms, aggregate_repeats, read_regions
 from experiments.errors import InputError
-from experiments.schema import is_valid
+from experiments.schema import has_rates, is_valid
 from experiments.storage import measurements_of
 from experiments.suite import FIGURES as OF_REPRODUCTION
 from experiments.text import setting_phrase
@@ -313,7 +314,7 @@ def _headline_entry(
 
 def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
     """Read the latency by region, which is the only argument of the figures of regions."""
-    return [read_regions(folder, runs)]
+    return [read_regions(folder, at_lowest_load(runs) if has_rates(runs) else runs)]
 
 
 def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:

@@ -1,6 +1,5 @@
 """The figures of the first screen: throughput, latency, downtime and costs, along the subject."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 
 import pandas as pd
@@ -8,10 +7,27 @@ import plotly.graph_objects as go
 
 from dashboards.figures.compared_pair import ProtocolPair
 from dashboards.figures.drawing.curves import LATENCIES
-from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
+from dashboards.figures.drawing.layout import (
+    AT_LOWEST_LOADS,
+    AT_PEAKS,
+    AUTOMATIC,
+    Layout,
+    View,
+    place_settings,
+)
+from dashboards.figures.drawing.measure_axes import ThroughputAxis
 from dashboards.figures.drawing.measure_panels import measure_panels
 from dashboards.figures.style import theme
-from experiments.analysis import BELOW_PEAK, PROTOCOL, REGION, Question, with_bounds
+from experiments.analysis import (
+    IS_HIGHEST,
+    IS_REFERENCE,
+    LOADS,
+    PROTOCOL,
+    REGION,
+    Question,
+    is_latency,
+    with_roles,
+)
 from experiments.errors import InputError
 from experiments.schema import (
     DOWNTIME,
@@ -20,11 +36,16 @@ from experiments.schema import (
     MEDIAN,
     THROUGHPUT,
     as_asked,
+    at_rates,
     baseline_name,
+    has_peaks,
+    has_rates,
     named_by_suite,
+    points_in,
     with_variants,
 )
 from experiments.suite import MAIN_MEASURES, PERCENTILE_COLUMNS, one_of
+from experiments.text import load_phrase
 
 COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, DOWNTIME, *LATENCIES.values())]
 """The main measures that `request_cost` plots: CPU time, network cost and the phases."""
@@ -46,7 +67,12 @@ def throughput(
     if points is None:
         assert comparison, "there must be a comparison or points"
         points = pd.concat([curve.rows for curve in comparison.curves], ignore_index=True)
-    return _draw(throughput.title, points, view, subject, THROUGHPUT)
+    question = Question.of(points, subject)
+    points = with_roles(points, question)
+    if not _shows_rows(points, question, view):
+        return _draw(throughput.title, place(points, question, view), question, THROUGHPUT)
+    layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+    return _draw("Peak throughput", layout, question, THROUGHPUT)
 
 
 @theme.plot("Latency", "Lower is better.", caption="Latency vs. the swept setting.")
@@ -57,7 +83,12 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
     if percentile not in offered:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")
     further = {} if offered[percentile] == MEDIAN else {percentile: offered[percentile]}
-    return _draw(latency.title, points, view, subject, MEDIAN, further=further)
+    question = Question.of(points, subject)
+    layout = _place_latencies(with_roles(points, question), question, view)
+    x = ThroughputAxis(layout) if is_against_throughput(layout) else None
+    load, *other_loads = {load_phrase(point) for point in points_in(layout.points)}
+    title = latency.title if other_loads else f"{latency.title} at {load}"
+    return measure_panels(title, layout, question.subject, MEDIAN, further, against=x)
 
 
 @theme.plot(
@@ -67,7 +98,8 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
 )
 def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the downtime that clients observe."""
-    return _draw(longest_wait.title, points, view, subject, DOWNTIME)
+    question = Question.of(points, subject)
+    return _draw(longest_wait.title, place(points, question, view), question, DOWNTIME)
 
 
 @theme.plot(
@@ -85,26 +117,63 @@ def request_cost(
     measure = measure or (of_suite if of_suite in COSTS else "bytes_per_request")
     if measure not in COSTS:
         raise InputError(f"measure {measure!r}: {one_of(measure, COSTS)}")
-    return _draw(MEASURES[measure].label, points, view, subject, measure)
-
-
-def _draw(
-    title: str,
-    points: pd.DataFrame,
-    view: View,
-    subject: str,
-    measure: str,
-    *,
-    further: Mapping[str, str] = {},
-) -> go.Figure:
     question = Question.of(points, subject)
-    marked = (
-        with_bounds(points, question)
-        if measure == THROUGHPUT
-        else points.assign(**{BELOW_PEAK: False})
-    )
-    layout = place(marked, question, view)
-    return measure_panels(title, layout, question.subject, measure, further)
+    points = with_roles(points, question)
+    if is_latency(measure):
+        layout = _place_latencies(points, question, view)
+    elif _shows_rows(points, question, view):
+        layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+    else:
+        layout = place(points, question, view)
+    return _draw(MEASURES[measure].label, layout, question, measure)
+
+
+def _draw(title: str, layout: Layout, question: Question, measure: str) -> go.Figure:
+    return measure_panels(title, layout, question.subject, measure, further={})
+
+
+def is_against_throughput(layout: Layout) -> bool:
+    """Return whether the latencies of a layout form curves that lead up to a peak.
+
+    Request rates that the user has chosen keep their own axis, and so does a view's `x`.
+    """
+    is_along_load = layout.x == "clients" or (layout.x in LOADS and has_rates(layout.points))
+    return is_along_load and layout.is_x_numeric and layout.has_lines and not layout.view.x
+
+
+def has_whole_curves(points: pd.DataFrame, question: Question) -> bool:
+    """Return whether `load = "auto"` has measured several rates, and only the protocol varies."""
+    if not has_rates(points) or _own_subjects(points, question) or REGION in points:
+        return False
+    return _most_loads(as_asked(with_variants(at_rates(points))), question) > 1
+
+
+def _own_subjects(points: pd.DataFrame, question: Question) -> list[str]:
+    """Return the varied settings, except for the folder if a baseline is overlaid."""
+    return [key for key in question.varied if key != FOLDER or not baseline_name(points)]
+
+
+def _shows_rows(points: pd.DataFrame, question: Question, view: View) -> bool:
+    """Return whether a figure has a point per table row, because searches chose the loads."""
+    asks_for_loads = not {view.x, view.rows, view.columns, *view.where}.isdisjoint(LOADS)
+    if asks_for_loads or question.has_common_loads or not has_peaks(points):
+        return False
+    return has_rates(points) or bool(_own_subjects(points, question))
+
+
+def _place_rows(points: pd.DataFrame, question: Question, view: View) -> Layout:
+    """Return the layout of one point per table row. The figure's title says which."""
+    return replace(place(points.assign(peak_role=""), question, view), tuning="")
+
+
+def _place_latencies(points: pd.DataFrame, question: Question, view: View) -> Layout:
+    if has_whole_curves(points, question) or not _shows_rows(points, question, view):
+        return place(at_rates(points) if has_rates(points) else points, question, view)
+    references = points[points[IS_REFERENCE]]
+    layout = _place_rows(references, question, view)
+    if references["clients"].nunique() == 1 or has_rates(points):
+        return layout
+    return replace(layout, tuning=AT_PEAKS if references[IS_HIGHEST].all() else AT_LOWEST_LOADS)
 
 
 def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> Layout:

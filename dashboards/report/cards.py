@@ -13,7 +13,6 @@ from dashboards.figures.distribution import latency_cdf
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
-from dashboards.figures.latency import latency_by_throughput
 from dashboards.figures.selection.choices import CARDS, FigureChoice
 from dashboards.figures.style import theme
 from dashboards.report import first_screen
@@ -88,7 +87,7 @@ def _restyle(figure: go.Figure, plot: theme.FigureType[...]) -> None:
     first_screen.restyle(figure)
     figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # See stacked_panels.js.
     figure.update_yaxes(showline=False, ticks="", ticklabelstandoff=6)
-    if plot in (latency_by_throughput, latency_cdf):
+    if plot is latency_cdf:
         figure.update_xaxes(showgrid=False)
         rows, _ = facts_of(figure)["shape"]
         if rows == 1:

@@ -57,7 +57,7 @@ def places(sweep: Sweep, question: Question) -> Sequence[FigureSlot]:
     """Return the figures from left to right. The throughput comes before the latency."""
     figures = sorted(first_figures(sweep, question), key=lambda f: f.plot is headline.latency)
     wide: list[theme.FigureType[...]] = [faults_over_time]
-    if REGION in sweep.points_by_region:
+    if REGION in sweep.points_by_region or headline.has_whole_curves(sweep.points, question):
         wide.append(headline.latency)
     return [FigureSlot(each, each.plot in wide) for each in figures]
 

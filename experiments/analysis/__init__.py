@@ -15,15 +15,20 @@ if TYPE_CHECKING:
         repeats_protocol,
     )
     from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
+    from experiments.analysis.comparison_table.point_roles import (
+        BELOW_PEAK,
+        IS_HIGHEST,
+        IS_REFERENCE,
+        PEAK,
+        with_roles,
+    )
     from experiments.analysis.comparison_table.question import Question
     from experiments.analysis.comparison_table.table import (
-        BELOW_PEAK,
         REGION,
         ComparisonTable,
         Row,
         is_latency,
         load_of,
-        with_bounds,
     )
     from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
     from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, ENDS, Estimate
@@ -51,6 +56,7 @@ if TYPE_CHECKING:
         is_quantity,
         matching,
         named_by_variants,
+        reference_order,
         rows_of,
         swept_settings,
         usual_load,

@@ -18,14 +18,20 @@ import pandas as pd
 
 from experiments.analysis.variation import has_derived_default
 from experiments.schema.bottleneck import DELAYS
-from experiments.schema.peak_roles import as_asked
+from experiments.schema.peak_roles import BELOW, RATE, as_asked
 from experiments.schema.points import CHOSEN, POINT, varying_settings
 from experiments.schema.rows import runs_in
 from experiments.storage import store
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import default_settings
 from experiments.suite.derived import DERIVED, SOURCES
-from experiments.suite.revisions import BALANCED_SINCE, MEASURED_SINCE, PLANNED_SINCE, options_today
+from experiments.suite.revisions import (
+    BALANCED_SINCE,
+    MEASURED_SINCE,
+    PER_LOAD_SINCE,
+    PLANNED_SINCE,
+    options_today,
+)
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
@@ -42,13 +48,24 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
         if suite.peak:  # Runs that have no peak may have had no search.
             has_no_peak = [not has_peak(config_of(run)) for run in runs_in(table)]
             asked["tuned"] |= np.array(has_no_peak)
+        if suite.load:  # The rates depend on the peaks, unless the suite gives them.
+            asked["arrival_rate_rps"] = _rates_as_asked(table, suite)
         varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
         # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
         for names, runs in asked.groupby(list(NAMES)):
             possible = _possible_values(suite, *map(str, names))
             matches = [_has_any(runs, key, possible.get(key, ())) for key in varying]
             belongs[runs.index] = np.logical_and.reduce(matches)
+        # Each kind of search has its own loads below the peak.
+        belongs &= table["peak_role"] != (BELOW if suite.load else RATE)
     return belongs
+
+
+def _rates_as_asked(table: pd.DataFrame, suite: Suite) -> "pd.Series[float]":
+    """Return each run's request rate, or 0 if `load = "auto"` may have chosen it."""
+    rates = table["arrival_rate_rps"]
+    has_given_rates = table["case"].map(lambda case: any(suite.values_of(str(rates.name), case)))
+    return rates.where(has_given_rates | (table["peak_role"] != RATE), 0.0)
 
 
 def accepted_p99_ms(folder: Path | None) -> float:
@@ -81,18 +98,22 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     cases = suite.cases or {"": {}}
     if case not in cases:
         return {}
-    chosen_by_search = [CHOSEN, AUTO] if suite.peak else []
+    chosen_by_search = [CHOSEN, AUTO] if suite.searches_peaks else []
     values = {key: [value, *chosen_by_search] for key, value in default_settings(*names).items()}
     if suite.revision >= PLANNED_SINCE:
         values |= {key: [CHOSEN] for key in WINDOWS}
+    if suite.revision >= PER_LOAD_SINCE:
+        values["clients"].append(CHOSEN)  # A planned pool.
     if suite.revision >= MEASURED_SINCE:
         values |= {key: [*values[key], AUTO] for key in DERIVED}
     if suite.revision < BALANCED_SINCE:
         values["group_leaders"].append("sticky")  # Implied by older suites, which lack it.
     # A value in the suite replaces the default. A case overrides an axis, and an axis the base.
-    given = {**suite.base, "case": case, "tuned": suite.peak, **cases[case]}
+    given = {**suite.base, "case": case, "tuned": suite.searches_peaks, **cases[case]}
     values |= {key: [value] for key, value in given.items()}
     values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
+    if suite.load:
+        values["arrival_rate_rps"].append(0.0)  # The peaks.
     for delay in DELAYS:
         if 0 in values[delay]:  # `as_asked` takes a delay of 0 for one that a search has chosen.
             values[delay] += chosen_by_search

@@ -24,11 +24,11 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
 from experiments.analysis.real_hardware import RealHardware
-from experiments.analysis.variation import swept_settings
+from experiments.analysis.variation import reference_order, swept_settings
 from experiments.errors import ArgumentError, InputError
 from experiments.metrics.health import failure_reason
 from experiments.metrics.offered_load import sustained_load
-from experiments.schema.peak_roles import as_asked, without_lower_loads
+from experiments.schema.peak_roles import LOWER_LOADS, as_asked
 from experiments.schema.rows import Point, Run, cell, runs_in
 from experiments.schema.validity import is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
@@ -255,13 +255,14 @@ def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
     """Return runs with their settings as the user asked for them.
 
     A peak search chooses settings such as the clients, and may choose differently in A and B. These
-    values become placeholders, and the runs below the peak are dropped. Runs of earlier releases
-    also get a value in the column `overloaded`.
+    values become placeholders. The runs below the peak are dropped, except at the reference rate.
+    Runs of earlier releases also get a value in the column `overloaded`.
     """
     is_overloaded = ~sustained_load(runs)
     overloaded = is_overloaded.astype(float).where(runs["faults"] == "")
     runs = runs.assign(overloaded=runs["overloaded"].fillna(overloaded))
-    return as_asked(without_lower_loads(runs))
+    is_at_reference = runs["arrival_rate_rps"].isin(reference_order(runs)[:1])
+    return as_asked(runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)])
 
 
 def _runs_of_common_points(

@@ -42,7 +42,9 @@ ROLES = ("replica", "coordinator", "client_actor")
 def run(overrides: Overrides, *, address: str | None, json_file: Path | None) -> int:
     """Run the benchmark and print it; return the exit code."""
     suite = load_suite("bench", overrides)
-    unplanned = options.given(peak=suite.peak, precision=bool(suite.precision))
+    unplanned = options.given(
+        peak=suite.peak, load=bool(suite.load), precision=bool(suite.precision)
+    )
     options.refuse_settings(overrides, [*unplanned, "p99_ms_max"], "does not apply to bench")
     options.note_unused(suite, overrides)
     if json_file is not None:

@@ -15,6 +15,7 @@ from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import Pace, RunKind, still_progress
 from experiments.runner.suite_run import simulations_at_once
+from experiments.schema.peak_roles import TRIAL
 from experiments.schema.rows import as_run
 from experiments.suite import Suite, describe_point
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
@@ -36,12 +37,14 @@ def print_plan(
     forecast = forecast_of(suite, folder)
     runs = [entry.run for entry in forecast]
     check_runs(runs, address)
-    if not suite.peak:
+    if not suite.searches_peaks:
         _print_points(console, suite, list(suite.points()))
     elif runs:
         points = (replace(run.config, seed=run.config.seed - run.repeat) for run in runs)
         _print_points(console, suite, list(dict.fromkeys(points)))
         console.print("An unfinished peak search is listed with its next trial.")
+        if suite.load and any(run.config.peak_role == TRIAL for run in runs):
+            console.print("Automatic request rates are estimates until all peaks are known.")
     progress = still_progress(forecast, simulations_at_once(parallel, address))
     total = progress.summary if runs else "all runs are finished"
     console.print(Text(f"{suite.name}: {total}", "bold"), soft_wrap=True)
@@ -50,9 +53,10 @@ def print_plan(
 def _print_points(console: Terminal, suite: Suite, points: Sequence[RunConfig]) -> None:
     """Print a table of points, or a list if the terminal would truncate the table."""
     keys = [*(suite.varying_settings or DEFAULT_POINT_KEYS)]
-    if suite.peak:
-        keys = list(dict.fromkeys([*keys, "clients"]))
-    shown = [(point, [*_cells(with_planned_windows(point))]) for point in points[:POINTS_MAX]]
+    if suite.searches_peaks:
+        loads = ["clients", "arrival_rate_rps"] if suite.load else ["clients"]
+        keys = list(dict.fromkeys([*keys, *loads]))
+    shown = [(point, [*_cells(point)]) for point in map(with_planned_windows, points[:POINTS_MAX])]
     table = titled_table("", *keys, "Initial window", *numbers("Load duration", "Wall time"))
     for point, cells in shown:
         values = [format_value(getattr(point, key)) for key in keys]

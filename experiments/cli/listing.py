@@ -122,7 +122,7 @@ def _print_definition(console: Terminal, term: str, meaning: str) -> None:
 def _size(name: str) -> str:
     suite = load_suite(name)
     runs = expand(suite)
-    if suite.peak:  # Estimating the time of its peak searches would take too long.
+    if suite.searches_peaks:  # Estimating the time of its peak searches would take too long.
         return f"{len(runs) // suite.runs_per_point} peaks"
     return f"{len(runs)} runs, about {format_duration(expected_s(runs))}"
 

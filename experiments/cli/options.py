@@ -117,7 +117,11 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
     """Note the overrides, and the option `--parallel`, that have no effect on a suite."""
     if "repeats_max" in settings and not suite.precision:
         note("--set repeats_max is ignored, because the suite has no precision")
-    if "loads_below_peak" in settings and not suite.peak:
+    if "reference_rate_rps" in settings and not suite.load:
+        note("--set reference_rate_rps is ignored, because the suite has no load = auto")
+    if "loads_below_peak" in settings and suite.load:
+        note("--set loads_below_peak is ignored, because load = auto measures request rates")
+    elif "loads_below_peak" in settings and not suite.peak:
         note("--set loads_below_peak is ignored, because there is no peak search")
     elif "loads_below_peak" in settings and all("clients" in given for _, given in suite.asked()):
         note("--set loads_below_peak is ignored, because the suite sets its clients")

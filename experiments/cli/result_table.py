@@ -2,11 +2,14 @@
 
 import textwrap
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import groupby
+from operator import attrgetter
 from typing import NamedTuple
 
 import pandas as pd
 from rich.cells import cell_len
 from rich.console import JustifyMethod
+from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
@@ -23,6 +26,7 @@ ROWS_MAX = 100
 
 _BAR_CELLS = 10
 _GAP_CELLS = 2
+_RULE = "\N{BOX DRAWINGS LIGHT HORIZONTAL}"
 _NAME_CELLS_MAX = 20
 _OPTIONAL = ("load", "bar", "detail")
 """The roles of the columns that a narrow terminal drops, least important first."""
@@ -53,7 +57,11 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
     texts = text_table_of(sweep, table, ROWS_MAX)
     columns = list(_columns(texts))
     shown = _fitted(columns, console.width)
-    console.print(_table(shown, console.width), crop=False)
+    widths = _widths(shown, console.width)
+    console.print()
+    if any(column.group for column in shown):
+        console.print(_group_line(shown, widths), crop=False)
+    console.print(Padding(_table(shown, widths), (0, 0, 1, 1), expand=False), crop=False)
     if left_out := _measures(columns) - _measures(shown):
         console.print(f"The report has {counted(left_out, 'more measure')}.")
     if texts.further_rows:
@@ -63,7 +71,7 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
         console.print(Text(remark, "dim"), soft_wrap=True)
     for note in texts.footnotes:
         first, *others = (each.text for each in note.caveats)
-        paragraphs = [f"{note.mark} {first}", *(f"  {text}" for text in others)]
+        paragraphs = [f"{note.mark} {first}".lstrip(), *(f"  {text}" for text in others)]
         _print_caveats(console, paragraphs, note.fix, "dim")
     if head.answer:
         console.print(Text(head.answer, "bold"), soft_wrap=True)
@@ -95,8 +103,11 @@ class _Column(NamedTuple):
     role: str
     heading: str
     cells: Sequence[Text]
+    group: str = ""
     is_wrapped: bool = False
     """Whether each word of a cell may need a line of its own."""
+    padding: int = 0
+    """The cells that it adds to its width, so that the heading of its group fits."""
 
     @property
     def is_number(self) -> bool:
@@ -110,7 +121,8 @@ class _Column(NamedTuple):
             map(cell_len, " ".join(texts).split() if self.is_wrapped else texts), default=0
         )
         of_words = min(max(map(cell_len, self.heading.split()), default=0), _NAME_CELLS_MAX)
-        return max(of_words, of_cells if self.is_number else min(of_cells, _NAME_CELLS_MAX))
+        needed = max(of_words, of_cells if self.is_number else min(of_cells, _NAME_CELLS_MAX))
+        return needed + self.padding
 
     @property
     def unbroken_width(self) -> int:
@@ -120,7 +132,7 @@ class _Column(NamedTuple):
 
 def _fitted(columns: list[_Column], width: int) -> list[_Column]:
     """Return as many of the columns as fit, or else the narrowest layout."""
-    choices = list(_ever_narrower(columns))
+    choices = [_with_room_for_groups(each) for each in _ever_narrower(columns)]
     fitting = (each for each in choices if sum(c.width + _GAP_CELLS for c in each) <= width)
     return next(fitting, choices[-1])
 
@@ -140,9 +152,32 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     columns = [column for column in columns if column.role != "limit"]
     yield columns
     yield _wrapped(columns)
-    while columns[-1].role in ("number", "part"):
+    main_group = next(column.group for column in columns if column.role == "main")
+    while columns[-1].role in ("number", "part") or columns[-1].group != main_group:
         columns = columns[:-1]
         yield _wrapped(columns)
+
+
+def _with_room_for_groups(columns: list[_Column]) -> list[_Column]:
+    padded = []
+    for name, (first, *others) in groupby(columns, attrgetter("group")):
+        missing = cell_len(name) - _span([each.width for each in (first, *others)])
+        padded += [first._replace(padding=max(missing, 0)), *others]
+    return padded
+
+
+def _span(widths: Sequence[int]) -> int:
+    return sum(widths) + _GAP_CELLS * (len(widths) - 1)
+
+
+def _group_line(columns: list[_Column], widths: Sequence[int]) -> Text:
+    """Return the headings of the groups, each in a rule that spans its columns."""
+    parts = []
+    for name, group in groupby(zip(columns, widths, strict=True), lambda pair: pair[0].group):
+        span = _span([width for _, width in group])
+        has_rule = name and span >= cell_len(name) + 4
+        parts.append(f" {name} ".center(span, _RULE) if has_rule else name.center(span))
+    return Text(" " + (" " * _GAP_CELLS).join(parts).rstrip(), "bold", no_wrap=True)
 
 
 def _abbreviated(bottlenecks: _Column) -> _Column:
@@ -170,17 +205,13 @@ def _widths(columns: list[_Column], width: int) -> list[int]:
     return widths
 
 
-def _table(columns: list[_Column], width: int) -> Table:
-    table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
-    for column, cells_max in zip(columns, _widths(columns, width), strict=True):
+def _table(columns: list[_Column], widths: Sequence[int]) -> Table:
+    table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False, show_edge=False)
+    for column, width in zip(columns, widths, strict=True):
         justify: JustifyMethod = "right" if column.is_number else "left"
-        least = column.width if column.is_number else None
+        least = width if column.is_number or column.group else None
         table.add_column(
-            Text(column.heading),
-            justify=justify,
-            overflow="fold",
-            min_width=least,
-            max_width=cells_max,
+            Text(column.heading), justify=justify, overflow="fold", min_width=least, max_width=width
         )
     for cells in zip(*(column.cells for column in columns), strict=True):
         table.add_row(*cells)
@@ -195,9 +226,9 @@ def _columns(texts: TextTable) -> Iterator[_Column]:
         has_notes = column.role != "limit"  # With notes, the bottleneck column would rarely fit.
         own = (row.cells[index] for row in texts.rows)
         cells = [_with_note(each.text, each.note if has_notes else "") for each in own]
-        yield _Column(column.role, heading, cells)
+        yield _Column(column.role, heading, cells, column.group)
         if column.role == "main":
-            yield _Column("bar", "", [_bar(row) for row in texts.rows])
+            yield _Column("bar", "", [_bar(row) for row in texts.rows], column.group)
 
 
 def _with_note(text: str, note: str) -> Text:

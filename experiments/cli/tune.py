@@ -44,12 +44,15 @@ def run(
         options.refuse_settings(
             overrides, ["peak"], "does not apply to tune; use `paxoscope run --peak`"
         )
+    if suite.load:
+        options.refuse_settings(overrides, ["load"], "does not apply to tune; use `paxoscope run`")
+    suite = replace(suite, peak=False, load="")
     if "p99_ms_max" in overrides:
         options.note("--set p99_ms_max is ignored, because --p99-ms replaces it")
-    options.note_unused(replace(suite, peak=False), overrides)
+    options.note_unused(suite, overrides)
     folder = out or suite.default_folder
     console = Terminal()
-    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms, peak=False), folder)
+    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms), folder)
     searches = searches_of(suite, trials)
     runs_per_round = suite.runs_per_point * max(search.round_size for search in searches)
     command = Command(

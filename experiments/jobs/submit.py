@@ -26,8 +26,8 @@ from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import SUITE_KEY
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.progress.progress_display import warn_of_other_version
-from experiments.runner.search.peak_search import at_peaks
-from experiments.runner.suite_plan import rows_of, stored_ids
+from experiments.runner.rerun import with_rate_of_parent
+from experiments.runner.suite_plan import at_peaks, rows_of, stored_ids
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.storage import environment
@@ -79,7 +79,7 @@ def submit(
 ) -> int:
     """Submit the missing runs of a suite, follow the job if requested, and return the exit code."""
     destination = Destination(address, dependencies, remote_dir)
-    suite = load_suite(path_or_name, overrides)
+    suite = with_rate_of_parent(load_suite(path_or_name, overrides), path_or_name)
     client = connect(destination)
     folder = out or suite.default_folder
     suite = with_defaults_of_folder(suite, folder)

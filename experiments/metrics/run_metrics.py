@@ -177,12 +177,14 @@ def _window_error_metrics(
         window = range(0)
     latencies = latency[["bin", "bucket", "count"]].to_numpy(np.int64).T
     throughput_change, p99_change = changes_without_a_third(latencies, window, 99)
+    _, median_change = changes_without_a_third(latencies, window, 50)
     cycle_s = compaction_cycle_s(config, metrics["throughput_rps"])
     is_transient = config.faults or metrics["overloaded"] > 0 or cycle_s > config.duration_s
     steady = range(0) if is_transient else window
     low_s, high_s = p99_interval_s(latencies, steady, cycle_s)
     return {
         "throughput_error_share": throughput_change,
+        "median_error_share": median_change,
         "p99_error_share": p99_change,
         "p99_interval_share": p99_interval_share(latencies, steady, cycle_s),
         "p99_interval_low_ms": 1e3 * low_s,

@@ -42,5 +42,5 @@ def _configs_by_point(*rows: Run) -> dict[RunConfig, RunConfig]:
 
 
 def _point(config: RunConfig) -> RunConfig:
-    windows = dict.fromkeys(config.planned.split(), 1)
-    return replace(config, seed=0, dilation=1.0, run_length="fixed", **windows)
+    planned = dict.fromkeys(config.planned.split(), 1)
+    return replace(config, seed=0, dilation=1.0, run_length="fixed", **planned)

@@ -23,7 +23,7 @@ from actors.notation.formatting import counted
 from experiments.analysis.estimates import precision
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.planning.simulation_cost import run_s
-from experiments.schema.peak_roles import AT
+from experiments.schema.peak_roles import AT, RATE
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.suite import RunSpec, Suite, repeats
@@ -218,9 +218,9 @@ class PrecisionPlan(Plan):
 
 def _without_protocol(point: RunConfig) -> RunConfig:
     """Return the settings that points must share for their protocols to be compared."""
-    if point.peak_role == AT:
+    if point.peak_role in (AT, RATE):
         # A peak search has chosen the `tuned` settings for each protocol. Reset
-        # them, so that the peaks of all protocols are compared.
+        # them, so that all protocols are compared at their peaks, and at equal rates.
         defaults = {key: getattr(RunConfig(), key) for key in point.tuned.split()}
         point = replace(point, **defaults)
     return replace(point, protocol="", own_files="", run_length="fixed")

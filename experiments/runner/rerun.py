@@ -1,4 +1,4 @@
-"""Tells, before a rerun starts, whether it would use different hardware from the stored runs.
+"""Keeps a rerun comparable with its parent: the same hardware, and the same reference rate.
 
 A cluster's machines are unknown until Ray connects, so any two clusters count as the same.
 """
@@ -10,10 +10,13 @@ from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
+from msgspec.structs import replace
 from rich.text import Text
 
 from actors import operating_system
 from experiments.analysis.real_hardware import RealHardware
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.variation import reference_order
 from experiments.errors import InputError
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
 from experiments.storage import store
@@ -112,6 +115,16 @@ def record_parent(source: str, folder: Path) -> None:
     if suite_file.name == store.SUITE_FILE and is_sibling and (parent / store.RUNS_FILE).is_file():
         with suppress(InputError, OSError):  # The results matter more.
             update_notes(folder, parent=parent.name)
+
+
+def with_rate_of_parent(suite: Suite, source: str | Path) -> Suite:
+    """Return a suite that prefers the reference rate of the result folder that its file is in."""
+    if suite.load and not suite.reference_rate_rps and Path(source).name == store.SUITE_FILE:
+        with suppress(ResultsError):  # The folder may have no runs yet.
+            folder = Path(source).parent
+            rates_rps = reference_order(Sweep(store.read_runs(folder), folder).runs)
+            return replace(suite, reference_rate_rps=next(iter(rates_rps), 0.0))
+    return suite
 
 
 def _hardware_at(address: str | None) -> RealHardware:

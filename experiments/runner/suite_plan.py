@@ -2,14 +2,15 @@
 
 import logging
 import math
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 import pandas as pd
 
 from actors.systems import registry
 from experiments.runner.plan import GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.search.peak_search import PeakPlan, at_peaks, copy_trials
+from experiments.runner.search.equal_load import EqualLoadPlan
+from experiments.runner.search.peak_search import PeakPlan, copy_trials
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
@@ -21,18 +22,18 @@ _log = logging.getLogger(__name__)
 
 def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
     """Return the plan for all runs of a suite that are missing, failed or misplaced."""
-    if suite.peak:
+    if suite.searches_peaks:
         return StagedPlan(suite, _search_and_measure(suite, results))
     return first_stage(suite, results)
 
 
 def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
     """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
-    if suite.peak:
+    if suite.searches_peaks:
         succeeded = {
             run_id: row for run_id, row in stored.well_placed_rows().items() if row["outcome"] == OK
         }
-        searches = PeakPlan(suite, succeeded)
+        searches = searches_of(suite, succeeded)
         searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
         return searches
     runs = expand(suite)
@@ -44,6 +45,18 @@ def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
     simulated = [run for run in unfinished if run.config.backend == "simulation"]
     live = [run for run in unfinished if run.config.backend != "simulation"]
     return GridPlan(suite, simulated + _largest_first(live) if live else simulated)
+
+
+def searches_of(suite: Suite, rows: Mapping[str, Run]) -> PeakPlan:
+    """Return the peak searches of a suite, continued from the `rows` of finished trials."""
+    return (EqualLoadPlan if suite.load else PeakPlan)(suite, rows)
+
+
+def at_peaks(suite: Suite, results: StoredRuns) -> Suite:
+    """Return the suite with the points that its stored trials lead to, if it searches peaks."""
+    if not suite.searches_peaks:
+        return suite
+    return searches_of(suite, results.well_placed_rows()).suite_at_peaks()
 
 
 def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
@@ -58,7 +71,7 @@ def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
         return pd.DataFrame()
     placed = placed_runs(stored.table())
-    if placed.empty or suite.peak or suite.p99_ms_max < math.inf:
+    if placed.empty or suite.searches_peaks or suite.p99_ms_max < math.inf:
         return placed
     points = point_numbers(placed)
     is_of_suite = placed["run_id"].isin(stored_ids(expand(suite), stored).values())

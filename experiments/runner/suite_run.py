@@ -32,8 +32,8 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
-from experiments.runner.search.peak_search import PeakPlan
-from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of
+from experiments.runner.rerun import with_rate_of_parent
+from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
@@ -84,7 +84,7 @@ def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) ->
         )
     for note in notes:
         console.print(note, style="yellow", soft_wrap=True)
-    return suite
+    return with_rate_of_parent(suite, path_or_name)
 
 
 def run_suite(
@@ -205,7 +205,9 @@ class Command:
             all_runs = expand(plan.suite)
             rows = rows_of(all_runs, results)
             # If the user's files have changed meanwhile, no stored run matches.
-            lacks_trials = suite.peak and PeakPlan(suite, results.well_placed_rows()).ready()
+            lacks_trials = (
+                suite.searches_peaks and searches_of(suite, results.well_placed_rows()).ready()
+            )
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
             stored = store.all_runs(folder) if results.outcomes() else results.table()

@@ -20,8 +20,12 @@ if TYPE_CHECKING:
     from experiments.schema.peak_roles import (
         AT,
         BELOW,
+        LOWER_LOADS,
+        RATE,
         as_asked,
+        at_rates,
         has_peaks,
+        has_rates,
         with_most_clients,
         without_lower_loads,
     )

@@ -161,6 +161,8 @@ class Bottleneck(NamedTuple):
     """The number of the host, if the place is a slow one."""
     has_lag: bool = False
     """Whether a replica fell behind while a link was the bottleneck. The `name` omits this."""
+    is_pool: bool = False
+    """Whether open-loop requests waited for a free client. The `name` omits this, too."""
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Bottleneck":
@@ -174,7 +176,7 @@ class Bottleneck(NamedTuple):
             return busiest_resource(row)._replace(cause=cause)
         if cause is Cause.CLIENTS and row.get("busiest_share", 0.0) >= SATURATED_SHARE:
             return busiest_resource(row)._replace(is_untuned=True)  # More clients fill its batches.
-        return cls(cause)
+        return cls(cause, is_pool=cause is Cause.CLIENTS and bool(row.get("arrival_rate_rps")))
 
     @classmethod
     def named(cls, name: str) -> "Bottleneck":
@@ -262,6 +264,12 @@ def is_peak(row: RunOrPoint) -> bool:
 def is_unsustainable(row: RunOrPoint) -> bool:
     """Return whether a throughput is only an upper bound. A live sample has no bottleneck yet."""
     return "busiest_resource" in row and Bottleneck.of(row).bound == "at most"
+
+
+def is_queueing(row: RunOrPoint) -> bool:
+    """Return whether clients queue at a saturated resource: latency = clients / throughput."""
+    is_saturated = Bottleneck.of(row).cause.kind in (CauseKind.RESOURCE, CauseKind.HARNESS)
+    return is_saturated and row["clients"] > row["replicas"]
 
 
 def measures_latency(row: RunOrPoint) -> bool:

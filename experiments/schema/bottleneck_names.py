@@ -43,7 +43,8 @@ def describe_bottleneck(row: RunOrPoint) -> str:
         case Cause.BATCH_SIZE:
             description = "the batch size"
         case Cause.CLIENTS:
-            description = f"the client count ({row['clients']:,})"
+            noun = "pool" if bottleneck.is_pool else "count"
+            description = f"the client {noun} ({row['clients']:,})"
         case Cause.OFFERED_RATE:
             description = _describe_offered_rate(row)
         case Cause.CLIENT_ACTOR:
@@ -104,7 +105,7 @@ def short_name(bottleneck: Bottleneck) -> str:
     if bottleneck.is_untuned:
         return f"{short_name(bottleneck.once_tuned)} ({_waste(bottleneck)})"
     if bottleneck.cause in LOAD_CAUSES:
-        return NOT_SATURATED
+        return "client pool" if bottleneck.is_pool else NOT_SATURATED
     match bottleneck.place:
         case Place.LEADER:
             name = f"leader's {bottleneck.cause}"

@@ -175,6 +175,7 @@ DIAGNOSTICS = (
     "repair_cost_s",
     "lower_bound_percentile", "overloaded", "in_flight_first_third", "in_flight_last_third",
     "filling_share", "filling_requests", "burst_share", "throughput_error_share", "p99_error_share",
+    "median_error_share",
     "window_full_share", "window_start_s", "window_s", "linearizability_checked", "host_cores",
     "link_mbit_s", "cpu_cores_busiest_client_actor", "cpu_us_per_request_leader_host",
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",

@@ -21,7 +21,12 @@ from experiments.suite import AUTO
 TRIAL = "trial"
 BELOW = "below"
 AT = "at"
-"""The values of `peak_role`: a step of a search, a lower load, and the peak that was found."""
+"""The values of `peak_role`: a step of a search, fewer clients, and the peak that was found."""
+
+RATE = "rate"
+"""The `peak_role` of an open-loop run with the design of a peak, as `load = "auto"` makes them."""
+
+LOWER_LOADS = (BELOW, RATE)
 
 BEST = "best"
 """The `peak_role` that a comparison gives to the best trial of `paxoscope tune`. No run has it."""
@@ -75,7 +80,8 @@ def found_by_searches(runs: pd.DataFrame) -> pd.DataFrame:
     runs = runs[~is_trial]
     # A target is what a run is to measure: the peak of one search, or one of its lower loads.
     targets = as_asked(runs).assign(peak_role=runs["peak_role"])
-    targets["clients"] = runs["clients"].mask(runs["peak_role"] == AT, targets["clients"])
+    has_chosen_clients = runs["peak_role"].isin((AT, RATE))
+    targets["clients"] = runs["clients"].mask(has_chosen_clients, targets["clients"])
     target_id = targets.groupby(varying(targets, POINT)).ngroup()
     point_id = runs.groupby(varying(runs, POINT)).ngroup()
     is_latest = point_id == point_id.groupby(target_id).transform("last")
@@ -89,7 +95,17 @@ def has_peaks(table: pd.DataFrame) -> bool:
 
 def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points without the lower loads that lead up to a peak."""
-    return table[table["peak_role"] != BELOW] if "peak_role" in table else table
+    return table[~table["peak_role"].isin(LOWER_LOADS)] if "peak_role" in table else table
+
+
+def has_rates(table: pd.DataFrame) -> bool:
+    """Return whether any run or point is at a request rate of `load = "auto"`."""
+    return "peak_role" in table and bool((table["peak_role"] == RATE).any())
+
+
+def at_rates(table: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs or points at the request rates of `load = "auto"`."""
+    return table[table["peak_role"] == RATE]
 
 
 def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from experiments.suite.run_config import WINDOWS, RunConfig
+from experiments.suite.run_config import PLANNABLE, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
 pd.set_option("mode.string_storage", "python")
@@ -42,7 +42,7 @@ def varying_settings(table: pd.DataFrame, keys: Iterable[str]) -> list[str]:
     values = table[keys].to_numpy(object)  # Much faster than column by column.
     differs_from_first_row = (values != values[:1]).any(axis=0)
     differing = [keys[index] for index in np.flatnonzero(differs_from_first_row)]
-    return [key for key in differing if key not in WINDOWS or not is_planned(table, key).all()]
+    return [key for key in differing if key not in PLANNABLE or not is_planned(table, key).all()]
 
 
 def is_planned(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
@@ -53,8 +53,8 @@ def is_planned(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
 
 
 def without_plans(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs or points with `CHOSEN` in place of each planned window."""
-    planned = {key: is_planned(table, key) for key in WINDOWS if key in table}
+    """Return runs or points with `CHOSEN` in place of each planned setting."""
+    planned = {key: is_planned(table, key) for key in PLANNABLE if key in table}
     masked = {
         key: np.where(rows, CHOSEN, table[key]) for key, rows in planned.items() if rows.any()
     }

@@ -115,6 +115,7 @@ class Run(RunOrPoint):
     filling_requests: float
     burst_share: float
     throughput_error_share: float
+    median_error_share: float
     p99_error_share: float
     retried: float
     dropped: float
@@ -178,6 +179,7 @@ class Point(RunOrPoint):
     noise_share: float
     throughput_noise_share: float
     latency_noise_share: float
+    median_noise_share: float
     p99_noise_share: float
     observed_ms_p50: float
     observed_ms_p99: float

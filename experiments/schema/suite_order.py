@@ -40,6 +40,8 @@ class Named(NamedTuple):
     subject: str = ""
     measure: str = ""
     percentile: str = "p99"
+    first_rate_rps: float = 0.0
+    """The first request rate that the suite gives, or 0."""
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -55,13 +57,19 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
     if order:
         table.attrs[_ORDER] = tuple(order)
     # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
-    table.attrs[_NAMED] = listed.subject, listed.measure, listed.percentile, *listed.axes
+    shown = listed.subject, listed.measure, listed.percentile
+    table.attrs[_NAMED] = *shown, _first_rate_rps(listed), *listed.axes
+
+
+def _first_rate_rps(listed: _Listed) -> float:
+    rates = listed.axes.get("arrival_rate_rps", [listed.base.get("arrival_rate_rps")])
+    return next((rate for rate in rates if isinstance(rate, int | float) and rate), 0.0)
 
 
 def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
     """Mark one folder of a two-sweep table as the baseline, which sorts first."""
     table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={folder}")
-    table.attrs[_NAMED] = asked.subject, asked.measure, asked.percentile, *asked.axes
+    table.attrs[_NAMED] = *asked[1:], *asked.axes
 
 
 def baseline_name(table: pd.DataFrame) -> str:
@@ -79,8 +87,8 @@ def _protocols(listed: _Listed) -> list[Any]:
 
 def named_by_suite(table: pd.DataFrame) -> Named:
     """Return what the suite of a table says about its question."""
-    subject, measure, percentile, *axes = table.attrs.get(_NAMED, ("", "", ""))
-    asked = Named(tuple(axes), subject, measure)
+    subject, measure, percentile, rate_rps, *axes = table.attrs.get(_NAMED, ("", "", "", 0.0))
+    asked = Named(tuple(axes), subject, measure, first_rate_rps=rate_rps)
     return asked._replace(percentile=percentile) if percentile in PERCENTILE_COLUMNS else asked
 
 

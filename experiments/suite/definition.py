@@ -9,23 +9,25 @@ import math
 import tomllib
 from collections.abc import Collection, Iterator
 from pathlib import Path
-from typing import Self
+from typing import Any, Literal, Self
 
 import msgspec
 import tomli_w
 from msgspec.structs import replace
 
-from actors.systems.registry import find_protocol
+from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import SOURCES, derived_defaults
 from experiments.suite.revisions import (
     BALANCED_SINCE,
     MEASURED_SINCE,
+    PER_LOAD_SINCE,
     PLANNED_SINCE,
     REVISION,
     former_leaders,
     with_defaults_of,
 )
 from experiments.suite.run_config import (
+    PLANNABLE,
     WINDOW_ERROR_MAX,
     WINDOWS,
     RunConfig,
@@ -99,6 +101,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Whether to find each point's peak throughput by tuning the settings that are not given."""
     loads_below_peak: int = 4
     """The number of lower client counts to measure with each peak's settings."""
+    load: Literal["", "auto"] = ""
+    """With "auto", find each peak, then measure all protocols at the same request rates."""
+    reference_rate_rps: float = 0.0
+    """The reference rate of `load = "auto"`, if it is at most half the lowest peak; 0 = choose."""
     p99_ms_max: float = math.inf
     """The highest p99 latency that `paxoscope tune` accepts."""
     revision: int = REVISION
@@ -117,8 +123,29 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         if 0 < self.precision < 1:
             raise ValueError("`precision` must be at least 1%: latencies have an error of 0.9%")
         pairings = [each.get("pairing") for each in (self.base, *self.cases.values())]
-        if (self.peak or self.precision) and "duet" in (*pairings, *self.axes.get("pairing", ())):
-            raise ValueError("`pairing` must be in_turn with `peak` or `precision`")
+        has_duets = "duet" in (*pairings, *self.axes.get("pairing", ()))
+        if has_duets and (self.searches_peaks or self.precision):
+            raise ValueError("`pairing` must be in_turn with `peak`, `load` or `precision`")
+
+    @property
+    def searches_peaks(self) -> bool:
+        """Whether it begins with a search for the peak throughput of each point."""
+        return self.peak or self.load == AUTO
+
+    def values_of(self, key: str, case: str = "") -> list[Value]:
+        """Return the values that the suite gives a setting in a case; none for the default."""
+        if key in self.cases.get(case, {}):
+            return [self.cases[case][key]]
+        return self.axes.get(key) or ([self.base[key]] if key in self.base else [])
+
+    def without(self, key: str) -> Self:
+        """Return the suite with the default of a setting, also in its cases."""
+
+        def others(settings: dict[str, Any]) -> dict[str, Any]:
+            return {other: value for other, value in settings.items() if other != key}
+
+        cases = {name: others(case) for name, case in self.cases.items()}
+        return replace(self, base=others(self.base), axes=others(self.axes), cases=cases)
 
     @property
     def default_folder(self) -> Path:
@@ -161,9 +188,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))
         if self._is_planned(config):
-            config = replace(
-                config, planned=" ".join(key for key in WINDOWS if key not in settings)
-            )
+            has_pool = config.arrival_rate_rps and not is_system(config.protocol)
+            keys = PLANNABLE if has_pool and self.revision >= PER_LOAD_SINCE else WINDOWS
+            config = replace(config, planned=" ".join(key for key in keys if key not in settings))
 
         # A suite of an older revision keeps the defaults that it had then.
         options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
@@ -176,7 +203,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def _is_planned(self, config: RunConfig) -> bool:
         """Return whether the planner, rather than a search, chooses what a point leaves unset."""
-        is_searched = self.peak and not config.faults
+        is_searched = self.searches_peaks and not config.faults
         return self.revision >= PLANNED_SINCE and not is_searched
 
     def _default_run_length(self, config: RunConfig, given: Collection[str]) -> RunLength:

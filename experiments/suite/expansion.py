@@ -106,7 +106,8 @@ def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False
     """
     keys = list(suite.varying_settings or DEFAULT_POINT_KEYS)
     if point.tuned:  # It lists the settings that a search for the peak throughput may choose.
-        keys.append("clients")
+        load = "arrival_rate_rps" if point.peak_role == "rate" else "clients"
+        keys = [*(key for key in keys if key != "clients" or key == load), load]
     if with_choices:
         shown = [key for key in point.tuned.split() if key in SHOWN_CHOICES]
         keys += [key for key in shown if getattr(point, key) != getattr(RunConfig(), key)]

@@ -29,9 +29,11 @@ from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated
 from experiments.suite.run_config import (
     KINDS,
+    RunConfig,
     Value,
     check_setting,
     first_conflict,
+    has_peak,
     one_of,
     setting_unit,
 )
@@ -93,7 +95,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
         conflicts = _first_conflicts(suite)
         return suite, {case: f"{path_or_name}: {conflict}" for case, conflict in conflicts.items()}
     except FileNotFoundError as error:
-        hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the shipped suites"
+        hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the built-in suites"
         raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
     except InputError as error:
         raise InputError(f"{path_or_name}: {error}") from error
@@ -137,6 +139,12 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
             settings[key] = value
             overridden_keys.add(key)
 
+    # `load` and `clients` both say how to load the hosts, so an override of one replaces the other.
+    if overrides.get("load") == AUTO and "clients" not in overrides:
+        settings["clients"] = AUTO
+    elif overrides.get("clients", AUTO) != AUTO and "load" not in overrides:
+        top_level["load"] = ""
+
     # The value "auto" leaves a setting to its default, or to the search for the peak throughput. So
     # it removes the setting from the suite and from all its cases. `KINDS` has all known settings.
     auto_keys = {key for key, value in settings.items() if value == AUTO and key in KINDS}
@@ -159,6 +167,8 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
         suite = Suite(**top_level, base=base, axes=axes, cases=cases)
     except ValueError as error:
         raise InputError(str(error)) from error
+    if suite.load and suite.without("clients") != suite:
+        raise InputError('clients: must be left out with load = "auto", which chooses the clients')
     _check_number_of_runs(suite)
     return suite
 
@@ -196,10 +206,20 @@ def _first_conflicts(suite: Suite) -> dict[str, str]:
     """Return the first conflict between settings in each case that has one, by its name."""
     conflicts_by_case: dict[str, str] = {}
     for config in suite.points():
-        if conflict := first_conflict(config):
+        if conflict := first_conflict(config) or (suite.load and _conflict_with_load(config)):
             prefix = f"case {config.case!r}: " if config.case else ""
             conflicts_by_case.setdefault(config.case, prefix + conflict)
     return conflicts_by_case
+
+
+def _conflict_with_load(config: RunConfig) -> str:
+    """Return why `load = "auto"` finds no peak at a point, or ""."""
+    if config.faults:
+        return 'faults: have no peak, so replace load = "auto" with clients or arrival_rate_rps'
+    if not has_peak(config):
+        advice = "set a profile, such as ethernet-100mbit"
+        return f'load = "auto": simulated hosts without limits have no peak; {advice}'
+    return ""
 
 
 def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> InputError:
@@ -244,6 +264,10 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "loads_below_peak": _TopLevelKey(
         Annotated[int, Meta(ge=0, le=100)], "a whole number from 0 to 100"
     ),
+    "load": _TopLevelKey(Literal["", "auto"], '"auto"; for a fixed load, set clients instead'),
+    "reference_rate_rps": _TopLevelKey(
+        Annotated[float, Meta(ge=0, le=1e8)], "a number from 0 to 100,000,000"
+    ),
     "revision": _TopLevelKey(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
     "p99_ms_max": _TopLevelKey(Annotated[float, Meta(gt=0)], "a positive number"),
     "base": _TopLevelKey(dict[str, Any], "a table of settings"),
@@ -253,7 +277,7 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
 """The keys at the top of a suite file. `Suite` has their defaults."""
 
 
-_TEXTS = ("name", "description", "subject", "measure", "percentile")
+_TEXTS = ("name", "description", "subject", "measure", "percentile", "load")
 
 
 def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:

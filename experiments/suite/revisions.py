@@ -22,6 +22,9 @@ set length runs until it converges, instead of for 7.3 seconds.
 Revision 4 derives defaults from other settings (`derived.py`): a modelled disk makes the log
 durable, and each region has clients. Windows and lengths that are not set are measured.
 
+Revision 5 sizes the client pool of an open loop, which had been 1,000. And the loads below a peak
+get their own windows, instead of the peak's.
+
 The module also lists which settings each release had. Older results lack the later settings.
 """
 
@@ -30,7 +33,7 @@ from typing import Any
 
 from actors.protocols.config import GroupLeaders
 
-REVISION = 4
+REVISION = 5
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
 BALANCED_SINCE = 2
@@ -41,6 +44,9 @@ PLANNED_SINCE = 3
 
 MEASURED_SINCE = 4
 """The first revision with derived defaults, and with windows chosen by pilot simulations."""
+
+PER_LOAD_SINCE = 5
+"""The first revision that plans client pools, and the windows of the loads below a peak."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
@@ -112,12 +118,15 @@ def unless_stated(suite_text: str) -> dict[str, int]:
 def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
     """Return a stored suite with the current revision, if that describes the same runs.
 
-    A disk or regions that the user adds later then get the current defaults.
+    Settings that the user adds later, such as a disk, then get the current defaults.
     """
     # A profile can set a disk, too, so search the values as well as the keys.
     settings = repr([suite.get(table) for table in ("base", "axes", "cases")])
     if suite.get("revision") == PLANNED_SINCE and not re.search("disk|regions", settings):
-        return suite | {"revision": MEASURED_SINCE}
+        suite = suite | {"revision": MEASURED_SINCE}
+    has_own_loads = suite.get("peak") or "arrival_rate_rps" in settings
+    if suite.get("revision") == MEASURED_SINCE and not has_own_loads:
+        suite = suite | {"revision": PER_LOAD_SINCE}
     return suite
 
 

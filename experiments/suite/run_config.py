@@ -155,13 +155,18 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = ""
     planned: Annotated[
         str,
-        Label("Automatic windows"),
-        Meta(description="windows that were chosen automatically; set by Paxoscope"),
+        Label("Automatic settings"),
+        Meta(
+            description="windows and client pool that were chosen automatically; set by Paxoscope"
+        ),
     ] = ""
     peak_role: Annotated[
-        Literal["", "trial", "below", "at"],
+        Literal["", "trial", "below", "at", "rate"],
         Label("Role in the peak search"),
-        Meta(description="trial of a peak search, or load below or at the peak; set by Paxoscope"),
+        Meta(
+            description="trial of a peak search, client count below or at the peak, or request "
+            "rate of load = auto; set by Paxoscope"
+        ),
     ] = ""
 
     @property
@@ -193,6 +198,9 @@ SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
 
 WINDOWS = ("window", "dissemination_window")
 """The settings that are planned for each run, unless its suite sets them."""
+
+PLANNABLE = (*WINDOWS, "clients")
+"""The settings that `planned` may name. Only an open loop has its clients planned, as a pool."""
 
 UNPLANNED_WINDOWS: Mapping[str, Value] = {key: getattr(RunConfig(), key) for key in WINDOWS}
 """The windows of a suite whose numbers must not change with the planner."""

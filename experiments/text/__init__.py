@@ -22,7 +22,13 @@ if TYPE_CHECKING:
         listed,
         round_significant,
     )
-    from experiments.text.caveats import Caveat, footnotes, marked_caveats, sweep_caveats
+    from experiments.text.caveats import (
+        Caveat,
+        footnotes,
+        marked_caveats,
+        queueing_caveats,
+        sweep_caveats,
+    )
     from experiments.text.commands import rerun_command
     from experiments.text.differences import pair_text
     from experiments.text.fault_descriptions import describe_faults, name_faults, only_slows
@@ -67,6 +73,7 @@ if TYPE_CHECKING:
     from experiments.text.places import PLACES, Position, place_name
     from experiments.text.setting_names import (
         READS,
+        load_phrase,
         setting_heading,
         setting_noun,
         setting_phrase,
@@ -78,6 +85,6 @@ if TYPE_CHECKING:
         value_texts,
     )
     from experiments.text.summary import save_summary, stamp_of, summarize
-    from experiments.text.text_table import TextTable, text_table_of
+    from experiments.text.text_table import TextTable, group_headings, text_table_of
 else:
     __getattr__, __dir__ = exports_of(__name__)

@@ -6,6 +6,7 @@ from typing import Any, assert_never
 from actors.notation.formatting import format_three_digits, listed
 from experiments.analysis.comparison_table.answer_form import (
     Answer,
+    Compared,
     Cost,
     Enough,
     Form,
@@ -15,9 +16,10 @@ from experiments.analysis.comparison_table.answer_form import (
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.ratio import TIE, Ratio
-from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, THROUGHPUT
+from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
+from experiments.text.setting_names import load_phrase
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
@@ -28,7 +30,7 @@ def answer_line(table: ComparisonTable, answer: Answer) -> str:
     form = answer.form
     match form:
         case Speedup():
-            text = writer.speedup(form)
+            text = writer.speedup(form) + writer.price(form, answer.prices)
         case Lead():
             text = writer.lead(form)
         case Enough():
@@ -68,6 +70,14 @@ class _Writer:
         if self._measure == DOWNTIME and not others:
             text += _downtime_parts(row, self._marking)
         return text
+
+    def price(self, form: Speedup, prices: Sequence[Compared]) -> str:
+        if not prices:
+            return ""
+        row, ratio = prices[0]
+        times = " and ".join(self._ratio(each.ratio) for each in prices)
+        text = f", with {times} its median latency at {load_phrase(ratio.cell.point)}"
+        return text if len(prices) == len(form.ends) else f"{text} {self._at(row)}"
 
     def lead(self, form: Lead) -> str:
         leads = "leads" if self._measure == THROUGHPUT else f"leads in {self._measure_name}"
@@ -116,7 +126,7 @@ class _Writer:
             rows, otherwise = self._table.rows, "at the given loads"
         else:
             return []
-        first, *others = {self._names.load(row.points[0]) for row in rows}
+        first, *others = {load_phrase(row.cell(MEDIAN).point) for row in rows}
         return [otherwise if others else f"{_preposition(self._table.question.load)} {first}"]
 
     def _ratio(self, ratio: Ratio) -> str:

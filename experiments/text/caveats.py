@@ -29,9 +29,11 @@ from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
 from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
 from experiments.schema import suite_order
-from experiments.schema.bottleneck import Cause, CauseKind, cause_of
+from experiments.schema.bottleneck import Cause, CauseKind, cause_of, is_queueing
+from experiments.schema.peak_roles import BEST
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
+from experiments.suite import AUTO
 from experiments.text.tags import rule_name
 
 _LIMITING_SETTING_RULES = [
@@ -142,6 +144,19 @@ def marked_caveats(
             caveat = caveat._replace(fix=None)  # A fix reruns the current sweep, which is fine.
         caveats.append(caveat._replace(scope=scope, reason=reason))
     return caveats
+
+
+def queueing_caveats(table: ComparisonTable) -> list[Caveat]:
+    """Return a caveat if all rows have one client count, at which some saturate a resource."""
+    points = [row.highest for row in table.rows]
+    has_one_count = not (table.question.has_common_loads or any(row.loads for row in table.rows))
+    is_closed = not any(point["arrival_rate_rps"] or point["peak_role"] == BEST for point in points)
+    if not (has_one_count and is_closed and any(map(is_queueing, points))):
+        return []
+    detail = "With a saturated resource, latency is just clients / throughput."
+    has_peaks = not any(point["faults"] or point["pairing"] == "duet" for point in points)
+    fix = Fix("Compare at equal load", {"load": AUTO}) if has_peaks else None
+    return [Caveat("queueing", detail, fix, scope=Scope.COLUMN)]
 
 
 def _marked_cells(rows: Sequence[Row], columns: Sequence[ColumnMarks]) -> dict[Reason, list[Cell]]:

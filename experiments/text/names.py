@@ -1,6 +1,7 @@
 """Names the protocols and the settings of the rows of one comparison table."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
@@ -58,11 +59,6 @@ class Names:
         value = row.settings[key]
         return self.value(row, key) if is_quantity(key, value) else self.phrase(key, value)
 
-    def load(self, point: Point) -> str:
-        """Return the load of a point, such as "16 clients"."""
-        key = "arrival_rate_rps" if point["arrival_rate_rps"] else "clients"
-        return self.phrase(key, cell(point, key))
-
     def contender(self, contender: Values) -> str:
         """Return a protocol's name, with its own settings if it appears as several contenders."""
         name, own = self.protocol_and_settings(contender)
@@ -83,19 +79,29 @@ class Names:
                 own.append(self.phrase(key, value))
         return name, ", ".join(own)
 
-    def ratios(self, rows: Sequence[Row]) -> Iterator[tuple[str, RatioOf]]:
-        """Yield each of the two ratios that some rows have, with the name of its base."""
+    def ratios(self, rows: Sequence[Row], measure: str = "") -> Iterator[tuple[str, RatioOf]]:
+        """Yield the ratios of a measure that some rows have, each with the name of its base.
+
+        The main measure has two. Another has only the ratio between the things that are compared:
+        protocols, or a sweep and its baseline.
+        """
         table = self._table
-        if any(row.baseline for row in rows):
-            yield self.contender(table.contenders[0]), table.against_protocol
+        has_protocols = any(row.baseline for row in rows)
+        if has_protocols:
+            yield (
+                self.contender(table.contenders[0]),
+                partial(table.against_protocol, measure=measure),
+            )
+        subject = table.question.subject
+        if has_protocols and measure not in ("", table.question.measure) and subject != FOLDER:
+            return
         if origin := next((row.origin for row in rows if row.origin), None):
-            subject = table.question.subject
             base = self.phrase(subject, origin.settings[subject])
             if setting_names.unit_label(subject):
                 base = self.briefly(origin, subject)
             if subject == FOLDER and suite_order.baseline_name(table.points):
                 base = "baseline"
-            yield base, table.against_first
+            yield base, partial(table.against_first, measure=measure)
 
     def _listed(self, point: Point, keys: Sequence[str]) -> str:
         return ", ".join(self.phrase(key, cell(point, key)) for key in keys)

@@ -15,6 +15,7 @@ from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
 from experiments.schema.points import CHOSEN
+from experiments.schema.rows import RunOrPoint
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
 from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
@@ -33,6 +34,7 @@ _LAGGING_REPLICAS = {"leave_behind": "left behind", "wait": "waited for"}
 
 _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("arrival_rate_rps", 0): "closed loop",
+    ("arrival_rate_rps", CHOSEN): "at the peak",
     ("backend", "null_actor"): "on Ray, without replicas",
     ("backend", "ray"): "on Ray",
     ("backend", "simulation"): "simulated",
@@ -131,6 +133,13 @@ def setting_phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     if (key, value) == ("clients", AUTO):
         value = CHOSEN
     return setting_phrases(key, [value], services)[value]
+
+
+def load_phrase(row: RunOrPoint) -> str:
+    """Return the load of a run or a point, such as "16 clients" or "500 requests/s"."""
+    if row["arrival_rate_rps"]:
+        return _number_text("arrival_rate_rps", row["arrival_rate_rps"])
+    return setting_phrase("clients", row["clients"])
 
 
 def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:

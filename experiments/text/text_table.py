@@ -1,10 +1,13 @@
 """The comparison table as texts: its columns, its rows with their bars, and its footnotes.
 
-Pages and the terminal only arrange these texts.
+Pages and the terminal only arrange these texts. A row with several loads has its throughput at one
+and its latency at another, so its columns form two *groups*, each headed by its load.
 """
 
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import groupby
+from operator import attrgetter
 from typing import Literal, NamedTuple
 
 import pandas as pd
@@ -15,15 +18,23 @@ from experiments.analysis.estimates.guarantees import Loss, guarantees
 from experiments.analysis.sweep import Sweep
 from experiments.metrics.bottlenecks.detection import better_options
 from experiments.schema.bottleneck import Bound, CauseKind, busiest_resource, is_peak
-from experiments.schema.bottleneck_names import LOAD_CAUSES, NOT_SATURATED, short_name
+from experiments.schema.bottleneck_names import LOAD_CAUSES, short_name
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
-from experiments.schema.peak_roles import BEST
+from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.rows import Point
 from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.run_config import KINDS
 from experiments.text import numbers, setting_names
-from experiments.text.caveats import Caveat, Footnote, footnotes, marked_caveats, sweep_caveats
+from experiments.text.caveats import (
+    Caveat,
+    Footnote,
+    footnotes,
+    marked_caveats,
+    queueing_caveats,
+    sweep_caveats,
+)
 from experiments.text.names import Names, RatioOf
+from experiments.text.setting_names import load_phrase
 
 Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
 
@@ -51,6 +62,8 @@ class Column(NamedTuple):
     measure: str = ""
     marks: ColumnMarks | None = None
     """None unless the column holds numbers."""
+    group: str = ""
+    """The heading of its group, if it has one."""
 
 
 class TextRow(NamedTuple):
@@ -79,6 +92,11 @@ class TextTable(NamedTuple):
     """The footnotes that appear only when a row is unfolded."""
     caveats: Sequence[Caveat]
     """The caveats in the `footnotes`, and in the tags above the table."""
+
+    @property
+    def groups(self) -> list[tuple[str, Sequence[Column]]]:
+        """The heading and the columns of each group. Settings form a group without a heading."""
+        return [(name, [*columns]) for name, columns in groupby(self.columns, attrgetter("group"))]
 
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Return the warnings that neither a tag nor a footnote states."""
@@ -110,7 +128,7 @@ def text_table_of(
         return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
 
     marks = [column.marks for column in columns if column.marks]
-    marked = marked_caveats(sweep, table, rows, marks)
+    marked = [*marked_caveats(sweep, table, rows, marks), *queueing_caveats(table)]
     loads = [each for row in rows for each in row.loads]
     of_loads = marked_caveats(sweep, table, loads, marks, stated=marked)
     texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
@@ -148,24 +166,48 @@ class _Columns:
         main = table.question.measure
         yield from map(self._setting, table.keys)
         yield Column(Text("Protocol"), "protocol", self._protocol)
-        yield self._measure(main, "main")
-        for base, ratio_of in self._names.ratios(rows):
-            ratios = (ratio_of(each) for row in rows for each in (row, *row.loads))
-            if any(ratio and ratio.has_number for ratio in ratios):
-                yield self._ratio(base, ratio_of)
+        of_main = [self._measure(main, "main"), *self._ratios(main)]
         for measure in _AFTER_FAULTS if main == DOWNTIME else ():
             if any(row.cell(measure).estimate.value >= 0 for row in rows):
-                yield self._measure(measure, "part" if measure in DOWNTIME_PARTS else "detail")
+                role: Role = "part" if measure in DOWNTIME_PARTS else "detail"
+                of_main.append(self._measure(measure, role))
+        at_peak, at_reference = [*self._peak_columns()], [*self._latency_columns()]
+        peak, reference = group_headings(rows)
+        if not self._has_loads:
+            yield from (*of_main, *at_peak, *at_reference)
+        elif is_latency(main):
+            yield from _grouped({reference: of_main + at_reference, peak: at_peak})
+        else:
+            yield from _grouped({peak: of_main + at_peak, reference: at_reference})
+
+    def _peak_columns(self) -> Iterator[Column]:
+        """Yield the columns about each row's highest throughput, except for the main measure."""
+        table, rows = self._table, self._rows
+        main = table.question.measure
         if main != THROUGHPUT:
             yield self._measure(THROUGHPUT)
+        if self._has_loads and is_latency(main):
+            yield from self._ratios(THROUGHPUT)
         has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
         if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
             yield Column(Text("Load"), "load", self._load)
         if main != DOWNTIME and any(row.bottleneck.cause for row in rows):
             yield Column(Text("Bottleneck"), "limit", _bottleneck)
+
+    def _latency_columns(self) -> Iterator[Column]:
+        """Yield the median and the percentile, except for the main measure."""
+        main = self._table.question.measure
         for measure in dict.fromkeys([MEDIAN, self._percentile]):
             if measure != main:
                 yield self._measure(measure)
+            if measure == MEDIAN and self._has_loads and not is_latency(main):
+                yield from self._ratios(MEDIAN)
+
+    def _ratios(self, measure: str) -> Iterator[Column]:
+        for base, ratio_of in self._names.ratios(self._rows, measure):
+            ratios = (ratio_of(each) for row in self._rows for each in (row, *row.loads))
+            if any(ratio and ratio.has_number for ratio in ratios):
+                yield self._ratio(base, ratio_of, measure)
 
     def _setting(self, key: str) -> Column:
         def write(row: Row) -> Text:
@@ -184,18 +226,15 @@ class _Columns:
         return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
 
     def _load(self, row: Row) -> Text:
-        return Text(self._names.load(row.highest))
+        return Text(load_phrase(row.highest))
 
     def _measure(self, measure: str, role: Role = "number") -> Column:
         name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
         if any(row.cell(measure).has_wide_run_interval for row in self._rows):
             unit += " (95% CI)"
-        lowest_loads = {self._names.load(row.points[0]) for row in self._rows}
-        is_at_lowest_load = self._has_loads and is_latency(measure)
-        if is_at_lowest_load and len(lowest_loads) == 1:
-            unit += f", at {min(lowest_loads)}"
-        if measure == THROUGHPUT and self._has_loads:
-            name = "Highest throughput"
+        main = self._table.question.measure
+        is_first_latency = measure == (main if is_latency(main) else MEDIAN)
+        names_loads = is_first_latency and len(_reference_loads(self._rows)) > 1
         if measure == MEDIAN and role != "main":
             name = "Median"
         if REGION in self._table.keys and not is_latency(measure):
@@ -206,8 +245,8 @@ class _Columns:
             cell = row.cell(measure)
             has_interval = role == "main" or cell.has_wide_run_interval
             notes = [numbers.interval_text(cell) if has_interval else ""]
-            if is_at_lowest_load and len(lowest_loads) > 1 and row.loads:
-                notes.append(f"at {self._names.load(cell.point)}")
+            if names_loads and self._has_loads and row in self._rows and row.reference:
+                notes.append(f"at {load_phrase(row.reference)}")
             return Text(
                 numbers.cell_text(cell, self._marks_at(row, marks).mark(cell)),
                 ", ".join(filter(None, notes)),
@@ -220,8 +259,8 @@ class _Columns:
         """Return a column's marks for a row. A heading's marks do not cover unfolded loads."""
         return marks if row in self._rows else marks._replace(shared=())
 
-    def _ratio(self, base: str, ratio_of: RatioOf) -> Column:
-        marks = self._marking.of_ratios(ratio_of)
+    def _ratio(self, base: str, ratio_of: RatioOf, measure: str) -> Column:
+        marks = self._marking.of_ratios(ratio_of, measure)
 
         def write(row: Row) -> Text:
             ratio = ratio_of(row)
@@ -234,12 +273,30 @@ class _Columns:
         return Column(heading, "ratio", write, marks=marks)
 
 
+def group_headings(rows: Sequence[Row]) -> tuple[str, str]:
+    """Return the headings of the two column groups: of the throughput, and of the latency."""
+    has_faults = any(row.highest["faults"] for row in rows)  # Then there is no peak.
+    load, *others = _reference_loads(rows) or ["the lowest load"]
+    if others:
+        is_auto = any(row.reference and row.reference["peak_role"] == RATE for row in rows)
+        load = "the reference rate" if is_auto else "the lowest load"
+    return "At the highest throughput" if has_faults else "At the peak", f"At {load}"
+
+
+def _reference_loads(rows: Sequence[Row]) -> set[str]:
+    return {load_phrase(row.reference) for row in rows if row.reference}
+
+
+def _grouped(groups: Mapping[str, Sequence[Column]]) -> Iterator[Column]:
+    return (column._replace(group=name) for name, columns in groups.items() for column in columns)
+
+
 def _bottleneck(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
     cause, share = row.bottleneck.cause, row.highest["busiest_share"]
     busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
     if cause in LOAD_CAUSES:
-        return Text(NOT_SATURATED, busiest)
+        return Text(short_name(row.bottleneck), busiest)
     is_setting = cause.kind is CauseKind.SETTING and cause in KINDS
     name = setting_names.setting_noun(cause) if is_setting else short_name(row.bottleneck)
     return Text(name, "" if cause.kind is CauseKind.RESOURCE else busiest)

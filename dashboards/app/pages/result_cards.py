@@ -22,7 +22,7 @@ def below_table(results: ResultIndex, choices: Choices) -> list[Any]:
     """Return the cards of the chosen folder. They follow the first screen's selectors."""
     sweep = results.sweep(*choices.folders)
     components = []
-    for each in further_figures(sweep, sweep.table(), choices.percentile):
+    for each in further_figures(sweep, sweep.table()):
         card = _draw(results, choices.folders, each)
         printed = facts_of(card.figure).get("printed", ()) if isinstance(card, Card) else ()
         if where := choices.values_among(printed):

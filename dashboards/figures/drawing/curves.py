@@ -21,6 +21,7 @@ from experiments.analysis import (
     aggregate_repeats,
     medians,
     named_by_variants,
+    reference_order,
     rows_of,
     swept_settings,
 )
@@ -153,8 +154,11 @@ def busiest(runs: pd.DataFrame) -> pd.DataFrame:
 def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs or points with the fewest clients.
 
-    A peak search gives each curve its own loads, so the minimum is then taken per curve.
+    A peak search gives each curve its own loads, so the minimum is then taken per curve. With
+    `load = "auto"`, return those at the reference rate.
     """
+    if rates_rps := reference_order(table):
+        return table[table["arrival_rate_rps"] == rates_rps[0]].assign(peak_role="")
     if not has_peaks(table):
         fewest: pd.DataFrame = table[table["clients"] == table["clients"].min()]
         return fewest

@@ -461,8 +461,7 @@ def _capacity_line(curve: Curve, x: str) -> Json:
 
 
 def _capacity_mark(layout: Layout) -> tuple[go.Scatter, str]:
-    has_lines = any(len(curve.records) > 1 for panel in layout.panels for curve in panel.curves)
-    if layout.is_x_numeric and has_lines:
+    if layout.is_x_numeric and layout.has_lines:
         entry = legend_entry(CAPACITY_LABEL, line=_CAPACITY_STYLE)
         return entry, "Dotted lines show the computed limit of the modelled hosts."
     entry = legend_entry(CAPACITY_LABEL, marker=_CAPACITY_MARK)

@@ -42,10 +42,12 @@ from experiments.schema import (
     BELOW,
     CHOSEN,
     FOLDER,
+    RATE,
     SortKey,
     as_asked,
     baseline_name,
     has_peaks,
+    has_rates,
     named_by_suite,
     records_of,
     sort_key,
@@ -77,8 +79,9 @@ _UNSAID_IN_LEGENDS = ("tuned", "peak_role", "own_files")
 
 _LABEL_LENGTH_MAX = 72
 
-_AT_PEAKS = "at each peak, with tuned client counts and settings"
-_AT_LOWEST_LOADS = "at the lowest load below each peak"
+AT_PEAKS = "at each peak, with tuned client counts and settings"
+AT_LOWEST_LOADS = "at the lowest load below each peak"
+_AT_REFERENCE_RATE = "at the reference rate"
 _AT_SOME_LOADS = "with settings tuned for each peak"
 
 
@@ -135,6 +138,11 @@ class Layout:
     def shape(self) -> tuple[int, int]:
         """The number of rows and of columns in the grid of panels."""
         return self.panels[-1].row + 1, max(panel.column for panel in self.panels) + 1
+
+    @property
+    def has_lines(self) -> bool:
+        """Whether any curve has several points."""
+        return any(len(curve.records) > 1 for panel in self.panels for curve in panel.curves)
 
     @property
     def note(self) -> str:
@@ -353,15 +361,23 @@ def _loads_of_searches(
 
     Return the remaining rows, whether each of them is shown, and the description.
     """
+    if has_rates(table):
+        is_rate = (table["peak_role"] == RATE).to_numpy()
+        if is_rate[is_shown].all() or (x == "arrival_rate_rps" and is_rate[is_shown].any()):
+            return table[is_rate], is_shown[is_rate], ""
+        if at_load == "lowest":
+            references = at_lowest_load(table[is_shown])
+            return references, np.ones(len(references), bool), _AT_REFERENCE_RATE
+        table, is_shown = table[~is_rate], is_shown[~is_rate]
     if "tuned" not in table or not has_peaks(table) or x == "clients":
         return table, is_shown, _AT_SOME_LOADS
     if at_load == "lowest":
         lowest = at_lowest_load(table[is_shown])
-        return lowest, np.ones(len(lowest), bool), _AT_LOWEST_LOADS
+        return lowest, np.ones(len(lowest), bool), AT_LOWEST_LOADS
     is_kept = (table["peak_role"] != BELOW).to_numpy()
     if not is_kept[is_shown].any():  # The user has chosen only loads below the peaks.
         return table, is_shown, _AT_SOME_LOADS
-    return table[is_kept], is_shown[is_kept], _AT_PEAKS
+    return table[is_kept], is_shown[is_kept], AT_PEAKS
 
 
 def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
@@ -377,7 +393,7 @@ def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
 
 def _usual_x(table: pd.DataFrame, taken: Sequence[str]) -> str:
     """Return the best dimension for the x axis: the load, another number, or a name."""
-    if "peak_role" in table and (table["peak_role"] != BELOW).any():
+    if len(without_lower_loads(table)):
         table = without_lower_loads(table)
     asked = _as_asked(table, has_own_clients=False)
     sweep = _Sweep(asked, find_dimensions(asked, "", taken))

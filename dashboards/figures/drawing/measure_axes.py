@@ -14,8 +14,8 @@ from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, REGION, Floats
-from experiments.schema import MEASURES, MEDIAN, THROUGHPUT
+from experiments.analysis import LOADS, PEAK, REGION, Floats
+from experiments.schema import MEASURES, MEDIAN, THROUGHPUT, has_rates
 from experiments.text import round_significant, setting_heading, value_texts
 
 _HEADROOM = 1.12
@@ -29,6 +29,7 @@ _TICK_CHARACTERS = 70
 """How many characters of tick labels fit across all panels."""
 
 _GRID_ONLY = {"tickformat": ",~r", "showline": False, "ticks": "", "ticklabelstandoff": 4}
+_TICKS_ONLY = {"tickformat": ",~r", "showgrid": False}
 
 
 class SettingAxis:
@@ -37,8 +38,7 @@ class SettingAxis:
     def __init__(self, layout: Layout) -> None:
         points = layout.points
         self._key = layout.x or REGION
-        has_lines = any(len(curve.records) > 1 for each in layout.panels for curve in each.curves)
-        self.has_scale = layout.is_x_numeric and has_lines
+        self.has_scale = layout.is_x_numeric and layout.has_lines
         self._names: Mapping[str, str] = {}
         if self.has_scale:
             self.layout = _scale(layout)
@@ -64,6 +64,30 @@ class SettingAxis:
     def _shares_places(self, panel: Panel) -> bool:
         places = [place for curve in panel.curves for place in self.places(curve)]
         return len(set(places)) < len(places)
+
+
+class ThroughputAxis:
+    """The x axis of latency curves, in place of their load. It leaves room for their peaks.
+
+    An open loop is at its offered rate, from which its throughput differs only by chance.
+    """
+
+    has_scale = True
+    has_groups = False
+
+    def __init__(self, layout: Layout) -> None:
+        self.has_peaks = has_rates(layout.points)
+        self._column = layout.x if self.has_peaks else THROUGHPUT
+        values = _values(layout.points, [self._column])
+        if self.has_peaks:
+            values = np.append(values, [peak.estimate.value for peak in layout.points[PEAK]])
+        title = MEASURES[THROUGHPUT].title
+        axis = log_axis(title, values) if layout.view.log_x else linear_axis(title, values)
+        self.layout = {key: axis[key] for key in axis if key not in _GRID_ONLY} | _TICKS_ONLY
+
+    def places(self, curve: Curve) -> list[Any]:
+        """Return where the points of a curve are on this axis."""
+        return curve.rows[self._column].tolist()
 
 
 def _scale(layout: Layout) -> Json:

@@ -9,13 +9,13 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.figures.drawing import baseline, bound_marks, crossings
+from dashboards.figures.drawing import baseline, bound_marks, crossings, peak_lines
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid
 from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.hover import curve_hovers, marker_attributes
 from dashboards.figures.drawing.layout import Layout, Panel
-from dashboards.figures.drawing.measure_axes import SettingAxis, measure_axes
+from dashboards.figures.drawing.measure_axes import SettingAxis, ThroughputAxis, measure_axes
 from dashboards.figures.style import theme
 from experiments.analysis import BELOW_PEAK, PROTOCOL, Cell
 from experiments.text import OVERLOADED, cell_text
@@ -42,13 +42,20 @@ _ONLY_A_MARK = {"hoverinfo": "skip", "showlegend": False, "cliponaxis": False}
 
 
 def measure_panels(
-    title: str, layout: Layout, subject: str, measure: str, further: Mapping[str, str]
+    title: str,
+    layout: Layout,
+    subject: str,
+    measure: str,
+    further: Mapping[str, str],
+    *,
+    against: ThroughputAxis | None = None,
 ) -> go.Figure:
-    """Plot a measure of points with the column `BELOW_PEAK`.
+    """Plot a measure of points vs. their setting, or `against` their throughput.
 
-    `further` has the name and the column of each percentile drawn above it.
+    `further` has the name and the column of each percentile drawn above it. For throughputs, the
+    points need the columns of `with_roles`.
     """
-    x = SettingAxis(layout)
+    x = against or SettingAxis(layout)
     columns = [measure, *further.values()]
     y_axes = measure_axes(layout, columns, has_lines=x.has_scale, subject=subject)
     # Bars need a zero, which a logarithmic axis lacks.
@@ -79,7 +86,7 @@ class _Drawing:
     def __init__(
         self,
         layout: Layout,
-        x: SettingAxis,
+        x: SettingAxis | ThroughputAxis,
         measure: str,
         further: Mapping[str, str],
         *,
@@ -102,6 +109,13 @@ class _Drawing:
             for trace in self._curve_traces(curve, y):
                 yield trace | names
         current = [curve for curve in panel.curves if not curve.is_baseline]
+        if isinstance(self._x, ThroughputAxis) and self._x.has_peaks:
+            rows = {curve.name: row for row, curve in enumerate(current)}
+            for curve in panel.curves:
+                for trace in peak_lines.traces(
+                    curve, self._colour(curve), y, rows.get(curve.name, 0)
+                ):
+                    yield trace | {"legendgroup": curve.name, "showlegend": False}
         if self._x.has_scale and len(current) == 2:
             one, other = (
                 dict(zip(self._x.places(curve), self._cells(curve), strict=True))
@@ -130,6 +144,8 @@ class _Drawing:
         if OVERLOADED in kinds:
             sentence = "An arrow marks overload, where latency grows without bound."
             yield legend_entry(OVERLOADED, marker=_OVERLOAD_MARK), sentence
+        if peak_lines.NAME in kinds:
+            yield peak_lines.explanation()
         if crossings.NAME in kinds:
             yield crossings.explanation()
 
@@ -177,8 +193,8 @@ class _Drawing:
 
     def _cells(self, curve: Curve) -> list[Cell]:
         return [
-            Cell.of(point, self._measure, is_below_peak=is_below_peak)
-            for point, is_below_peak in zip(curve.records, curve.rows[BELOW_PEAK], strict=True)
+            Cell.of(point, self._measure, is_below_peak=bool(point.get(BELOW_PEAK)))
+            for point in curve.records
         ]
 
     def _values(self, curve: Curve, column: str, y: Json) -> Json:

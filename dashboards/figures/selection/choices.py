@@ -10,7 +10,7 @@ import plotly.graph_objects as go
 from dashboards.figures import headline
 from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.catalogue import entry_of
-from dashboards.figures.drawing.curves import has_curves_by_clients, has_latency
+from dashboards.figures.drawing.curves import has_curves_by_clients
 from dashboards.figures.drawing.view import View
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.host_usage import usage_of_hosts
@@ -21,7 +21,7 @@ from dashboards.figures.time_series.side_by_side import faults_over_time
 from experiments.analysis import ComparisonTable, Question, Sweep, aggregate_repeats, is_latency
 from experiments.schema import DOWNTIME
 
-CARDS = (latency_by_throughput, latency_breakdown, usage_of_hosts)
+CARDS = (latency_breakdown, usage_of_hosts)
 """The figures directly below the table, in order."""
 
 
@@ -61,28 +61,22 @@ def first_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
 
 
-def further_figures(
-    sweep: Sweep, table: ComparisonTable, percentile: str = ""
-) -> list[FigureChoice]:
+def further_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
     """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures."""
     all_points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
-    left_out: set[object] = {*CARDS, latency_by_region}
+    left_out: set[object] = {*CARDS, latency_by_region, latency_by_throughput}
     # Curves by client count add nothing if they are single markers, or all on the first screen.
     has_curves = has_curves_by_clients(sweep.points)
     if not (has_curves and headline.place(sweep.points, table.question).printed):
         left_out.update(BY_CLIENTS)
     plots = [plot for plot in of_report(all_points, sweep.p99_ms_max) if plot not in left_out]
-    return [*card_figures(sweep, table, percentile), *map(FigureChoice, plots)]
+    return [*card_figures(sweep), *map(FigureChoice, plots)]
 
 
-def card_figures(
-    sweep: Sweep, table: ComparisonTable, percentile: str = ""
-) -> Iterator[FigureChoice]:
-    """Yield the `CARDS` that apply to a sweep. `percentile` defaults to its suite's."""
+def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:
+    """Yield the `CARDS` that apply to a sweep."""
     if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
-    if has_latency(sweep.points) and any(row.loads for row in table.folded):
-        yield FigureChoice(latency_by_throughput, {"percentile": percentile or sweep.percentile})
     if has_breakdown(sweep.points):
         yield FigureChoice(latency_breakdown)
     yield FigureChoice(usage_of_hosts)

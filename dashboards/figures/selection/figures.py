@@ -11,6 +11,7 @@ from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.drawing.curves import has_latency
 from dashboards.figures.drawing.view import View
 from dashboards.figures.host_load import host_usage
+from dashboards.figures.latency import latency_by_throughput
 from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
@@ -51,7 +52,9 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
         plots += [host_usage] if largest_speedup(table) else []
     plots += of_report(points, sweep.p99_ms_max)
     if len(sweep.points):
-        plots += [each.plot for each in card_figures(sweep, sweep.table())]
+        if has_latency(sweep.points) and any(row.loads for row in sweep.table().folded):
+            plots.append(latency_by_throughput)
+        plots += [each.plot for each in card_figures(sweep)]
     plots += [entry.plot for entry in CATALOGUE.values() if entry.applies_to(points)]
     return list(dict.fromkeys(plot.__name__ for plot in plots))
 

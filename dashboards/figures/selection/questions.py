@@ -25,7 +25,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.transport_cost import transport_costs
-from experiments.schema import BELOW, without_lower_loads
+from experiments.schema import BELOW, has_rates, without_lower_loads
 
 FigureTypes = Sequence[theme.FigureType[...]]
 
@@ -128,7 +128,9 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
         yield tuning.best_settings
         main.append(tuning.best_settings)
 
-    if not main or _has_curves_beside_faults(points):
+    if has_rates(points):  # The first screen has their curves.
+        yield usage_of_hosts
+    elif not main or _has_curves_beside_faults(points):
         yield from (plot for plot in GENERAL if has_latency(points) or plot not in LATENCY_CURVES)
     elif _has_loads_below_peak(points) and not tuning.has_many_settings(points):
         yield latency.latency_by_throughput
@@ -142,6 +144,8 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.FigureType[.
     instead of the clients, figures along those settings replace the figures along the clients.
     """
     plots = list(of_report(points, p99_ms_max))
+    if has_rates(points):
+        return plots + _applicable_figures(points, [latency_breakdown])
     has_general_figures = all(plot in plots for plot in GENERAL if plot not in LATENCY_CURVES)
     if not has_general_figures:
         return plots

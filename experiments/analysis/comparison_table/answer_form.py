@@ -12,13 +12,19 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values, is_latency
-from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.comparison_table.table import (
+    ComparisonTable,
+    Row,
+    Values,
+    is_latency,
+    load_of,
+)
 from experiments.analysis.estimates.ratio import Ratio, Verdict, compare, ranked
 from experiments.analysis.estimates.speedups import falls_short_of_peak
 from experiments.analysis.variation import is_quantity
-from experiments.schema.bottleneck import Bottleneck, CauseKind, is_unsustainable
+from experiments.schema.bottleneck import is_queueing, is_unsustainable
 from experiments.schema.measures import MEDIAN, THROUGHPUT
+from experiments.schema.peak_roles import RATE
 
 _PROTOCOLS_IN_COST_MAX = 3
 
@@ -89,6 +95,20 @@ class Answer(NamedTuple):
     form: Form
     section: dict[str, Any]
     """The value of the other varied setting for which the form holds, if there is one."""
+
+    @property
+    def prices(self) -> Sequence[Compared]:
+        """The conclusive ratios of the median latency at the reference rate, for a ratio of peaks."""
+        ends = self.form.ends if isinstance(self.form, Speedup) else ()
+        prices = [
+            Compared(row, price)
+            for row, gain in ends
+            if gain.cell.measure == THROUGHPUT and (price := row.ratio(row.baseline, MEDIAN))
+            if price.cell.point["peak_role"] == RATE and row.highest["peak_role"] != RATE
+            if price.has_number and price.verdict is not Verdict.INCONCLUSIVE
+        ]
+        has_one_rate = len({load_of(each.ratio.cell.point) for each in prices}) == 1
+        return prices if has_one_rate else prices[-1:]
 
 
 class _Section(NamedTuple):
@@ -262,16 +282,10 @@ def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared
 
 
 def _is_telling(ratio: Ratio, main_measure: str) -> bool:
-    if ratio.cell.measure != main_measure and any(map(_is_queueing, (ratio.cell, ratio.base))):
+    points = ratio.cell.point, ratio.base.point
+    if ratio.cell.measure != main_measure and any(map(is_queueing, points)):
         return False
     return ratio.has_number and ratio.times.bound != "unknown"
-
-
-def _is_queueing(latency: Cell) -> bool:
-    """Return whether clients queue at a saturated resource: latency = clients / throughput."""
-    point = latency.point
-    is_saturated = Bottleneck.of(point).cause.kind in (CauseKind.RESOURCE, CauseKind.HARNESS)
-    return is_saturated and point["clients"] > point["replicas"]
 
 
 def _may_be_outdone(changes: Sequence[Compared], section: _Section) -> bool:

@@ -10,8 +10,13 @@ from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.ratio import Ratio, Verdict
-from experiments.schema.measures import MEASURES, MEDIAN, P99, USUAL
+from experiments.analysis.variation import LOADS
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT, USUAL
+from experiments.schema.peak_roles import has_rates
 from experiments.schema.rows import cell
+
+_COMPARED = {"throughput": THROUGHPUT, "latency": MEDIAN}
+"""The measures that have their own ratios, whatever the main measure."""
 
 
 def as_frame(table: ComparisonTable, *, by_load: bool = False) -> pd.DataFrame:
@@ -24,19 +29,22 @@ def as_frame(table: ComparisonTable, *, by_load: bool = False) -> pd.DataFrame:
     further = [measure for measure in MEASURES if is_measured[measure]]
     measures = list(dict.fromkeys([question.measure, *USUAL, *further]))
     rows = table.unfolded if by_load else table.rows
-    frame = pd.DataFrame([_columns(table, row, measures) for row in rows])
+    loads = LOADS if has_rates(table.points) else [question.load]
+    frame = pd.DataFrame([_columns(table, row, loads, measures) for row in rows])
     frame.attrs = {"subject": question.subject, "measure": question.measure}
     return frame
 
 
-def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[str, Any]:
+def _columns(
+    table: ComparisonTable, row: Row, loads: Sequence[str], measures: Sequence[str]
+) -> dict[str, Any]:
     question = table.question
     load = question.load
     varied = [
         key for each in row.settings if each != load for key in (each, *question.companions(each))
     ]
     # The points have the values that a search has chosen, in place of their placeholders.
-    columns = {key: cell(row.highest, key) for key in (*varied, *question.contender.keys, load)}
+    columns = {key: cell(row.highest, key) for key in (*varied, *question.contender.keys, *loads)}
     columns[f"latency_at_{load}"] = cell(row.cell(MEDIAN).point, load)
     columns["limited_by"] = row.bottleneck.name
     columns |= _ratio_columns("vs_protocol", table.against_protocol(row))
@@ -48,7 +56,10 @@ def _columns(table: ComparisonTable, row: Row, measures: Sequence[str]) -> dict[
     columns["repeats"] = row.highest["repeats"]
     columns["overloaded"] = any(each.point["overloaded"] > 0 for each in cells)
     for key in ("p99_interval_share", "p99_interval_low_ms", "p99_interval_high_ms"):
-        columns[key] = row.cell(P99).point.get(key, math.nan)
+        columns[key] = row.reference.get(key, math.nan) if row.reference else math.nan
+    for name, measure in _COMPARED.items():
+        columns |= _ratio_columns(f"{name}_vs_protocol", table.against_protocol(row, measure))
+        columns |= _ratio_columns(f"{name}_vs_first", table.against_first(row, measure))
     return columns
 
 

@@ -91,9 +91,10 @@ class Marking:
         """Return the marks of a measure's column."""
         return self._column(lambda row: row.cell(measure), self._tagged)
 
-    def of_ratios(self, ratio_of: Callable[[Row], Ratio | None]) -> ColumnMarks:
-        """Return the marks of a ratio column, without the warnings on the main heading."""
-        warnings = [each for each in self.of_measure(self._main).shared if each.mark == WARNED]
+    def of_ratios(self, ratio_of: Callable[[Row], Ratio | None], measure: str = "") -> ColumnMarks:
+        """Return the marks of a ratio column, without the warnings on its measure's heading."""
+        shared = self.of_measure(measure or self._main).shared
+        warnings = [each for each in shared if each.mark == WARNED]
         return self._column(ratio_of, [*self._tagged, *warnings])
 
     def in_sentence(self, number: Number) -> str:

@@ -10,7 +10,7 @@ from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
 from experiments.schema import suite_order
 from experiments.schema.measures import DOWNTIME, MEDIAN, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, as_asked, without_lower_loads
+from experiments.schema.peak_roles import BEST, as_asked, has_rates, without_lower_loads
 from experiments.schema.points import CHOSEN
 from experiments.schema.variants import with_variants
 from experiments.suite import AUTO
@@ -101,6 +101,8 @@ def _usual_measure(points: pd.DataFrame) -> str:
         return THROUGHPUT
     if points["faults"].any():
         return DOWNTIME
+    if has_rates(points):
+        return THROUGHPUT
     if points["regions"].any():
         return MEDIAN
     if points["arrival_rate_rps"].all():

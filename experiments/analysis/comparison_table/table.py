@@ -1,27 +1,29 @@
 """A sweep's comparison table, read by everything that shows or judges a comparison.
 
 It has a row per protocol and combination of settings. Unless the load is the subject, all loads are
-*folded* into one row, which has the highest throughput and the latency at the lowest load.
+*folded* into one row. It has the throughput at the peak, and the latency at the reference rate of
+`load = "auto"` or else at the lowest load.
 """
 
+import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
 
-import numpy as np
 import pandas as pd
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
-from experiments.analysis.variation import rows_of
+from experiments.analysis.variation import reference_order, rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.measures import DOWNTIME, MEASURES
-from experiments.schema.peak_roles import AT, BEST, as_asked
+from experiments.schema.peak_roles import AT, BEST, RATE, as_asked
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell, points_in
 from experiments.schema.variants import with_variants
@@ -29,8 +31,6 @@ from experiments.schema.variants import with_variants
 REGION = "region"
 """An extra column of points: the client region whose latencies the point holds."""
 
-BELOW_PEAK = "is_below_peak"
-"""An extra column of points: whether the throughput of the point's row is a lower bound."""
 
 Values = tuple[Any, ...]
 
@@ -47,6 +47,8 @@ class Row:
     """Ordered by load. There are several only if the load is folded."""
     highest: Point
     """The point with the highest throughput."""
+    reference: Point | None
+    """The point whose latency the row shows. Beside request rates, a peak shows no latency."""
     is_below_peak: bool
     """Whether the row's peak or highest throughput is only a lower bound.
 
@@ -70,9 +72,12 @@ class Row:
         return Bottleneck.of(self.highest)
 
     def cell(self, measure: str) -> Cell:
-        """Return a latency at its lowest load, or any other measure at its highest throughput."""
-        point = self.points[0] if is_latency(measure) else self.highest
-        return Cell.of(point, measure, is_below_peak=self.is_below_peak)
+        """Return a latency at its `reference`, or any other measure at its highest throughput."""
+        if not is_latency(measure):
+            return Cell.of(self.highest, measure, is_below_peak=self.is_below_peak)
+        if self.reference is None:
+            return Cell(self.highest, measure, Estimate.single(math.nan))
+        return Cell.of(self.reference, measure)
 
     def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
         """Return a measure relative to another row, if the two can be compared."""
@@ -91,16 +96,9 @@ def is_latency(measure: str) -> bool:
 
 
 def load_of(point: Point) -> Values:
-    """Return the offered rate and the clients of a point."""
-    return point["arrival_rate_rps"], point["clients"]
-
-
-def with_bounds(points: pd.DataFrame, question: Question) -> pd.DataFrame:
-    """Add the column `BELOW_PEAK`, so that a figure has the same marks as the table."""
-    numbers = np.arange(len(points))
-    table = ComparisonTable(points.assign(**{BELOW_PEAK: numbers}), question)
-    highest: list[Mapping[str, Any]] = [row.highest for row in table.rows if row.is_below_peak]
-    return points.assign(**{BELOW_PEAK: np.isin(numbers, [each[BELOW_PEAK] for each in highest])})
+    """Return the offered rate of a point and, in a closed loop, its clients."""
+    rate_rps = point["arrival_rate_rps"]
+    return rate_rps, 0 if rate_rps else point["clients"]
 
 
 class ComparisonTable:
@@ -114,6 +112,7 @@ class ComparisonTable:
         self.is_folded = question.subject != question.load
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
+        self._rates_rps = reference_order(points)
 
     @property
     def rows(self) -> Sequence[Row]:
@@ -137,18 +136,20 @@ class ComparisonTable:
         distinct = {row.settings[key] for row in self.rows}
         return sorted(distinct, key=suite_order.sort_key(self.points, key))
 
-    def against_protocol(self, row: Row) -> Ratio | None:
-        """Return a row's main measure relative to the first protocol."""
-        return row.ratio(row.baseline, self.question.measure)
+    def against_protocol(self, row: Row, measure: str = "") -> Ratio | None:
+        """Return a row's measure, by default the main one, relative to the first protocol."""
+        return row.ratio(row.baseline, measure or self.question.measure)
 
-    def against_first(self, row: Row) -> Ratio | None:
-        """Return a row's main measure relative to the first subject value."""
-        return row.ratio(row.origin, self.question.measure)
+    def against_first(self, row: Row, measure: str = "") -> Ratio | None:
+        """Return a row's measure, by default the main one, relative to the first subject value."""
+        return row.ratio(row.origin, measure or self.question.measure)
 
     @cached_property
     def _curves(self) -> Mapping[tuple[Values, Values], list[Point]]:
         """The points of each contender and combination, ordered by load."""
         points = self.points.sort_values(self.question.load, kind="stable")
+        if self._rates_rps:  # A peak has no rate, but is the highest load.
+            points = points.sort_values("peak_role", key=lambda role: role != RATE, kind="stable")
         asked = as_asked(points)
         contenders = rows_of(asked, self.question.contender.keys)
         combinations = rows_of(asked, self._combination)
@@ -172,7 +173,7 @@ class ComparisonTable:
                 and falls_short_of_peak(highest, is_one_of_several_loads=is_highest)
             )
             settings = dict(zip(self._combination, combination, strict=True))
-            row = Row(contender, settings, points, highest, is_below_peak)
+            row = Row(contender, settings, points, highest, self._reference(points), is_below_peak)
             if has_loads:
                 row.loads = [self._at_one_load(row, point) for point in points]
             rows.append(row)
@@ -185,10 +186,18 @@ class ComparisonTable:
         point = point or row.highest
         load = self.question.load
         # Peaks are compared with each other, although each has its own number of clients.
-        is_found_peak = point["peak_role"] in (AT, BEST) and load in point["tuned"].split()
+        is_chosen = load in point["tuned"].split() or bool(self._rates_rps)
+        is_found_peak = point["peak_role"] in (AT, BEST) and is_chosen
         settings = {**row.settings, load: CHOSEN if is_found_peak else cell(point, load)}
         is_below_peak = row.is_below_peak and point is row.highest and point["peak_role"] == AT
-        return Row(row.contender, settings, [point], point, is_below_peak)
+        return Row(row.contender, settings, [point], point, self._reference([point]), is_below_peak)
+
+    def _reference(self, points: Sequence[Point]) -> Point | None:
+        """Return the `Row.reference` among points that are ordered by load."""
+        by_rate = {each["arrival_rate_rps"]: each for each in points if each["peak_role"] == RATE}
+        if by_rate:
+            return by_rate[min(by_rate, key=self._rates_rps.index)]
+        return None if self._rates_rps and points[0]["peak_role"] == AT else points[0]
 
     def _linked(self, rows: Iterable[Row], keys: Sequence[str]) -> list[Row]:
         """Return rows in order, each with its `baseline` and its `origin`."""

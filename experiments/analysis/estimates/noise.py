@@ -52,14 +52,14 @@ _SETTINGS = (
 _PRIOR_COLUMNS = {
     THROUGHPUT: "throughput_noise_share",
     MEAN_LATENCY: "latency_noise_share",
-    "latency_ms_p50": "latency_noise_share",
+    "latency_ms_p50": "median_noise_share",
     "latency_ms_p99": "p99_noise_share",
 }
 """The measures with their own prior. The others use `noise_share`."""
 
 _EVIDENCE = (
     *("throughput_error_share", "burst_share", "completed"),
-    *("latency_ms_p50", "latency_ms_p99", "p99_interval_share"),
+    *("latency_ms_p50", "latency_ms_p99", "p99_interval_share", "median_error_share"),
 )
 RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
 """The columns that a table of runs needs for `priors`."""
@@ -115,7 +115,11 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     shows_noise = is_noisy & (runs["backend"] == "simulation") & (runs["faults"] == "")
     noise_share = PRIOR_SHARE * is_noisy
     evidence = runs.reindex(columns=_EVIDENCE).astype(float)
-    p99_share = _p99_noise_share(evidence)
+    p99_share, latency_share = _p99_noise_share(evidence), _latency_noise_share(evidence)
+    # Poisson arrivals make the parts of a run independent samples, which show the median's error.
+    median_share = (_ERROR_FACTOR * evidence["median_error_share"]).where(
+        runs["arrival_rate_rps"] > 0
+    )
 
     def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
         return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
@@ -123,7 +127,8 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     return {
         "noise_share": noise_share,
         "throughput_noise_share": where_shown(_throughput_noise_share(evidence)),
-        "latency_noise_share": where_shown(_latency_noise_share(evidence)),
+        "latency_noise_share": where_shown(latency_share),
+        "median_noise_share": where_shown(median_share.fillna(latency_share)),
         "p99_noise_share": where_shown(p99_share).clip(lower=p99_share),
     }
 

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import AnyRow, Ratio
+from experiments.metrics.bottlenecks.detection import AT_CAPACITY_SHARE
 from experiments.schema.bottleneck import (
     BURST_FACTOR,
     Bottleneck,
@@ -18,7 +19,7 @@ from experiments.schema.bottleneck import (
     measures_latency,
 )
 from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import AT, BEST
+from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.rows import Point, RunOrPoint, as_point
 
 
@@ -39,8 +40,7 @@ def best_of(points: Sequence[AnyRow]) -> AnyRow:
     `points` differ in their load. A peak is preferred to a slightly higher throughput, to a burst
     that is further from the computed capacity, and to any unsustainable throughput.
     """
-    # Only noise can put a lower load above the peak that a search found.
-    points = [point for point in points if point.get("peak_role") == AT] or points
+    points = [point for point in points if point.get("peak_role") != RATE] or points
     highest = max(points, key=_throughput_rps)
     peaks = [point for point in points if is_peak(point) and not exceeds_capacity(point)]
     if not peaks:
@@ -75,6 +75,16 @@ def falls_short_of_peak(point: Point, *, is_one_of_several_loads: bool = False) 
     has_no_limits = point["backend"] == "simulation" and not point["busiest_resource"]
     if point["faults"] or has_no_limits or point["peak_role"] == BEST:
         return False
-    if Bottleneck.of(point).bound != "at least":
-        return False
+    bound = Bottleneck.of(point).bound
+    if bound != "at least":
+        return bound == "exact" and _is_capped_by_clients(point)
     return is_one_of_several_loads or not measures_latency(point)
+
+
+def _is_capped_by_clients(point: Point) -> bool:
+    """Return whether a search had to keep the user's clients, and stayed below the capacity.
+
+    More clients make larger batches, which get more out of a saturated resource.
+    """
+    has_given_clients = bool(point["tuned"]) and "clients" not in point["tuned"].split()
+    return has_given_clients and not point[THROUGHPUT] >= AT_CAPACITY_SHARE * point["capacity_rps"]

@@ -38,7 +38,9 @@ class PointNames:
     def __init__(self, runs: pd.DataFrame) -> None:
         # `as_asked` hides the values that a peak search has chosen. Keep the client count, because
         # it distinguishes the runs of one search.
-        asked = as_asked(runs).assign(clients=runs["clients"])
+        asked = as_asked(runs)
+        is_closed = runs["arrival_rate_rps"] == 0
+        asked = asked.assign(clients=runs["clients"].where(is_closed, asked["clients"]))
         keys = varying_settings(asked, [key for key in _KEYS if key in asked])
         self._identities = runs[[key for key in _IDENTITY if key in runs]]
         self._settings = asked[keys].reset_index(drop=True)

@@ -23,7 +23,7 @@ from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import runs_in
-from experiments.suite.run_config import WINDOW_ERROR_MAX
+from experiments.suite.run_config import WINDOW_ERROR_MAX, RunConfig
 
 TOO_SHORT = "too-short"
 """The name of the only rule that is checked for each percentile."""
@@ -401,7 +401,26 @@ _ABOUT_THE_LOAD = {
         concerns=("latency",),
         scope="latencies",
     ),
-    # The next three explain why a latency is not shown, so they apply to all valid runs.
+    # The next four explain why a latency is not shown, so they apply to all valid runs.
+    "small-pool": Rule(
+        condition="An open loop missed its offered load although no resource was saturated: "
+        "`limited_by` is `clients`.",
+        finds=lambda runs: runs["has_small_pool"],
+        message="All {clients:,} clients were busy, so the offered {arrival_rate_rps:,.0f} "
+        "requests/s queued before they reached a host",
+        fix_recipe=FixRecipe(
+            "Add clients",
+            {
+                # By Little's law, twice the clients that the offered load keeps busy.
+                "clients": Target(
+                    lambda runs: (2 * runs["clients"] / runs["answered_share"]).clip(
+                        lower=RunConfig().clients
+                    )
+                )
+            },
+        ),
+        concerns=("throughput", "latency"),
+    ),
     offered_load.RATE_MISSED: Rule(
         condition="Less than 97% of the open-loop requests were answered, and random arrivals do "
         "not explain the gap.",
@@ -581,6 +600,7 @@ _ABOUT_BOTTLENECKS = {
             & (runs["limited_by"] == Cause.CLIENTS)
             & ~runs["is_on_plateau"]
             & ~runs["measures_latency"]
+            & ~runs["has_small_pool"]
         ),
         message="{clients:,} clients did not saturate the system, so its peak throughput may be "
         "higher. The busiest resource was {busiest_share:.0%} utilized",

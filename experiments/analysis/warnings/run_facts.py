@@ -24,7 +24,7 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
-from experiments.schema.peak_roles import as_asked
+from experiments.schema.peak_roles import AT, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.validity import is_undecided, is_valid
@@ -51,7 +51,9 @@ def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
     runs = runs.assign(percentile="")
     is_counted = is_valid(runs)
     valid = _with_facts_of_valid(runs[is_counted])
-    with_latencies = valid[~_is_overloaded(valid)]
+    # Beside request rates, no table or figure shows the latency at a peak.
+    is_unshown = (valid["peak_role"] == AT) & has_rates(valid)
+    with_latencies = valid[~(_is_overloaded(valid) | is_unshown)]
     # With faults, the high percentiles are meant to reflect a few events.
     without_faults = with_latencies[with_latencies["faults"] == ""]
     return {
@@ -150,10 +152,12 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     """Return the facts about the requests, and about whether the system kept up with them."""
     # A fault raises the mean latency only after the warm-up, and no warm-up ends an overload.
     is_steady = (runs["faults"] == "") & offered_load.sustained_load(runs)
+    has_small_pool = (runs["limited_by"] == bottleneck.Cause.CLIENTS) & _is_overloaded(runs)
     return {
+        "has_small_pool": has_small_pool,
         "steady_latency_s": 1e-3 * runs["latency_ms_mean"].where(is_steady),
         "answered_share": runs["throughput_rps"] / runs["arrival_rate_rps"],
-        "overload_sign": offered_load.overload_sign(runs),
+        "overload_sign": offered_load.overload_sign(runs).mask(has_small_pool, ""),
         "is_cut_short": runs["lower_bound_percentile"].notna() & ~_is_overloaded(runs),
         "lost_operations": runs["failed"] + runs["unknown"],
         "keys_to_load": _keys_to_load(runs),

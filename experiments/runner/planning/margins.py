@@ -162,6 +162,9 @@ OPEN_LOOP_REQUESTS = 3000
 OPEN_LOOP_REQUESTS_MIN = 1000
 """A run measures at least this many requests, however long they take to arrive."""
 
+OPEN_LOOP_ARRIVALS_FACTOR = 1.2
+"""Arrivals are random, so a run that needs some of them lasts this multiple of their mean time."""
+
 OPEN_LOOP_DURATION_S = 5.0
 """A measurement that has `OPEN_LOOP_REQUESTS_MIN` requests may end after this time."""
 
@@ -170,6 +173,18 @@ OPEN_LOOP_LATENCIES = 3
 
 OPEN_LOOP_WARMUP_SHARE = 0.2
 """The warm-up lasts at least this share of the measurement, so that queues can build up."""
+
+EQUAL_LOAD_REQUESTS = 2000
+"""A run of `load = "auto"` measures this many requests, if they arrive within the same time."""
+
+QUEUE_CYCLES = 50
+"""A run of `load = "auto"` outlasts this many relaxation times of its queue.
+
+At a utilization u, a queue forgets its length after about 1 / (1 - u)^2 requests.
+"""
+
+QUEUE_UTILIZATION_MAX = 0.9
+"""A higher utilization does not lengthen a run any further."""
 
 HOSTS_DOWN_WARMUP_FACTOR = 2
 """While hosts are down, the warm-up is this many times as long, for clients to find new leaders."""

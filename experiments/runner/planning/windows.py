@@ -8,20 +8,23 @@ import math
 
 from msgspec.structs import replace
 
-from actors.protocols.config import WINDOW_MAX
+from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX
 from actors.systems.registry import find_protocol
 from experiments.model.capacity import batch_settings, open_batches
-from experiments.runner.planning import margins
+from experiments.runner.planning import margins, open_loop
 from experiments.runner.planning.load import capacity_of, expected_load
 from experiments.runner.planning.path import leader_round_trips_s, request_path, sync_s
+from experiments.runner.planning.sizing import round_up
 from experiments.suite.run_config import RunConfig, in_range, window_max
 
 
 def with_planned_windows(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
-    """Return `config` with a guess for each of its `free_windows`.
+    """Return `config` with a guess for each of its `free_windows`, and its planned client pool.
 
     `round_trip_s` is the measured round trip between the real hosts of a run on Ray.
     """
+    if "clients" in config.planned.split():
+        config = replace(config, clients=_pool_size(config))
     if not (keys := free_windows(config)):
         return config
     model = modelled(config, round_trip_s)
@@ -63,6 +66,14 @@ def modelled(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
         return replace(model, network_delay_ms=config.network_delay_ms or delay_ms)
     delay_ms += config.network_delay_ms
     return replace(model, network_delay_ms=delay_ms, **margins.REAL_CPU_COSTS)
+
+
+def _pool_size(config: RunConfig) -> int:
+    """Return enough open-loop clients for the rate that the hosts can serve."""
+    model = modelled(config)
+    rate_rps = min(config.arrival_rate_rps, capacity_of(model).throughput_rps)
+    needed = round_up(open_loop.spare_clients(rate_rps, open_loop.settling_s(model)))
+    return min(max(needed, RunConfig().clients), CLIENTS_MAX // config.group_count)
 
 
 def _batches_per_s(config: RunConfig) -> float:

@@ -5,8 +5,8 @@ Trials are stored like other runs, so a search can resume. `PeakPlan` hands out 
 searches of a suite.
 
 When all searches have ended, the suite becomes an ordinary one, whose points have the settings that
-were found (`at_peaks`). Its repeats and its precision apply only to these points. Beside the peak,
-they include *lower loads*: the same settings with fewer clients, for a latency-throughput curve.
+were found (`suite_at_peaks`). Its repeats and its precision apply only to these points. Beside the
+peak, they include *lower loads*: fewer clients with their own windows, for a curve.
 The setting `peak_role` marks a run as a `TRIAL`, as `AT` the peak, or as below it.
 """
 
@@ -20,7 +20,7 @@ from msgspec.structs import asdict, replace
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.planning import margins
 from experiments.runner.planning.simulation_cost import run_s
-from experiments.runner.search.peak_settings import PeakSettings, Trial
+from experiments.runner.search.peak_settings import PeakSettings, Trial, best_rps
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
 from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.rows import Run
@@ -30,7 +30,8 @@ from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError
 from experiments.suite import RunSpec, Suite, run_of
-from experiments.suite.run_config import RunConfig
+from experiments.suite.revisions import PER_LOAD_SINCE
+from experiments.suite.run_config import UNPLANNED_WINDOWS, WINDOWS, RunConfig
 
 AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
 """How many trials are expected after the first of a search."""
@@ -86,16 +87,35 @@ class Search:
         config = self._settings.next_trial(self.trials)
         self.next = run_of(self._suite, config) if config else None
 
+    @property
+    def peak(self) -> RunConfig:
+        """The settings of the best trial so far or, before any, of the first."""
+        if not self.trials:
+            assert self.next is not None
+            return self.next.config
+        return self._settings.chosen(self.trials, is_precise=self._suite.precision > 0)
+
+    @property
+    def peak_rps(self) -> float:
+        """The throughput of the best trial so far; nan if none was valid."""
+        return best_rps(self.trials)
+
     def points(self) -> Iterator[RunConfig]:
         """Yield the lower loads and then the peak, once the search has ended."""
-        peak = self._settings.chosen(self.trials, is_precise=self._suite.precision > 0)
+        peak = self.peak
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
-        peak_rps = max(rates, default=math.nan)
-        lower_loads = self._settings.lower_loads(peak, peak_rps, self._suite.loads_below_peak)
-        stored = self._stored.lower_loads(peak)
+        most_rps = max(rates, default=math.nan)
+        lower_loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak)
+        below = _with_own_windows(peak) if self._suite.revision >= PER_LOAD_SINCE else peak
+        stored = self._stored.lower_loads(below)
         for clients in sorted({*prefer_stored(lower_loads, stored), *self._loads} - {peak.clients}):
-            yield stored.get(clients) or self._settings.below(peak, peak_rps, clients)
+            yield stored.get(clients) or self._settings.below(below, most_rps, clients)
         yield peak
+
+    def at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
+        """Return the settings of an open loop with the design of the `peak`."""
+        is_precise = self._suite.precision > 0
+        return self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
 
     def forecast(self) -> Forecast:
         """Return the next trial, which also stands for later trials and the runs of `points`."""
@@ -116,6 +136,13 @@ class Search:
         return [run for run in runs if not _repeats_a_trial(run)]
 
 
+def _with_own_windows(peak: RunConfig) -> RunConfig:
+    """Return the settings of a peak, but leave the windows that the search chose to pilots."""
+    windows = [key for key in WINDOWS if key in peak.tuned.split()]
+    defaults = {key: UNPLANNED_WINDOWS[key] for key in windows}
+    return replace(peak, planned=" ".join(windows), **defaults)
+
+
 class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
     """A suite whose points are those that its searches have found."""
 
@@ -128,7 +155,7 @@ class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
 
 def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
     """Return a suite that has these points instead of its own, and searches no peaks."""
-    fields = asdict(suite) | {"peak": False}
+    fields = asdict(suite) | {"peak": False, "load": ""}
     return SuiteAtPeaks(**fields, found=tuple(points))
 
 
@@ -202,13 +229,6 @@ def _create_searches(suite: Suite) -> Iterator[Search]:
         settings = _cached_settings(replace(point, clients=max(client_counts)), fixed_keys)
         asked_loads = client_counts if "clients" in fixed_keys else []
         yield Search(suite, settings, asked_loads)
-
-
-def at_peaks(suite: Suite, results: ResultsWriter) -> Suite:
-    """Return the suite at the peaks of its stored trials. A suite without `peak` is unchanged."""
-    if not suite.peak:
-        return suite
-    return PeakPlan(suite, results.well_placed_rows()).suite_at_peaks()
 
 
 def _repeats_a_trial(run: RunSpec) -> bool:

@@ -26,6 +26,7 @@ from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
 from experiments.analysis.estimates.speedups import exceeds_capacity
 from experiments.metrics.measurement_window import measured_window
+from experiments.runner.planning import rates
 from experiments.runner.planning.margins import SPEEDUP_MIN
 from experiments.runner.planning.peak import first_guess
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
@@ -180,6 +181,13 @@ class PeakSettings:
         config = self._sizing.change(config, self._sizing.run_times(config, peak_rps))
         return config if peak.run_length == "fixed" else self._lengthen(config)
 
+    def at_rate(
+        self, peak: RunConfig, peak_rps: float, rate_rps: float, *, is_precise: bool
+    ) -> RunConfig:
+        """Return the settings of an open loop with the design of the peak."""
+        config = rates.at_rate(peak, peak_rps, rate_rps)
+        return self._lengthen(config) if is_precise else config
+
     def _lengthen(self, config: RunConfig) -> RunConfig:
         """Allow four times the warm-up and the duration, which a precision may need."""
         warmup_s = 4 * config.warmup_s
@@ -304,14 +312,21 @@ def _most_promising_index(trials: Sequence[Trial], speedup_min: float) -> int:
     seen_bottlenecks = {cause_of(first_row)}
     for index, (config, row) in enumerate(trials):
         rate_rps = _sustainable_rps(config, row)
-        best_rps = _sustainable_rps(*trials[best_index])
+        most_rps = _sustainable_rps(*trials[best_index])
         # Throughputs that differ by less than the factor `speedup_min` are a tie.
-        is_faster = rate_rps >= speedup_min * best_rps
-        is_as_fast = speedup_min * rate_rps >= best_rps
+        is_faster = rate_rps >= speedup_min * most_rps
+        is_as_fast = speedup_min * rate_rps >= most_rps
         if is_faster or (is_as_fast and cause_of(row) not in seen_bottlenecks):
             best_index = index
             seen_bottlenecks.add(cause_of(row))
     return best_index
+
+
+def best_rps(trials: Sequence[Trial]) -> float:
+    """Return the throughput of the trial that becomes the peak; nan if none has one."""
+    valid = [(config, row) for config, row in trials if is_valid_run(row)]
+    rate_rps = _best_trial(valid)[1]["throughput_rps"] if valid else 0.0
+    return rate_rps or math.nan
 
 
 def _best_trial(trials: Sequence[Trial]) -> Trial:

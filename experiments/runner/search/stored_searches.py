@@ -42,7 +42,7 @@ class StoredSearches:
                     yield config, row
 
     def lower_loads(self, peak: RunConfig) -> dict[int, RunConfig]:
-        """Return the lower loads that have the settings of a peak, by client count."""
+        """Return the lower loads that were derived from these settings, by client count."""
         below = replace(peak, peak_role=BELOW)
         loads = {}
         for row in self._rows.get(_without_choices(below), ()):

@@ -20,6 +20,7 @@ from experiments.analysis.estimates.precision import (
     why_repeats_cannot_tell,
 )
 from experiments.analysis.regressions import group_by_point
+from experiments.analysis.variation import reference_order
 from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
@@ -73,6 +74,16 @@ def peaks(runs: pd.DataFrame) -> Iterator[str]:
     is_saturated = peak_points["limited_by"].isin(RESOURCES)
     if unsaturated := int((~is_saturated).sum()):
         yield f"In {unsaturated} of {len(peak_points)} configurations, no resource was saturated."
+
+
+def rates(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe how `load = "auto"` has measured the latency."""
+    if rates_rps := reference_order(runs):
+        yield (
+            "We measured latency in open loops, and compare it at a reference rate of "
+            f"{format_values(rates_rps[:1])} requests/s. These runs kept the protocol options and "
+            "batch sizes of the peak, but not its windows or batch delays."
+        )
 
 
 def durations(runs: pd.DataFrame) -> Iterator[str]:

@@ -160,6 +160,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     _former_elections,
     _other_settings,
     about_measurement.peaks,
+    about_measurement.rates,
     about_measurement.durations,
     about_measurement.steady_state,
     about_measurement.intervals,

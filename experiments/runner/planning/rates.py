@@ -1,0 +1,110 @@
+"""Chooses the request rates of `load = "auto"` from the peaks, and plans the run at each."""
+
+import math
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+
+from actors.runtime.metrics import end_of_bin_s
+from actors.services.kv_filling import filling_requests
+from experiments.runner.planning import margins
+from experiments.runner.planning.sizing import Sizing, round_up
+from experiments.schema.bottleneck import DELAYS
+from experiments.schema.peak_roles import RATE
+from experiments.suite.run_config import WINDOWS, RunConfig
+
+REFERENCE_SHARE_MAX = 0.5
+"""The reference rate is at most this share of the lowest peak."""
+
+CURVE_SHARES = (0.6, 0.8, 0.9)
+"""The further rates of a whole curve, as shares of a peak."""
+
+MERGE_FACTOR = 1.05
+"""Rates that differ by less than this factor are merged."""
+
+_ROUND_STEPS = (1, 2, 5)
+_STEPS_PER_PEAK_MIN = 20
+"""A rate on a curve is a multiple of a power of ten that fits this often into the peak."""
+
+_NOT_INHERITED = (*WINDOWS, *DELAYS, *margins.TIMEOUT_LATENCIES)
+"""The settings of a peak that suit only its long queues."""
+
+
+def reference_rate_rps(peaks_rps: Iterable[float], preferred_rps: float = 0.0) -> float:
+    """Return the preferred rate if the peaks allow it, or else the highest of 1, 2, 5, 10, ..."""
+    limit_rps = REFERENCE_SHARE_MAX * min(peaks_rps)
+    if 0 < preferred_rps <= limit_rps:
+        return preferred_rps
+    power = math.floor(math.log10(limit_rps))
+    rates = (float(f"{step}e{each}") for each in (power - 1, power) for step in _ROUND_STEPS)
+    return max(rate for rate in rates if rate <= limit_rps)
+
+
+def curve_rates_rps(peaks_rps: Sequence[float]) -> list[list[float]]:
+    """Return the rates for each peak: the `CURVE_SHARES` of the lowest peak, and of its own."""
+    known: list[float] = []
+    own_rates = {}
+    for peak_rps in sorted(peaks_rps):
+        own_rates[peak_rps] = [_merged(rate, known) for rate in _shares_of(peak_rps)]
+        known += own_rates[peak_rps]
+    shared = own_rates[min(peaks_rps)]
+    return [sorted({*shared, *own_rates[peak_rps]}) for peak_rps in peaks_rps]
+
+
+def _shares_of(peak_rps: float) -> list[float]:
+    digits = -math.floor(math.log10(peak_rps / _STEPS_PER_PEAK_MIN))
+    return [round(share * peak_rps, digits) for share in CURVE_SHARES]
+
+
+def _merged(rate_rps: float, known: Iterable[float]) -> float:
+    near = (each for each in known if 1 / MERGE_FACTOR < each / rate_rps < MERGE_FACTOR)
+    return next(near, rate_rps)
+
+
+def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
+    """Return the settings of an open loop with the design of a peak.
+
+    It keeps the peak's protocol variant, batch sizes and buffers. Pilots choose its windows.
+    """
+    sizing, defaults = Sizing(peak, peak.tuned.split()), RunConfig()
+    windows = " ".join(key for key in WINDOWS if key in sizing.free)
+    config = replace(peak, arrival_rate_rps=rate_rps, peak_role=RATE, planned=windows)
+    config = sizing.change(config, {key: getattr(defaults, key) for key in _NOT_INHERITED})
+    unloaded_s = sizing.unloaded_latency_s(config, peak_rps)
+    latency_s = margins.OPEN_LOOP_LATENCY_FACTOR * unloaded_s
+    timeouts_ms = {
+        key: max(round_up(1e3 * latencies * latency_s), getattr(defaults, key))
+        for key, latencies in margins.TIMEOUT_LATENCIES.items()
+    }
+    # The peak's clients saturate the hosts, so a request that finds none free would queue anyway.
+    in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
+    pool = {"clients": max(peak.clients, round_up(in_flight_max))}
+    return sizing.change(config, {**timeouts_ms, **pool, **_times_s(config, peak_rps, latency_s)})
+
+
+def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, float]:
+    """Return a warm-up and a duration that are enough for the median and the p99."""
+    rate_rps = min(config.arrival_rate_rps, peak_rps)
+    utilization = min(rate_rps / peak_rps, margins.QUEUE_UTILIZATION_MAX)
+    duration_s = max(
+        min(margins.EQUAL_LOAD_REQUESTS / rate_rps, margins.OPEN_LOOP_DURATION_S),
+        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.OPEN_LOOP_REQUESTS_MIN / rate_rps,
+        margins.QUEUE_CYCLES / (1 - utilization) ** 2 / rate_rps,
+        margins.MEASURED_LATENCIES * latency_s,
+    )
+    warmup_s = margins.WARMUP_LATENCIES * max(latency_s, 1 / (1 - utilization) ** 2 / rate_rps)
+    if config.backend != "simulation":
+        warmup_s = max(warmup_s, margins.REAL_WARMUP_S_MIN)
+        duration_s = max(duration_s, 2 * margins.REAL_WARMUP_S_MIN)
+    warmup_s += _requests_before_steady(config) / rate_rps
+    return {"warmup_s": end_of_bin_s(warmup_s), "duration_s": end_of_bin_s(duration_s)}
+
+
+def _requests_before_steady(config: RunConfig) -> float:
+    """Return how many requests it takes to load or to fill a key-value store."""
+    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
+    return (
+        margins.OPEN_LOOP_ARRIVALS_FACTOR * config.kv_keys
+        if loads_store
+        else filling_requests(config)
+    )

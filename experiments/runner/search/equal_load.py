@@ -1,0 +1,79 @@
+"""The plan of `load = "auto"`: find each peak, then offer all protocols the same request rates.
+
+The rates are a function of the trials alone. So they stay the same when the suite resumes, or gets
+more repeats.
+"""
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from experiments.runner.plan import Forecast
+from experiments.runner.planning import margins
+from experiments.runner.planning.load import expected_load
+from experiments.runner.planning.rates import curve_rates_rps, reference_rate_rps
+from experiments.runner.search.peak_search import PeakPlan, Search, with_points
+from experiments.schema.rows import Run
+from experiments.suite import RunSpec, Suite, run_of
+from experiments.suite.run_config import RunConfig
+
+_RATE = "arrival_rate_rps"
+
+
+class EqualLoadPlan(PeakPlan):
+    """Searches the peaks with closed-loop clients. Its `suite_at_peaks` adds the open loops."""
+
+    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
+        super().__init__(replace(suite.without(_RATE), loads_below_peak=0), rows)
+        self._asked = suite
+        self._open_loops = self._forecast_open_loops() if self.ready() else []
+
+    def suite_at_peaks(self) -> Suite:
+        """Return the suite with the peaks so far and, once all are known, the open loops."""
+        at_peaks = super().suite_at_peaks()
+        open_loops = () if self.ready() else self._open_loop_points()
+        return with_points(self._asked, [*at_peaks.points(), *open_loops])
+
+    def tell(self, run: RunSpec, row: Run) -> None:
+        """Record a trial. The end of the last search fixes the rates."""
+        super().tell(run, row)
+        if not self.ready():
+            self._open_loops = self._forecast_open_loops()
+
+    def forecast(self) -> list[Forecast]:
+        """Return the remaining work, with open loops at the rates that the peaks suggest."""
+        return super().forecast() + self._open_loops
+
+    def _forecast_open_loops(self) -> list[Forecast]:
+        return [
+            Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
+            for point in self._open_loop_points()
+            for repeat in range(self.suite.repeats)
+        ]
+
+    def _open_loop_points(self) -> Iterator[RunConfig]:
+        """Yield the open loops of all searches, except those that have failed."""
+        peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
+        found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
+        if not found:
+            return
+        automatic = self._automatic_rates_rps(list(found.values()))
+        for (search, peak_rps), rates_rps in zip(found.items(), automatic, strict=True):
+            given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
+            for rate_rps in given or rates_rps:
+                yield search.at_rate(peak_rps, rate_rps)
+
+    def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:
+        """Return the rates for each peak: a whole curve if only the protocol varies."""
+        reference_rps = reference_rate_rps(peaks_rps, self.suite.reference_rate_rps)
+        if len({search.peak.protocol for search in self.searches}) < len(self.searches):
+            return [[reference_rps]] * len(peaks_rps)
+        return [[reference_rps, *rates_rps] for rates_rps in curve_rates_rps(peaks_rps)]
+
+
+def _expected_peak_rps(search: Search) -> float:
+    """Return the best throughput of a search or, before its first trial, a guess."""
+    if search.trials:
+        return search.peak_rps
+    return expected_load(search.peak).rate_rps if search.peak.is_modelled else margins.SYSTEM_RPS
