@@ -189,7 +189,9 @@ def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
     )
     if [row.labels for row in reference.panels] != [row.labels for row in highest.panels]:
         return reference
-    return _side_by_side(_RATE, {"reference rate": reference, "highest rate": highest})
+    rate, *others = set(rates[is_reference])
+    label = "reference rate" if others else setting_phrase(_RATE, rate)
+    return _side_by_side(_RATE, {label: reference, "highest rate": highest})
 
 
 def _side_by_side(load: str, layouts: Mapping[str, Layout]) -> Layout:

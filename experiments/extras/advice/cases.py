@@ -19,6 +19,7 @@ from experiments.extras.advice.first_trial import first_trial, searched_case, un
 from experiments.extras.advice.question import Question, Settings
 from experiments.model.capacity import capacity
 from experiments.runner.planning import open_loop
+from experiments.runner.planning.load import spare_clients
 from experiments.runner.planning.simulation_cost import cpu_s
 from experiments.runner.planning.sizing import short_times_s
 from experiments.runner.search.peak_settings import TUNED
@@ -96,7 +97,7 @@ def low_load_case(question: Question, design: Design) -> Settings:
     rate_rps = low_load_rps(baseline)
     duration_s = LOW_LOAD_REQUESTS * baseline.client_actors / rate_rps
     settling_s = open_loop.settling_s(question.config(design.settings))
-    clients = open_loop.spare_clients(rate_rps, settling_s)
+    clients = spare_clients(rate_rps, settling_s)
     case = _open_loop_case(question, design, rate_rps, clients)
     warmup_s = open_loop.loading_s(question.config(case)) + settling_s
     return case | run_times(warmup_s, duration_s)
@@ -143,7 +144,7 @@ def _timeouts_for_waits(question: Question, config: RunConfig) -> Settings:
 def load_case(question: Question, design: Design, state: UnderLoad, rate_rps: float) -> Settings:
     """Return the settings of the run that measures the latency under a load, in some state."""
     latency_s = max(state.p99_ms_min, design.latency_ms) / 1e3
-    case = _open_loop_case(question, design, rate_rps, open_loop.spare_clients(rate_rps, latency_s))
+    case = _open_loop_case(question, design, rate_rps, spare_clients(rate_rps, latency_s))
     case |= unless_given(question, open_loop.timers(state.least_ms))
     case |= state.settings
     return case | run_times(*open_loop.times_under_load_s(question.config(case), latency_s))

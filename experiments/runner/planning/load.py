@@ -61,3 +61,8 @@ def capacity_of(config: RunConfig, **changes: int) -> Capacity:
         settings["service"] = config.service
         settings["reads_from"] = config.reads_from
     return _cached_capacity(WorkloadConfig(**settings | changes))
+
+
+def spare_clients(rate_rps: float, latency_s: float) -> float:
+    """Return enough clients that no request waits for a free one, unless long queues form."""
+    return rate_rps * max(margins.SPARE_CLIENTS_S, margins.SPARE_CLIENTS_LATENCIES * latency_s)

@@ -101,11 +101,6 @@ def arrivals(config: RunConfig, rate_rps: float, clients: float) -> dict[str, Va
     return settings
 
 
-def spare_clients(rate_rps: float, latency_s: float) -> float:
-    """Return enough clients that no request waits for a free one, unless long queues form."""
-    return rate_rps * max(margins.SPARE_CLIENTS_S, margins.SPARE_CLIENTS_LATENCIES * latency_s)
-
-
 def timers(least_latency_ms: float) -> dict[str, Value]:
     """Return the client tick and the retransmission timeout for a latency."""
     defaults = RunConfig()

@@ -8,13 +8,18 @@ import math
 
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.protocols.config import CLIENTS_MAX, WINDOW_MAX
 from actors.systems.registry import find_protocol
 from experiments.model.capacity import batch_settings, open_batches
-from experiments.runner.planning import margins, open_loop
-from experiments.runner.planning.load import capacity_of, expected_load
-from experiments.runner.planning.path import leader_round_trips_s, request_path, sync_s
-from experiments.runner.planning.sizing import round_up
+from experiments.runner.planning import margins
+from experiments.runner.planning.load import capacity_of, expected_load, spare_clients
+from experiments.runner.planning.path import (
+    leader_round_trips_s,
+    longest_round_trip_s,
+    request_path,
+    sync_s,
+)
 from experiments.suite.run_config import RunConfig, in_range, window_max
 
 
@@ -72,7 +77,9 @@ def _pool_size(config: RunConfig) -> int:
     """Return enough open-loop clients for the rate that the hosts can serve."""
     model = modelled(config)
     rate_rps = min(config.arrival_rate_rps, capacity_of(model).throughput_rps)
-    needed = round_up(open_loop.spare_clients(rate_rps, open_loop.settling_s(model)))
+    waits = request_path(model).total.plus(margins.UNDER_LOAD)
+    latency_s = waits.seconds(longest_round_trip_s(model), sync_s(model))
+    needed = round(round_significant(spare_clients(rate_rps, latency_s), 2))
     return min(max(needed, RunConfig().clients), CLIENTS_MAX // config.group_count)
 
 
