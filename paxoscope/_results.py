@@ -98,8 +98,8 @@ class Results:
         """Return the comparison table, which the dashboard, the report and the terminal show.
 
         It has a row for each protocol and combination of settings. Unless the load is the subject,
-        a row has the highest throughput of all loads, and the latency at the lowest load. The
-        columns are:
+        a row has the throughput at the peak, and the latency at the reference rate of
+        `load = "auto"` or else at the lowest load. The columns are:
 
         - The varied settings, the protocol, and the load of the highest throughput.
         - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load for the latency columns.
@@ -107,6 +107,8 @@ class Results:
         - `vs_protocol` and `vs_first`: the main measure relative to the first protocol and to the
           subject's first value, respectively. Their `_direction` is "better", "worse", "tie" or
           "open" (inconclusive).
+        - `throughput_vs_protocol`, `latency_vs_protocol` and their `_vs_first` counterparts: the
+          same ratios of the throughput and the median latency, whatever the main measure.
         - Each measure, such as `throughput_rps`.
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
         - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.

@@ -33,7 +33,7 @@ class Example(NamedTuple):
 
 EXAMPLES = {
     "failover.png": Example("guides/failover.md", "faults_over_time"),
-    "peaks.png": Example("guides/peaks.md", "latency_by_throughput"),
+    "peaks.png": Example("guides/peaks.md", "latency"),
     "regions.png": Example("guides/regions.md", "latency_by_region"),
     "results.png": Example("guides/results.md", "throughput_by_clients"),
     "service_by_host.png": Example(

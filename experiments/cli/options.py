@@ -117,6 +117,8 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
     """Note the overrides, and the option `--parallel`, that have no effect on a suite."""
     if "repeats_max" in settings and not suite.precision:
         note("--set repeats_max is ignored, because the suite has no precision")
+    if "peak" in settings and suite.load:
+        note("peak is ignored, because load = auto always finds the peaks")
     if "reference_rate_rps" in settings and not suite.load:
         note("--set reference_rate_rps is ignored, because the suite has no load = auto")
     if "loads_below_peak" in settings and suite.load:

@@ -54,3 +54,27 @@ def analysed(
 ) -> Sweep:
     """Return a noise-free `sweep_of` as a `Sweep`."""
     return Sweep(without_noise(sweep_of(results, **axes)))
+
+
+def at_equal_load(
+    peaks: pd.DataFrame, medians_ms: Callable[..., dict[float, float]]
+) -> pd.DataFrame:
+    """Return peaks as `load = "auto"` stores them. `medians_ms` gives a peak's latency by rate."""
+    peaks = peaks.assign(tuned="clients", peak_role="at", backend="simulation", duration_s=5.0)
+    rows = []
+    for peak in peaks.to_dict("records"):
+        rows.append(peak)
+        for rate_rps, median_ms in medians_ms(**peak).items():
+            latencies = {key: 1.2 * median_ms for key in peak if key.startswith("latency_ms")}
+            load = {"arrival_rate_rps": float(rate_rps), "throughput_rps": float(rate_rps)}
+            state = {"peak_role": "rate", "limited_by": "offered rate", "busiest_share": 0.4}
+            run_id = f"{peak['run_id']}-{rate_rps}"
+            rows.append(
+                peak | latencies | load | state | {"latency_ms_p50": median_ms, "run_id": run_id}
+            )
+    return pd.DataFrame(rows)
+
+
+def with_price(protocol: str, **_: Any) -> dict[float, float]:
+    """Give S-Paxos 1.5 times the median of JPaxos at 100 requests/s, and a further rate."""
+    return {100: 10.0, 250: 20.0} if protocol == "jpaxos" else {100: 15.0, 250: 15.0, 500: 18.0}

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.search.peak_search import at_peaks
+from experiments.runner.suite_plan import at_peaks
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.schema.bottleneck import Cause
 from experiments.storage import store

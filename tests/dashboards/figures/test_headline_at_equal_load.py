@@ -1,0 +1,67 @@
+"""The first screen shows the peaks on the left, and the latency below them on the right."""
+
+import pandas as pd
+
+from dashboards.figures import headline
+from dashboards.figures.drawing.view import View
+from experiments.analysis.sweep import Sweep
+from tests.support.results.result_set import with_data
+from tests.support.sweeps import (
+    at_equal_load,
+    speedup_by_hosts,
+    sweep_of,
+    with_price,
+    without_noise,
+)
+
+
+def auto(**axes) -> pd.DataFrame:
+    return Sweep(at_equal_load(sweep_of(speedup_by_hosts, **axes), with_price)).points
+
+
+def drawn(figure, name: str) -> tuple[list, list]:
+    (trace,) = (each for each in with_data(figure) if each.name == name)
+    return list(trace.x), list(trace.y)
+
+
+def test_protocols_alone_have_a_bar_for_each_peak() -> None:
+    bars = [each for each in headline.throughput(None, auto()).data if each.type == "bar"]
+    assert [(each.name, *each.y) for each in bars] == [("JPaxos", 300), ("S-Paxos", 600)]
+
+
+def test_a_whole_curve_has_the_rates_and_a_line_at_the_peak() -> None:
+    figure = headline.latency(auto())
+    assert drawn(figure, "S-Paxos") == ([100, 250, 500], [15, 15, 18])
+    assert drawn(figure, "S-Paxos, peak")[0] == [600, 600]
+    assert figure.layout.xaxis.range[1] > 600
+
+
+def test_a_subject_is_on_both_x_axes() -> None:
+    points = auto(replicas=[3, 5, 7])
+    assert drawn(headline.throughput(None, points), "JPaxos") == ([3, 5, 7], [300, 150, 100])
+    latency = headline.latency(points)
+    assert drawn(latency, "S-Paxos") == ([3, 5, 7], [15, 15, 15])
+    assert "100 requests/s" in latency.layout.title.text
+
+
+def by_clients(clients: int, **_):
+    return {"throughput_rps": 10.0 * clients, "latency_ms_p50": 1.0 + clients}
+
+
+def test_a_peak_search_over_hosts_has_the_hosts_on_the_x_axis() -> None:
+    runs = sweep_of(by_clients, replicas=[3, 5], clients=[5, 20, 80]).assign(tuned="clients")
+    runs["peak_role"] = runs["clients"].map({5: "below", 20: "below", 80: "at"})
+    points = Sweep(without_noise(runs)).points
+    assert drawn(headline.throughput(None, points), "JPaxos") == ([3, 5], [800, 800])
+    assert drawn(headline.latency(points), "JPaxos") == ([3, 5], [6, 6])
+
+
+def test_client_counts_have_latency_against_throughput_unless_the_view_names_them() -> None:
+    points = Sweep(without_noise(sweep_of(by_clients, clients=[5, 20]))).points
+    assert drawn(headline.throughput(None, points), "JPaxos") == ([5, 20], [50, 200])
+    assert drawn(headline.latency(points), "JPaxos") == ([50, 200], [6, 21])
+    assert drawn(headline.latency(points, View(x="clients")), "JPaxos") == ([5, 20], [6, 21])
+
+
+def test_the_latency_of_one_client_count_is_labelled_with_it() -> None:
+    assert "100 clients" in headline.latency(Sweep(sweep_of()).points).layout.title.text

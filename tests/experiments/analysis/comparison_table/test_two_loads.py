@@ -1,0 +1,154 @@
+"""A row has its throughput at the peak and its latency at a shared load, under two headings."""
+
+import math
+
+import pandas as pd
+import pytest
+
+from dashboards.export.tables import result_table, to_latex, to_markdown
+from experiments.analysis import regressions
+from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
+from experiments.schema import suite_order
+from experiments.text.headline import headline_of
+from tests.support.results.table_texts import printed, texts_of
+from tests.support.sweeps import (
+    at_equal_load,
+    speedup_by_hosts,
+    sweep_of,
+    with_price,
+    without_noise,
+)
+
+
+def auto(medians_ms=with_price, **axes) -> pd.DataFrame:
+    return at_equal_load(sweep_of(speedup_by_hosts, **axes), medians_ms)
+
+
+def answer(runs: pd.DataFrame) -> str:
+    sweep = Sweep(runs)
+    return headline_of(sweep, sweep.table()).answer
+
+
+def groups(runs: pd.DataFrame) -> dict[str, list[str]]:
+    return {
+        name: [column.measure or column.role for column in columns]
+        for name, columns in texts_of(runs).groups
+    }
+
+
+def test_the_gain_is_at_the_peaks_and_the_price_at_the_reference_rate() -> None:
+    _, spaxos = as_frame(Sweep(auto()).table()).to_dict("records")
+    assert (spaxos["throughput_rps"], spaxos["vs_protocol"]) == (600, 2)
+    assert (spaxos["latency_at_arrival_rate_rps"], spaxos["latency_vs_protocol"]) == (100, 1.5)
+
+
+def test_the_first_rate_of_a_suite_is_the_reference() -> None:
+    runs = auto()
+    suite_order.remember(runs, {"axes": {"arrival_rate_rps": [250.0, 100.0]}})
+    assert as_frame(Sweep(runs).table())["latency_vs_protocol"][1] == 0.75
+
+
+def test_a_stale_rate_that_only_some_protocols_have_is_not_the_reference() -> None:
+    runs = auto(lambda protocol, **_: {100: 10.0} | ({20: 9.0} if protocol == "jpaxos" else {}))
+    assert list(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == [100, 100]
+
+
+def test_the_latency_at_a_peak_is_in_no_row() -> None:
+    by_load = as_frame(Sweep(auto()).table(), by_load=True)
+    assert list(by_load["latency_ms_p50"].isna()) == list(by_load["arrival_rate_rps"] == 0)
+
+
+@pytest.mark.parametrize(
+    ("runs", "load"),
+    [(auto(), "100 requests/s"), (sweep_of(replicas=[3, 5], clients=[3, 24]), "3 clients")],
+)
+def test_each_load_heads_its_own_columns(runs: pd.DataFrame, load: str) -> None:
+    by_heading = groups(runs)
+    assert by_heading[f"At {load}"] == ["latency_ms_p50", "ratio", "latency_ms_p99"]
+    assert {"throughput_rps", "load", "limit"} < set(by_heading["At the peak"])
+
+
+def test_one_load_needs_no_groups() -> None:
+    assert list(groups(sweep_of())) == [""]
+
+
+@pytest.mark.parametrize("width", [72, 80, 120])
+def test_a_terminal_has_each_group_above_its_columns(width: int) -> None:
+    lines = printed(auto(replicas=[3, 5]), width).splitlines()
+    (at,) = (index for index, line in enumerate(lines) if "At the peak" in line)
+    start = len(lines[at].partition("At 100")[0].rstrip("\N{BOX DRAWINGS LIGHT HORIZONTAL} "))
+    assert lines[at + 1].index("Throughput") < start < lines[at + 1].index("Median")
+    assert max(len(line.rstrip()) for line in lines[at : at + 8]) <= width
+
+
+def test_a_paper_has_the_same_groups() -> None:
+    table = result_table(Sweep(auto()).table())
+    assert list(dict.fromkeys(group for group, _ in table)) == [
+        "",
+        "At the peak",
+        "At 100 requests/s",
+    ]
+    assert to_latex(table).count(r"\cmidrule") == 2
+    assert "At 100 requests/s: " in to_markdown(table)
+
+
+def test_the_answer_adds_a_conclusive_price() -> None:
+    assert answer(auto()).endswith("1.5× its median latency at 100 requests/s.")  # noqa: RUF001
+
+
+def test_the_answer_omits_an_inconclusive_price() -> None:
+    runs = auto().assign(median_error_share=0.2)
+    assert "throughput" in answer(runs)
+    assert "latency" not in answer(runs)
+
+
+def test_the_answer_says_at_which_end_the_price_is_conclusive() -> None:
+    runs = auto(replicas=[3, 5])
+    runs["median_error_share"] = runs["replicas"].map({3: 0.2, 5: 0.0})
+    assert answer(runs).endswith("at 100 requests/s on 5 hosts.")
+
+
+def test_equal_client_counts_are_not_a_price() -> None:
+    assert "latency" not in answer(without_noise(sweep_of(speedup_by_hosts, clients=[3, 24])))
+
+
+@pytest.mark.parametrize(("rate_rps", "ratio"), [(100, 2.0), (50, math.nan)])
+def test_a_baseline_has_latency_ratios_only_at_equal_rates(rate_rps: float, ratio: float) -> None:
+    before, after = auto(lambda **_: {100: 10.0}), auto(lambda **_: {rate_rps: 20.0})
+    table = as_frame(SweepPair.of(Sweep(before), Sweep(after)).sweep.table())
+    current = table[table["folder"] == "B"]
+    assert list(current["vs_first"]) == [1, 1]
+    assert list(current["latency_vs_first"]) == pytest.approx([ratio] * 2, nan_ok=True)
+
+
+def test_a_regression_at_the_reference_rate_is_found() -> None:
+    points = regressions.compare(auto(lambda **_: {100: 10.0}), auto(lambda **_: {100: 30.0}))
+    assert set(points.loc[points["verdict"] == "worse", "arrival_rate_rps"]) == {100}
+
+
+def test_a_lower_load_that_beats_the_search_is_the_peak() -> None:
+    def searched(clients: int, **_):
+        rate_rps, role = {200: (1181.0, "below"), 720: (1140.0, "at")}[clients]
+        return {"throughput_rps": rate_rps, "peak_role": role, "tuned": "clients"}
+
+    runs = without_noise(sweep_of(searched, protocol=["spaxos"], clients=[200, 720]))
+    assert list(as_frame(Sweep(runs).table())["throughput_rps"]) == [1181]
+
+
+@pytest.mark.parametrize(("throughput_rps", "marks"), [(1070.0, "≥"), (1200.0, "")])
+def test_a_search_that_given_clients_cap_is_a_lower_bound(throughput_rps, marks) -> None:
+    found = {"tuned": "window", "peak_role": "at", "capacity_rps": 1230.0}
+    runs = without_noise(sweep_of(lambda **_: found | {"throughput_rps": throughput_rps}))
+    assert set(as_frame(Sweep(runs).table())["throughput_rps_marks"]) == {marks}
+
+
+def test_one_saturating_client_count_offers_an_equal_load() -> None:
+    def fixes(runs: pd.DataFrame) -> list[str]:
+        return [each.fix.options for each in texts_of(runs).footnotes if not each.mark]
+
+    assert fixes(sweep_of()) == ["--set load=auto"]
+    assert not fixes(sweep_of(clients=[3, 100]))
+    assert not fixes(sweep_of().assign(limited_by="clients", busiest_share=0.2))
+    assert not fixes(auto())
