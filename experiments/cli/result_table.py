@@ -9,7 +9,8 @@ from typing import NamedTuple
 import pandas as pd
 from rich.cells import cell_len
 from rich.console import JustifyMethod
-from rich.padding import Padding
+from rich.segment import Segment, SegmentLines
+from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
@@ -58,10 +59,10 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
     columns = list(_columns(texts))
     shown = _fitted(columns, console.width)
     widths = _widths(shown, console.width)
-    console.print()
+    top_edge, *lines = Segment.split_lines(console.render(_table(shown, widths)))
     if any(column.group for column in shown):
-        console.print(_group_line(shown, widths), crop=False)
-    console.print(Padding(_table(shown, widths), (0, 0, 1, 1), expand=False), crop=False)
+        lines.insert(0, [Segment(_group_line(shown, widths), Style(bold=True))])
+    console.print(SegmentLines([top_edge, *lines], new_lines=True), crop=False)
     if left_out := _measures(columns) - _measures(shown):
         console.print(f"The report has {counted(left_out, 'more measure')}.")
     if texts.further_rows:
@@ -170,14 +171,14 @@ def _span(widths: Sequence[int]) -> int:
     return sum(widths) + _GAP_CELLS * (len(widths) - 1)
 
 
-def _group_line(columns: list[_Column], widths: Sequence[int]) -> Text:
+def _group_line(columns: list[_Column], widths: Sequence[int]) -> str:
     """Return the headings of the groups, each in a rule that spans its columns."""
     parts = []
     for name, group in groupby(zip(columns, widths, strict=True), lambda pair: pair[0].group):
         span = _span([width for _, width in group])
         has_rule = name and span >= cell_len(name) + 4
         parts.append(f" {name} ".center(span, _RULE) if has_rule else name.center(span))
-    return Text(" " + (" " * _GAP_CELLS).join(parts).rstrip(), "bold", no_wrap=True)
+    return " " + (" " * _GAP_CELLS).join(parts).rstrip()
 
 
 def _abbreviated(bottlenecks: _Column) -> _Column:
@@ -206,7 +207,7 @@ def _widths(columns: list[_Column], width: int) -> list[int]:
 
 
 def _table(columns: list[_Column], widths: Sequence[int]) -> Table:
-    table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False, show_edge=False)
+    table = titled_table("", padding=(0, 1, 0, 0), pad_edge=False)
     for column, width in zip(columns, widths, strict=True):
         justify: JustifyMethod = "right" if column.is_number else "left"
         least = width if column.is_number or column.group else None

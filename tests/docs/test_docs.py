@@ -29,6 +29,7 @@ from experiments.model.capacity import capacity
 from experiments.reproduction.claims import CLAIMS
 from experiments.reproduction.groups import REAL_HOSTS
 from experiments.runner.progress.monitor import METRICS
+from experiments.suite import Suite
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.evaluations import FIGURES
 from experiments.suite.run_config import RunConfig
@@ -77,7 +78,11 @@ def test_every_value_of_a_setting_is_valid() -> None:
     values = set(re.findall(r"`(\w+ = [^`]+)`", text))
     assert len(values) > 10
     for value in values:
-        msgspec.convert(tomllib.loads(value), RunConfig)
+        settings = tomllib.loads(value)
+        if settings.keys() <= {*Suite.__struct_fields__}:
+            msgspec.convert({"name": "any"} | settings, Suite)
+        else:
+            msgspec.convert(settings, RunConfig)
 
 
 def test_every_make_goal_in_a_command_exists() -> None:

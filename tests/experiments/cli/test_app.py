@@ -309,7 +309,7 @@ def test_invalid_toml_is_reported_with_its_line(bench: Bench) -> None:
 
 def test_a_missing_suite_is_reported(tmp_path: Path) -> None:
     path = tmp_path / "y.toml"
-    line = f"{path}: no such suite or file; `paxoscope list` shows the shipped suites"
+    line = f"{path}: no such suite or file; `paxoscope list` shows the built-in suites"
     _assert_usage_error(_invoke("run", str(path)), line)
 
 

@@ -24,7 +24,7 @@ from tests.support.results.folders import write_results
 from tests.support.results.table_texts import printed, texts_of
 from tests.support.sweeps import missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
-PAIR = without_noise(sweep_of(speedup_by_hosts)).assign(in_flight=1.0)
+PAIR = without_noise(sweep_of(speedup_by_hosts)).assign(in_flight=1.0, clients=3)
 BY_SCOPE = {
     Scope.SWEEP: PAIR.assign(warmup_s=0.0),
     Scope.COLUMN: PAIR.assign(completed=500.0),

@@ -43,11 +43,13 @@ def test_the_search_that_a_footnote_offers_keeps_the_setting_that_was_varied() -
     runs = without_noise(
         sweep_of(speedup_by_hosts, window=[1, 2], clients=[9, 99]).assign(limited_by="window")
     )
-    assert texts_of(runs).footnotes[-1].fix.options == "--peak --set clients=auto"
+    (note,) = (each for each in texts_of(runs).footnotes if each.mark == AT_LEAST)
+    assert note.fix.options == "--peak --set clients=auto"
 
 
 def test_a_difference_that_may_be_noise_asks_for_repeats() -> None:
-    (note,) = texts_of(sweep_of().assign(throughput_rps=[1000.0, 1200.0], duration_s=5.0)).footnotes
+    runs = sweep_of().assign(throughput_rps=[1000.0, 1200.0], duration_s=5.0, clients=3)
+    (note,) = texts_of(runs).footnotes
     assert (note.mark, note.fix.change) == (INCONCLUSIVE, {"repeats": 3})
 
 
