@@ -10,18 +10,28 @@
         const input = document.getElementById(JSON.stringify({ entry: wantedKey }));
         if (input) {
             wantedKey = null;
-            input.focus();
+            const isHidden = !input.closest(".form-field")?.offsetParent; // By the load choice.
+            (isHidden ? document.querySelector(".load-choice :checked") : input)?.focus();
         }
     }
 
-    // Match the typed words in any order. Settings whose name matches come first.
-    (globalThis.dashMantineFunctions ??= {}).matchAllWords = ({ options, search }) => {
+    const functions = (globalThis.dashMantineFunctions ??= {});
+
+    // Match the typed words in any order. Matching keywords come first, then matching names.
+    functions.matchAllWords = ({ options, search }) => {
         const words = search.toLowerCase().split(/\s+/);
         const matches = (text) => words.every((word) => text.toLowerCase().includes(word));
-        const matchesName = (option) => matches(option.label.split(":")[0]);
+        const rank = (option) => 2 * matches(option.keywords) + matches(option.label.split(":")[0]);
         return options
-            .filter((option) => matches(option.label))
-            .sort((one, other) => matchesName(other) - matchesName(one));
+            .filter((option) => matches(`${option.label} ${option.keywords}`))
+            .sort((one, other) => rank(other) - rank(one));
+    };
+
+    functions.describedOption = ({ option }) => {
+        const { createElement } = globalThis.React;
+        const look = { className: "option-description" };
+        const description = createElement("div", look, option.description);
+        return createElement("div", null, option.label, description);
     };
 
     const clientside = (globalThis.dash_clientside ??= {});

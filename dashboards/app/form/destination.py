@@ -68,7 +68,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         origins.built_in(name).suite, suite
     )
     if name in reserved or is_of_other_suite:
-        raise InputError(f"{name} is reserved for a shipped suite; choose another name")
+        raise InputError(f"{name} is reserved for a built-in suite; choose another name")
     if _is_free(folder):
         return Destination(name, name)
     if os.path.isfile(folder / RUNS_FILE):
@@ -103,7 +103,7 @@ def has_same_points(suite: Suite, other: Suite) -> bool:
 
 def extends(suite: Suite, former: Suite) -> bool:
     """Return whether a suite has all the points of a former one, whose values are not checked."""
-    if (suite.peak, suite.revision) != (former.peak, former.revision):
+    if (suite.peak, suite.load, suite.revision) != (former.peak, former.load, former.revision):
         return False
     values, former_values = _values_by_key(suite), _values_by_key(former)
     if values.keys() != former_values.keys() or bool(suite.cases) != bool(former.cases):

@@ -5,15 +5,21 @@ from typing import NamedTuple
 
 import msgspec
 
-from dashboards.app.form import size
+from dashboards.app.form import loads, size
 from dashboards.app.form.destination import Destination
-from dashboards.app.form.fields import CASES, FIELDS, PEAK, SUITE_FIELDS, with_unit
-from dashboards.app.form.origins import DEFAULTS, Origin
+from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, with_unit
+from dashboards.app.form.loads import CLIENTS, LOAD, PEAK, RATE
+from dashboards.app.form.origins import DEFAULTS, REFERENCE_RATE, Origin
 from dashboards.app.form.review import Review
 from experiments.suite import DECLARED, RunConfig, Suite
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import Trait, Value, implied, settings_with
 from experiments.text import counted, format_duration, listed
+
+_PROFILE_SOURCES = {
+    "srds12": "the S-Paxos paper's cluster",
+    "java17": "fitted to JPaxos on Java 17",
+}
 
 
 class Reading(NamedTuple):
@@ -27,12 +33,16 @@ class Reading(NamedTuple):
 
 def reading(result: Review, key: str) -> Reading:
     """Return how the valid entry of a field was understood."""
-    if key == PEAK:
-        return Reading([], _kept_by_search(result))
+    if key in (LOAD, PEAK):
+        explanation = loads.CHOICES[result.load].explanation if key == LOAD else ""
+        kept = _kept_by_search(result) if any(result.values.get(key, [])) else ""
+        return Reading([], f"{explanation} {kept}".strip())
     values = result.values.get(key, [])
     typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
     if key == "profile":
-        typed = [_describe_profile(value) for value in values]
+        typed = [describe_profile(value) for value in values]
+    if key == "loads_below_peak" and LOAD in result.values:
+        return Reading(typed, "Not used with automatic load.")
     if key in SUITE_FIELDS:
         return Reading(
             typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
@@ -50,7 +60,7 @@ def reading(result: Review, key: str) -> Reading:
     return Reading(typed, " ".join(remarks).strip())
 
 
-def _describe_profile(name: Value) -> str:
+def describe_profile(name: Value) -> str:
     """Return the main limits of a profile, whose name may say little."""
     config = msgspec.convert(implied({"profile": name}), RunConfig)
     if not config.is_modelled:
@@ -58,13 +68,13 @@ def _describe_profile(name: Value) -> str:
     links = (
         with_unit("egress_mbit_s", config.egress_mbit_s) if config.egress_mbit_s else "unlimited"
     )
-    return f"{links} links, {'modelled' if config.models_cpu else 'unlimited'} CPU"
+    headers = " with packet headers" if config.packet_header_bytes else ""
+    source = f" ({_PROFILE_SOURCES[str(name)]})" if name in _PROFILE_SOURCES else ""
+    return f"{links} links{headers}, {'modelled' if config.models_cpu else 'unlimited'} CPU{source}"
 
 
 def _kept_by_search(result: Review) -> str:
     """Return a note on the settings that the peak search must keep, or ""."""
-    if not any(result.values.get(PEAK, [])):
-        return ""
     kept = [FIELDS[key].label for key in settings_with(Trait.TUNED) if key in result.values]
     if not kept:
         return ""
@@ -76,7 +86,9 @@ def _default(result: Review, key: str) -> str:
     assert result.suite is not None
     cases = result.suite.cases
     points = [point for point in result.points if key not in cases.get(point.case, {})]
-    is_searched = result.suite.peak and any(not point.faults for point in points)
+    if key == RATE and result.suite.load:
+        return "Default: chosen from the peaks."
+    is_searched = result.suite.searches_peaks and any(not point.faults for point in points)
     if is_searched and DECLARED[key].traits & Trait.TUNED:
         return "The peak search may tune it."
     defaults = dict.fromkeys(_default_value(point, key) for point in points)
@@ -86,7 +98,7 @@ def _default(result: Review, key: str) -> str:
 def _default_value(point: RunConfig, key: str) -> str:
     """Return a default, or how it is chosen if the point holds only a placeholder."""
     if key in point.planned.split():
-        return "chosen by pilot simulations"
+        return "sized automatically" if key == CLIENTS else "chosen by pilot simulations"
     value = with_unit(key, getattr(point, key))
     if key not in ("warmup_s", "duration_s") or point.run_length == "fixed":
         return value
@@ -95,7 +107,7 @@ def _default_value(point: RunConfig, key: str) -> str:
 
 def runs_text(suite: Suite) -> str:
     """Return the number of runs of a suite, such as "12 runs"."""
-    if suite.peak:
+    if suite.searches_peaks:
         return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
     if suite.precision and suite.runs_per_point > suite.repeats:
         return f"{size.count_points(suite) * suite.repeats:,} to {size.count_runs(suite):,} runs"
@@ -105,6 +117,8 @@ def runs_text(suite: Suite) -> str:
 def describe_factors(suite: Suite) -> str:
     """Return the run count as a product of factors, or "" for a single run."""
     times = " \N{MULTIPLICATION SIGN} "
+    load_count = size.count_loads(suite)
+    suite = size.without_loads(suite)
     if any(key in case for case in suite.cases.values() for key in suite.axes):
         factors = [
             f"{counted(size.count_points(suite), 'point')} in {counted(len(suite.cases), CASES)}"
@@ -112,8 +126,8 @@ def describe_factors(suite: Suite) -> str:
     else:
         factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
         factors += [_describe_axis(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
-    if (loads := size.count_loads(suite)) > 1:
-        factors.append(f"up to {loads} loads")
+    if load_count > 1:
+        factors.append(f"up to {load_count} loads")
     if suite.runs_per_point > suite.repeats:
         factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
     elif suite.repeats > 1:
@@ -146,13 +160,23 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
     if suite is None:
         return
     for key, value in origin.kept.items():
-        yield f"The sweep keeps {key} = {value} from {origin.name}."
+        if key != REFERENCE_RATE:
+            yield f"The sweep keeps {key} = {value} from {origin.name}."
+    if suite.reference_rate_rps and size.has_automatic_rates(suite):
+        yield (
+            f"Latency is compared at {with_unit(RATE, suite.reference_rate_rps)}, as in the "
+            f"sweep {origin.name}, unless that exceeds half the lowest peak."
+        )
+    for key in sorted(loads.unused_keys(result.load)):
+        if any(key in origin.suite.cases[name] for name in suite.cases):
+            yield f"The load that you chose replaces {key} in the cases."
     if origin.suite.description and not suite.description:
         yield f"The description of {origin.name} is dropped, because the settings have changed."
     is_continued = result.destination is not None and result.destination.finished_ids
     if is_continued and any(point.backend != "simulation" for point in result.points):
         yield "Runs on Ray depend on the machine. Add them only on the machine of the earlier runs."
-    if suite.repeats > 1 and result.points and not any(map(is_random, result.points)):
+    has_randomness = suite.load or any(map(is_random, result.points))  # Open loops are random.
+    if suite.repeats > 1 and result.points and not has_randomness:
         yield (
             "These simulations have no random arrivals, delays or keys, so repeats may be "
             "identical. Add jitter_ms to vary them."

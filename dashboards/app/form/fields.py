@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 from msgspec.inspect import FloatType, IntType, LiteralType
 
+from dashboards.app.form import loads
+from dashboards.app.form.loads import LOAD, PEAK
 from experiments.errors import InputError, brief
 from experiments.suite import AUTO, DECLARED, ranges, value_lists
 from experiments.suite.parsing import check_top_level_value
@@ -21,7 +23,6 @@ Entry = str | Sequence[str]
 NAME = "name"
 DESCRIPTION = "description"
 CASES = "case"
-PEAK = "peak"
 
 ENTRY_LENGTH_MAX = 10_000
 """The maximum entry length. A table of 20 regions fits."""
@@ -44,6 +45,7 @@ def _setting_field(key: str) -> Field:
 
 SUITE_FIELDS: Mapping[str, Field] = {
     "repeats": Field("Repeats", "runs per point"),
+    LOAD: Field("Load", "automatic, client counts or request rates"),
     PEAK: Field(
         "Find the peak throughput",
         "the search tunes the client count, windows and batch sizes that you leave empty",
@@ -68,10 +70,10 @@ FIELDS: Mapping[str, Field] = {
 
 COMMON: Mapping[str, Sequence[str]] = {
     "Protocols and hosts": ("protocol", "replicas", "profile", "backend"),
-    "Load": ("clients", "request_bytes", "arrival_rate_rps", PEAK),
+    "Load": (LOAD, "request_bytes", *loads.KEYS),
     "Measurement": ("warmup_s", "duration_s", "repeats"),
 }
-"""The keys of the fields that the form always shows, by the title of their section."""
+"""The keys of the fields that every form has, by the title of their section."""
 
 COMMON_KEYS = tuple(key for keys in COMMON.values() for key in keys)
 
@@ -90,6 +92,8 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
     """
     if sum(map(len, entry)) > ENTRY_LENGTH_MAX:
         raise ValueError(f"must have at most {ENTRY_LENGTH_MAX:,} characters")
+    if key == LOAD:
+        return _read_load(str(entry))
     items = _split(key, entry) if isinstance(entry, str) else list(entry)
     if items == [AUTO]:
         return []
@@ -115,7 +119,7 @@ def entry_of(key: str, values: Sequence[Value]) -> Entry:
 
 def is_number_field(key: str) -> bool:
     """Return whether the values of a field are numbers."""
-    return isinstance(KINDS[key], IntType | FloatType) if key in KINDS else key != PEAK
+    return isinstance(KINDS[key], IntType | FloatType) if key in KINDS else key not in (LOAD, PEAK)
 
 
 def with_unit(key: str, value: Value) -> str:
@@ -124,6 +128,12 @@ def with_unit(key: str, value: Value) -> str:
         return "closed loop"
     unit = "%" if key == "precision" else unit_label(key)
     return f"{format_value(value)} {unit}".strip()
+
+
+def _read_load(entry: str) -> list[Value]:
+    if entry not in loads.CHOICES:
+        raise ValueError(f"{brief(entry)!r}: must be one of {', '.join(loads.CHOICES)}")
+    return [AUTO] if loads.CHOICES[entry].is_automatic else []
 
 
 def _split(key: str, text: str) -> list[str]:

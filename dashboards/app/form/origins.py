@@ -12,17 +12,22 @@ from typing import Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from dashboards.app.form import loads
 from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry_of, read_entry
+from dashboards.app.form.loads import CLIENTS, LOAD
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage import read_suite
-from experiments.suite import Suite, built_in_suites, cases, load_suite
+from experiments.suite import AUTO, Suite, built_in_suites, cases, load_suite
+from experiments.suite.parsing import check_top_level_value
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
 
 DEFAULTS = Suite(name="defaults")
 
-_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure", "percentile")
+REFERENCE_RATE = "reference_rate_rps"
+
+_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure", "percentile", REFERENCE_RATE)
 """The keys of a suite that have no field. The form keeps their values."""
 
 
@@ -36,10 +41,20 @@ class Origin(NamedTuple):
 
     @property
     def entries(self) -> dict[str, Entry]:
-        """The entries of the fields that the suite sets, and all its cases."""
+        """The entries of the fields that the suite sets, its load choice, and all its cases."""
+        return self.entries_with({})
+
+    def entries_with(self, edits: Mapping[str, Entry]) -> dict[str, Entry]:
+        """Return the `entries` after a link's edits, which imply a load choice if they lack one."""
         keys = [*self.suite.base, *self.suite.axes, *SUITE_FIELDS]
         entries = {key: entry_of(key, values) for key in keys if (values := self.values_of(key))}
-        return entries | {CASES: list(self.suite.cases)}
+        entries |= {CASES: list(self.suite.cases), **edits}
+        filled = {key for key in loads.KEYS if entries.get(key, "") not in ("", AUTO)}
+        is_automatic = bool(self.suite.load) and not self._loses_automatic_load(edits)
+        implied = loads.choice_for(
+            filled.union(*self.suite.cases.values()), is_automatic=is_automatic
+        )
+        return entries | {LOAD: edits.get(LOAD) or implied}
 
     @property
     def kept(self) -> dict[str, Value]:
@@ -61,15 +76,29 @@ class Origin(NamedTuple):
 
         So a change has the effect of `--set`. Raise InputError.
         """
-        suite = self.suite
+        suite = replace(self.suite, load="") if self._loses_automatic_load(changes) else self.suite
+        if LOAD in changes:
+            suite = replace(suite, load=check_top_level_value(LOAD, changes[LOAD]))
+        if changes.get(LOAD) and CLIENTS not in changes:
+            suite = suite.without(CLIENTS)
         for key, entry in changes.items():
+            if key == LOAD:
+                continue
             if key not in FIELDS:
                 raise InputError(f"{key!r}: no such setting")
             try:
                 suite = _with_values(suite, key, read_entry(key, entry))
             except ValueError as error:
                 raise InputError(f"{key}: {error}") from error
+        if changes.get(LOAD) and suite.values_of(CLIENTS):
+            raise InputError(f"{CLIENTS}: cannot be combined with automatic load")
         return self._replace(suite=suite)
+
+    def _loses_automatic_load(self, edits: Mapping[str, Entry]) -> bool:
+        """Return whether a link replaces `load = "auto"`, which is only the example's default."""
+        if self.kind == "example" and not edits.keys().isdisjoint(loads.KEYS):
+            return True
+        return edits.get(CLIENTS, "") not in ("", AUTO)
 
 
 EXAMPLE = Origin(
@@ -77,13 +106,14 @@ EXAMPLE = Origin(
     "sweep",
     Suite(
         name="sweep",
+        load="auto",
         base={
             "replicas": 3,
             "profile": "ethernet-10mbit",
             "backend": "simulation",
             "request_bytes": 1000,
         },
-        axes={"protocol": ["jpaxos", "spaxos"], "clients": [3, 6, 12, 24]},
+        axes={"protocol": ["jpaxos", "spaxos"]},
     ),
 )
 """What a new form holds: a small comparison that can be started as it is."""
@@ -92,7 +122,7 @@ EXAMPLE = Origin(
 def built_in(name: str) -> Origin:
     """Return a built-in suite by its name, never by a path. Raise InputError."""
     if name not in built_in_suites():
-        raise InputError(f"{name}: no such suite; `paxoscope list` shows the shipped suites")
+        raise InputError(f"{name}: no such suite; `paxoscope list` shows the built-in suites")
     return Origin("suite", name, load_suite(name))
 
 

@@ -4,13 +4,13 @@ Each value is read by itself, as in a file. If all are valid, the suite is count
 large, its points are searched for conflicts, and its folder is chosen.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from msgspec.structs import replace
 
-from dashboards.app.form import destination, size
+from dashboards.app.form import destination, loads, size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import (
     CASES,
@@ -23,11 +23,13 @@ from dashboards.app.form.fields import (
     read_entry,
     with_unit,
 )
+from dashboards.app.form.loads import LOAD, PEAK, RATE
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError, brief
-from experiments.runner.rerun import hardware_change
+from experiments.runner.rerun import hardware_change, with_rate_of_parent
+from experiments.storage.store import SUITE_FILE
 from experiments.suite import RunConfig, Suite, parse
-from experiments.suite.run_config import Value, conflicts
+from experiments.suite.run_config import Value, conflicts, has_peak
 from experiments.suite.self_contained import check_settings
 
 WHOLE_SWEEP = ""
@@ -38,8 +40,10 @@ WHOLE_SWEEP = ""
 class Review:
     """What the entries of a form mean."""
 
+    load: str
+    """The entry of "Load": a key of `loads.CHOICES`, if it is valid."""
     values: dict[str, list[Value]] = field(default_factory=dict)
-    """The values of each field that is valid by itself and not empty."""
+    """The values of each field that is used, valid by itself and not empty."""
     errors: dict[str, str] = field(default_factory=dict)
     """What is wrong, by the key of a field. That field may be empty, or absent from the form."""
     suite: Suite | None = None
@@ -56,10 +60,11 @@ def review(
 
     `reserved` are names that its folder must not have.
     """
-    result = Review()
-    for key, entry in entries.items():
+    result = Review(str(entries.get(LOAD) or origin.entries_with(entries)[LOAD]))
+    for key, entry in {**entries, LOAD: result.load}.items():
         _read_field(result, key, entry)
     cases = _chosen_cases(result, origin, entries.get(CASES, ()))
+    _require_rate(result, cases.values())
     if result.errors:
         return result
     try:
@@ -70,7 +75,10 @@ def review(
         return result
     result.points = list(result.suite.points())
     for key, conflict in _conflicts(result.suite, result.points):
-        result.errors.setdefault(key, conflict)
+        if key in loads.unused_keys(result.load):
+            result.errors.setdefault(LOAD, f"{key} = {conflict}")
+        else:
+            result.errors.setdefault(key, conflict)
     if result.errors:
         result.suite = None
         return result
@@ -90,6 +98,8 @@ def review(
         result.errors[NAME] = str(error)
     else:
         result.suite = replace(result.suite, name=result.destination.suite_name)
+    if origin.kind == "folder" and not (result.destination and result.destination.continued):
+        result.suite = _with_measured_rate(result.suite, root / origin.name)
     return result
 
 
@@ -104,7 +114,7 @@ def ready_to_start(result: Review) -> tuple[Suite, Destination]:
 
 
 def _read_field(result: Review, key: str, entry: Entry) -> None:
-    if key in (NAME, DESCRIPTION, CASES):
+    if key in (NAME, DESCRIPTION, CASES, *loads.unused_keys(result.load)):
         return
     if key not in FIELDS:
         result.errors[WHOLE_SWEEP] = f"{brief(key)!r}: no such setting"
@@ -117,7 +127,13 @@ def _read_field(result: Review, key: str, entry: Entry) -> None:
 
 
 def _chosen_cases(result: Review, origin: Origin, names: Entry) -> dict[str, dict[str, Value]]:
-    cases = {name: case for name, case in origin.suite.cases.items() if name in list(names)}
+    """Return the chosen cases, without the settings that the load choice does not use."""
+    unused = loads.unused_keys(result.load)
+    cases = {
+        name: {key: value for key, value in case.items() if key not in unused}
+        for name, case in origin.suite.cases.items()
+        if name in list(names)
+    }
     for name, case in cases.items():
         try:
             check_settings(case)
@@ -126,11 +142,19 @@ def _chosen_cases(result: Review, origin: Origin, names: Entry) -> dict[str, dic
     return cases
 
 
+def _require_rate(result: Review, cases: Iterable[Mapping[str, Value]]) -> None:
+    """Refuse request rates without a rate, which would run a closed loop with hidden clients."""
+    if result.load == "rates" and not any(RATE in each for each in (result.values, *cases)):
+        result.errors.setdefault(RATE, "enter at least one rate, such as 200, 400")
+
+
 def _suite(
     origin: Origin, values: Mapping[str, list[Value]], cases: Mapping[str, Mapping[str, Value]]
 ) -> Suite:
     """Return the suite with these checked values. Its axes keep the order of the origin."""
     top_level = {key: values[key][0] for key in SUITE_FIELDS if key in values}
+    if LOAD in values and origin.suite.load:  # Unused, but a stored suite must not change.
+        top_level[PEAK] = origin.suite.peak
     keys = [key for key in dict.fromkeys([*origin.suite.axes, *values]) if key in values]
     settings = {key: values[key] for key in keys if key not in SUITE_FIELDS}
     axes = {
@@ -154,10 +178,29 @@ def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Su
     return replace(suite, description=description)
 
 
+def _with_measured_rate(suite: Suite, parent: Path) -> Suite:
+    """Return a rerun with its parent's measured reference rate, or else its preferred one."""
+    if not size.has_automatic_rates(suite):
+        return suite
+    rerun = with_rate_of_parent(replace(suite, reference_rate_rps=0.0), parent / SUITE_FILE)
+    return rerun if rerun.reference_rate_rps else suite
+
+
+def _load_conflicts(suite: Suite, point: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield the setting that leaves automatic load without a peak to find, and the remedy."""
+    if not suite.load or has_peak(point):
+        return
+    remedy = "set Load to client counts or request rates"
+    if point.faults:
+        yield "faults", f"runs with faults have no peak, so {remedy}"
+    else:
+        yield "profile", f"hosts without limits have no peak, so choose a profile, or {remedy}"
+
+
 def _conflicts(suite: Suite, points: Sequence[RunConfig]) -> Iterator[tuple[str, str]]:
     """Yield each conflict between settings, with the key of the field that has the wrong value."""
     for point in points:
-        for key, requirement in conflicts(point):
+        for key, requirement in (*conflicts(point), *_load_conflicts(suite, point)):
             value = brief(with_unit(key, getattr(point, key)))
             if key in suite.cases.get(point.case, {}):
                 yield CASES, f"{point.case}: {key} = {value}: {requirement}"

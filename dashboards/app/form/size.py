@@ -5,8 +5,10 @@ from collections.abc import Iterable
 from functools import lru_cache
 
 from dashboards.app.form.destination import Destination
+from dashboards.app.form.loads import RATE
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast
+from experiments.runner.planning.rates import CURVE_SHARES
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.suite import RunConfig, RunSpec, Suite
@@ -35,13 +37,43 @@ def count_points(suite: Suite) -> int:
     )
 
 
+def without_loads(suite: Suite) -> Suite:
+    """Return a suite without the rates of an automatic load, which `count_loads` counts."""
+    return suite.without(RATE) if suite.load else suite
+
+
+def has_automatic_rates(suite: Suite) -> bool:
+    """Return whether the peaks decide the request rates, in at least one case."""
+    return bool(suite.load) and not all(_given_rates(suite))
+
+
+def is_whole_curve(suite: Suite) -> bool:
+    """Return whether a suite measures latency up to each peak, because only the protocol varies."""
+    protocols = {
+        protocol
+        for case in suite.cases or [""]
+        for protocol in suite.values_of("protocol", case) or [RunConfig().protocol]
+    }
+    return has_automatic_rates(suite) and count_points(without_loads(suite)) == len(protocols)
+
+
+def _given_rates(suite: Suite) -> list[int]:
+    """Return the number of open-loop rates that the suite gives each case."""
+    return [sum(map(bool, suite.values_of(RATE, case))) for case in suite.cases or [""]]
+
+
 def count_runs(suite: Suite) -> int:
     """Return a suite's maximum run count, excluding peak search trials."""
-    return count_points(suite) * count_loads(suite) * suite.runs_per_point
+    return count_points(without_loads(suite)) * count_loads(suite) * suite.runs_per_point
 
 
 def count_loads(suite: Suite) -> int:
     """Return the maximum number of loads per point. Only a search chooses several."""
+    if suite.load:
+        automatic_rates = 1
+        if is_whole_curve(suite):  # Shares of the lowest peak, and of a faster protocol's own.
+            automatic_rates += len(CURVE_SHARES) * min(2, count_points(without_loads(suite)))
+        return 1 + max(given or automatic_rates for given in _given_rates(suite))
     has_clients = "clients" in suite.base or "clients" in suite.axes
     if not suite.peak or has_clients or suite.base.get("faults"):
         return 1
@@ -50,7 +82,7 @@ def count_loads(suite: Suite) -> int:
 
 def check_runs(suite: Suite) -> None:
     """Raise InputError if a suite has too many runs."""
-    if suite.peak and (points := count_points(suite)) > PEAKS_MAX:
+    if suite.searches_peaks and (points := count_points(without_loads(suite))) > PEAKS_MAX:
         raise InputError(
             f"The sweep has {points:,} points, and the limit for a peak search is "
             f"{PEAKS_MAX}. {_USE_A_TERMINAL}"
@@ -77,7 +109,7 @@ def check_memory(points: Iterable[RunConfig]) -> None:
 
 def is_open_ended(suite: Suite) -> bool:
     """Return whether the results of a suite decide how many runs it has."""
-    return suite.peak or suite.precision > 0
+    return suite.searches_peaks or suite.precision > 0
 
 
 def missing_runs(suite: Suite, destination: Destination) -> list[RunSpec]:

@@ -69,7 +69,7 @@ def layout(results: ResultIndex, query: str) -> Any:
         # Only these cards follow the commands. Laying out the page again would disturb typing.
         html.Div(_task_cards(results), id="start-tasks"),
         following.trigger("start-commands", Change.COMMANDS),
-        html.Div([html.H2("Shipped suites"), *_subjects(has_form=has_form)], className="card"),
+        html.Div([html.H2("Built-in suites"), *_subjects(has_form=has_form)], className="card"),
     ]
     return dmc.Stack(parts)
 

@@ -10,7 +10,8 @@ import dash_mantine_components as dmc
 from dash import html
 
 from dashboards.app.components import help_button, note
-from dashboards.app.form.explanations import Reading
+from dashboards.app.form import loads
+from dashboards.app.form.explanations import Reading, describe_profile
 from dashboards.app.form.fields import (
     CASES,
     COMMON,
@@ -19,11 +20,11 @@ from dashboards.app.form.fields import (
     FIELDS,
     FURTHER_KEYS,
     NAME,
-    PEAK,
     SUITE_FIELDS,
     Entry,
     is_number_field,
 )
+from dashboards.app.form.loads import LOAD, PEAK
 from dashboards.app.form.origins import Origin
 from experiments.storage import protocol_name
 from experiments.suite.value_lists import TEXT_SEPARATOR
@@ -49,16 +50,28 @@ _SHORT_DESCRIPTIONS = {
     "profile": "Modelled links and CPU, by name",
     "backend": "Simulate the hosts, or run them as Ray actors",
     "request_bytes": "Payload of a request, such as 100 B, 4 kB",
-    "arrival_rate_rps": "Rate of open-loop clients; 0 = closed loop",
+    "arrival_rate_rps": "Open-loop requests per second, such as 200, 400",
 }
 """Replacements for descriptions that are long, or that name values the form rejects."""
+
+_KEYWORDS = {
+    "network_delay_ms": "wan rtt ping",
+    "regions": "wan rtt geo",
+    "modelled_cores": "cores",
+}
+"""Search terms that put a setting first, whether or not its description has them."""
 
 
 def sections(origin: Origin, entries: Mapping[str, Entry], marked: Collection[str]) -> list[Any]:
     """Return the sections of the form with these entries. The `marked` fields stand out."""
 
     def fields(keys: Sequence[str], **props: Any) -> Any:
-        inputs = [field(key, entries.get(key, ""), is_marked=key in marked) for key in keys]
+        inputs = [
+            _load_choice(origin, str(entries[LOAD]), is_marked=key in marked)
+            if key == LOAD
+            else field(key, entries.get(key, ""), is_marked=key in marked)
+            for key in keys
+        ]
         return html.Div(inputs, className="form-fields", **props)
 
     parts = [_section(title, fields(keys)) for title, keys in COMMON.items()]
@@ -98,6 +111,10 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
         # An unknown value stays, so that its error is shown and the user removes it.
         values = dict.fromkeys([*declared.choices, *entry])
         data = [{"value": value, "label": _choice_label(key, value)} for value in values]
+        if key == "profile":
+            for option in data[: len(declared.choices)]:
+                option["description"] = describe_profile(option["value"])
+            props |= {"renderOption": {"function": "describedOption"}, "maxDropdownHeight": 400}
         control = dmc.MultiSelect(
             value=list(entry), data=data, hidePickedOptions=True, searchable=True, **props
         )
@@ -116,6 +133,22 @@ def reading_parts(reading: Reading) -> list[Any]:
     return parts
 
 
+def _load_choice(origin: Origin, chosen: str, *, is_marked: bool) -> Any:
+    radios = [
+        dmc.Radio(value=name, label=choice.label)
+        for name, choice in loads.CHOICES.items()
+        if choice.is_common or name in (chosen, origin.entries[LOAD])
+    ]
+    aria: Any = {"aria-label": FIELDS[LOAD].label}
+    group = dmc.RadioGroup(
+        dmc.Group(radios, gap="8px 24px"), id={"entry": LOAD}, value=chosen, **aria
+    )
+    reading = html.Div(id={"reading": LOAD}, className="reading")
+    return html.Div(
+        [group, reading], className="load-choice marked" if is_marked else "load-choice"
+    )
+
+
 def _text_input(**props: Any) -> Any:
     return dmc.TextInput(autoComplete="off", spellCheck=False, **props)
 
@@ -132,9 +165,10 @@ def _choice_label(key: str, value: str) -> str:
 
 def _with_reading(key: str, control: Any, *, is_marked: bool = False) -> Any:
     reading = html.Div(id={"reading": key}, className="reading")
-    return html.Div(
-        [control, reading], className="form-field marked" if is_marked else "form-field"
-    )
+    classes = ["form-field", *(["marked"] if is_marked else [])]
+    # `sweep_form.css` shows such a field only while one of these load choices is selected.
+    classes += [f"for-{name}" for name, choice in loads.CHOICES.items() if key in choice.keys]
+    return html.Div([control, reading], className=" ".join(classes))
 
 
 def _section(title: str, *content: Any) -> Any:
@@ -144,7 +178,11 @@ def _section(title: str, *content: Any) -> Any:
 def _search() -> Any:
     keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing an existing field jumps to it.
     data = [
-        {"value": key, "label": f"{FIELDS[key].label} ({key}): {FIELDS[key].description}"}
+        {
+            "value": key,
+            "label": f"{FIELDS[key].label} ({key}): {FIELDS[key].description}",
+            "keywords": _KEYWORDS.get(key, ""),
+        }
         for key in keys
     ]
     return dmc.Select(

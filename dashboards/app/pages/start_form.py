@@ -14,7 +14,7 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form import explanations, size
+from dashboards.app.form import explanations, loads, size
 from dashboards.app.form.destination import extends, free_name
 from dashboards.app.form.fields import (
     CASES,
@@ -22,10 +22,10 @@ from dashboards.app.form.fields import (
     FIELDS,
     FURTHER_KEYS,
     NAME,
-    PEAK,
     Entry,
     with_unit,
 )
+from dashboards.app.form.loads import LOAD, PEAK
 from dashboards.app.form.origins import Origin
 from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, review
 from dashboards.app.form_links import PATH, FormQuery
@@ -67,7 +67,10 @@ class _Form:
             key: entry
             for key, entry in entries.items()
             if (entry or "") != (of_origin.get(key) or "")
+            if key not in loads.unused_keys(self.review.load)
         }
+        if self.origin.entries_with(edits)[LOAD] != self.review.load:
+            edits[LOAD] = self.review.load
         return self.query._replace(entries=edits)
 
 
@@ -93,7 +96,7 @@ def layout(results: ResultIndex, query_text: str) -> Any:
         *_changes_alert(query, query.unchanged_origin(results), origin),
         start_fields.lists_help(),
     ]
-    sections = start_fields.sections(origin, origin.entries | dict(query.entries), marked)
+    sections = start_fields.sections(origin, origin.entries_with(query.entries), marked)
     return html.Div(
         [
             dmc.Paper([dmc.Stack(head, gap="xs"), *sections], withBorder=True, p="md", miw=0),
@@ -157,6 +160,9 @@ def _changes_alert(query: FormQuery, before: Origin, after: Origin) -> Iterator[
         label = FIELDS[key].label
         if key == PEAK:
             lines.append(f"{label}: {'on' if after.suite.peak else 'off'}.")
+            continue
+        if key == LOAD:
+            lines.append(f"{label}: {'automatic' if after.suite.load else 'not automatic'}.")
             continue
         former = f"{values(before, key)}" or "its default"
         if any(key in case for case in before.suite.cases.values()):
@@ -316,7 +322,7 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
 def _reading(results: ResultIndex, form: _Form, key: str) -> list[Any]:
     """Return the content shown below a field."""
     result = form.review
-    if key in result.errors:
+    if key in result.errors or key in loads.unused_keys(result.load):
         return []
     if key in FIELDS:
         return start_fields.reading_parts(explanations.reading(result, key))

@@ -216,7 +216,7 @@ def test_a_built_in_suite_is_not_run_over_one_with_other_settings(results: Resul
     assert "Resume" in page_text(results, "/live", "folder=intro")
     assert "Resume" in page_text(results, "/start")
     suite_file = store_stopped(results, "intro", "replicas=7") / SUITE_FILE
-    assert "Resume" not in page_text(results, "/start"), "the card of the shipped suite"
+    assert "Resume" not in page_text(results, "/start"), "the card of the built-in suite"
     assert "Resume" in page_text(results, "/live", "folder=intro")
     resumed = tasks.task_of_folder("intro", suite_file.parents[1])
     assert any(str(argument).endswith(SUITE_FILE) for argument in resumed.arguments)

@@ -16,7 +16,7 @@ from experiments.suite import Suite, built_in_suites, expand, load_suite
 
 
 def edited(origin: Origin, root: Path, **entries: Entry) -> Review:
-    return review(origin, origin.entries | entries, root, ["reserved"])
+    return review(origin, origin.entries_with(entries), root, ["reserved"])
 
 
 def stored(folder: Path, suite: Suite) -> Origin:
@@ -25,7 +25,7 @@ def stored(folder: Path, suite: Suite) -> Origin:
 
 
 def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) -> None:
-    result = edited(EXAMPLE, tmp_path, replicas="3, 5", request_bytes="1kB 2kB", repeats="3")
+    result = edited(EXAMPLE, tmp_path, clients="3, 6", request_bytes="1kB 2kB", repeats="3")
     suite, _ = ready_to_start(result)
     assert suite.axes["request_bytes"] == [1000, 2000]
     (tmp_path / "file.toml").write_text(suite.to_toml())
@@ -60,7 +60,7 @@ def test_a_form_without_settings_is_refused_like_an_empty_suite(tmp_path: Path) 
 
 def test_a_large_sweep_can_be_downloaded_but_not_started(tmp_path: Path) -> None:
     many = edited(EXAMPLE, tmp_path, repeats="1000")
-    long = edited(EXAMPLE, tmp_path, backend=["ray"], duration_s="1 h")
+    long = edited(EXAMPLE, tmp_path, clients="3, 6, 12, 24", backend=["ray"], duration_s="1 h")
     peaks = edited(EXAMPLE, tmp_path, peak="true", seed=", ".join(map(str, range(101))))
     for result in (many, long, peaks):
         assert result.suite is not None
@@ -86,12 +86,13 @@ def test_a_name_may_have_combining_marks_of_any_script(name: str, tmp_path: Path
 
 
 def test_a_folder_is_continued_only_with_all_its_points(tmp_path: Path) -> None:
-    origin = stored(tmp_path / "mine", replace(EXAMPLE.suite, name="named otherwise"))
+    origin = stored(tmp_path / "mine", replace(EXAMPLE.suite, name="named otherwise", load=""))
     more = edited(origin, tmp_path, name="mine", repeats="3", replicas="3, 5")
     assert more.suite is not None
     assert {run.run_id for run in expand(origin.suite)} < {run.run_id for run in expand(more.suite)}
     assert NAME in edited(origin, tmp_path, name="mine", replicas="5").errors
     assert NAME in edited(origin, tmp_path, name="mine", jitter_ms="1").errors
+    assert NAME in edited(origin, tmp_path, name="mine", load="auto").errors
     assert ready_to_start(edited(origin, tmp_path))[1].folder == "mine-2"
     (tmp_path / "link").symlink_to(tmp_path / "mine")
     (tmp_path / "file").touch()
@@ -142,7 +143,9 @@ def test_the_suite_stored_by_advise_cannot_fill_the_form(tmp_path: Path) -> None
         stored(tmp_path / "advice", Question().suite({"one leader": {}}))
 
 
-@pytest.mark.parametrize("changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}])
+@pytest.mark.parametrize(
+    "changes", [{"replicas": "7"}, {"clients": "auto", "peak": "True"}, {"load": "auto"}]
+)
 def test_a_change_in_a_link_acts_like_the_set_option(
     changes: dict[str, str], tmp_path: Path
 ) -> None:
@@ -150,7 +153,8 @@ def test_a_change_in_a_link_acts_like_the_set_option(
     by_set = load_suite("srds12_unloaded", [f"{key}={text}" for key, text in changes.items()])
     result = edited(origin, tmp_path)
     assert result.suite is not None
-    assert (result.suite.peak, result.points) == (by_set.peak, list(by_set.points()))
+    assert (result.suite.peak, result.suite.load) == (by_set.peak, by_set.load)
+    assert result.points == list(by_set.points())
 
 
 def test_a_folder_with_a_built_in_name_and_other_settings_is_continued(tmp_path: Path) -> None:
@@ -168,11 +172,11 @@ def test_clients_that_need_too_much_memory_are_refused(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("key", ["warmup_s", "duration_s", "window"])
 def test_a_planned_default_shows_no_number(key: str, tmp_path: Path) -> None:
-    remark = explanations.reading(edited(EXAMPLE, tmp_path), key).remark
+    remark = explanations.reading(edited(EXAMPLE, tmp_path, clients="3"), key).remark
     assert remark
     assert not any(map(str.isdigit, remark))
 
 
 def test_a_fixed_length_run_shows_its_default_duration(tmp_path: Path) -> None:
-    result = edited(EXAMPLE, tmp_path, warmup_s="1")
+    result = edited(EXAMPLE, tmp_path, clients="3", warmup_s="1")
     assert "5 s" in explanations.reading(result, "duration_s").remark

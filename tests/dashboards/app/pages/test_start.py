@@ -15,7 +15,7 @@ from experiments.storage import store
 from experiments.storage.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
 from experiments.text.summary import SUMMARY_FILE
-from tests.dashboards.app.browsing import TRACES, open_site
+from tests.dashboards.app.browsing import TRACES, Site, open_site
 
 SUITE = "srds12_unloaded"
 """The shortest simulated suite."""
@@ -38,6 +38,31 @@ def test_an_empty_dashboard_offers_the_form_like_the_demo(browser: Browser, tmp_
         assert form.evaluate(look) == demo.evaluate(look)
 
 
+@pytest.mark.long
+def test_the_form_shows_only_the_chosen_load_and_explains_its_choices(site: Site) -> None:
+    page = site.open("/start")
+    clients, rates = page.get_by_label("Clients", exact=True), page.get_by_label("Offered load")
+    toml = page.locator("#form-toml")
+    expect(toml).to_contain_text('load = "auto"')
+    expect(clients).to_be_hidden()
+    page.get_by_role("radio", name="Client counts").check()
+    expect(rates).to_be_hidden()
+    clients.fill("3")
+    page.get_by_role("radio", name="Request rates").check()
+    rates.fill("550")
+    page.wait_for_url("**/start?load=rates&arrival_rate_rps=550")
+    expect(clients).to_be_hidden()
+    expect(toml).not_to_contain_text("clients")
+
+    page.locator("input[id*=profile]").focus()
+    expect(page.get_by_role("option", name="srds12")).to_contain_text("1,000 Mbit/s")
+    search = page.locator("#form-search")
+    search.evaluate("input => input.scrollIntoView({ block: 'center' })")
+    for word, key in {"wan": "delay_ms", "cores": "modelled_cores", "rtt": "delay_ms"}.items():
+        search.fill(word)
+        expect(page.get_by_role("option").first).to_contain_text(key)
+
+
 def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -47,6 +72,7 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
         summary = page.get_by_role("complementary", name="Summary")
         start = summary.get_by_role("button", name="Start the sweep")
         clients = page.get_by_label("Clients", exact=True)
+        page.get_by_role("radio", name="Client counts").check()
         clients.fill("3,100")
         expect(clients).to_have_attribute("aria-invalid", "true")
         expect(start).to_be_disabled()

@@ -46,7 +46,7 @@ def start_request(client: FlaskClient, query: str = "", **changes: Entry) -> dic
     """Return what a browser posts when the button that starts the sweep is clicked."""
     callbacks = client.get("/_dash-dependencies").get_json()
     output = next(each["output"] for each in callbacks if "form-refusal" in each["output"])
-    entries = EXAMPLE.entries | changes
+    entries = EXAMPLE.entries_with({"clients": "3, 6, 12, 24", **changes})
     ids = [{"entry": key} for key in entries]
     return {
         "output": output,
@@ -72,7 +72,7 @@ def opened(results: ResultIndex, address: str) -> Any:
     """Return the review of the form that a link opens."""
     query = FormQuery.parse(urlsplit(address).query)
     origin = query.origin(results)
-    return review(origin, origin.entries | dict(query.entries), results.root)
+    return review(origin, origin.entries_with(query.entries), results.root)
 
 
 def test_a_sweep_of_the_form_is_stored_in_its_folder_and_can_be_resumed(
