@@ -1,7 +1,8 @@
 """Links that open the page "New sweep" with a finished sweep, and the query of that page.
 
 A page shows the `change_button` beside the results of a folder, a `change_address` in footnotes,
-and `advice_links` in warnings. None starts anything: the form first shows what it will cost.
+`advice_links` in warnings, and a `curve_path` in a point's panel. None starts anything: the form
+first shows what it will cost.
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,13 +15,16 @@ from dash import Dash
 from flask import current_app, has_app_context
 
 from dashboards.app import activity, prefix
-from dashboards.app.form import destination, origins
-from dashboards.app.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry
+from dashboards.app.form import destination, loads, origins, size
+from dashboards.app.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry, entry_of
+from dashboards.app.form.loads import LOAD
 from dashboards.app.form.origins import Origin
+from dashboards.app.form.review import review
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis import Change
 from experiments.analysis.warnings.result_checks import RuleSummary
 from experiments.errors import InputError
+from experiments.suite import AUTO, value_lists
 
 PATH = "/start"
 
@@ -114,6 +118,37 @@ def add_points_path(folder: str) -> str:
     """Return the path of the form that continues a folder, or "" if the form cannot name it."""
     query = FormQuery(folder=folder, entries={NAME: folder})
     return query.address if destination.is_plain_name(folder) else ""
+
+
+def curve_path(results: ResultIndex, folder: str, run: Mapping[str, object]) -> str:
+    """Return the path of the form that measures the whole curve with the settings of a run.
+
+    Return "" if the sweep is a whole curve already, or if the form would refuse these settings.
+    """
+    origin = _origin(results, folder) if _can_change(results, folder) else None
+    if origin is None or size.is_whole_curve(origin.suite):
+        return ""
+    suite, case = origin.suite, str(run[CASES])
+    fixed = {
+        key: [value for value in axis if value == run.get(key)]
+        for key, axis in suite.axes.items()
+        if key not in ("protocol", *loads.KEYS, *suite.cases.get(case, {}))
+    }
+    if not all(fixed.values()) or case not in (suite.cases or [""]):  # An earlier suite made it.
+        return ""
+    changes = {} if suite.load else {LOAD: AUTO}
+    entries: dict[str, Entry] = {LOAD: AUTO}  # This choice also drops the suite's own rates.
+    if suite.cases:  # A change might rename them.
+        entries |= {key: entry_of(key, values) for key, values in fixed.items()} | {CASES: [case]}
+    else:
+        changes |= {key: value_lists.join(values) for key, values in fixed.items()}
+    try:
+        changed = origin.with_changes(changes)
+    except InputError:
+        return ""
+    if review(changed, changed.entries_with(entries), results.root).errors:
+        return ""
+    return FormQuery(folder=folder, changes=changes, entries=entries).address
 
 
 def _can_change(results: ResultIndex, folder: str) -> bool:

@@ -13,6 +13,7 @@ import pandas as pd
 from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
+from dashboards.app import form_links
 from dashboards.app.components import link, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
 from dashboards.app.pages.result_choices import Choices
@@ -42,7 +43,7 @@ from experiments.schema import (
 from experiments.suite import PERCENTILE_COLUMNS
 from experiments.text import cell_text, format_si, measure_heading, setting_phrase
 from experiments.text.numbers import interval_text
-from experiments.text.windows import window_sizes
+from experiments.text.windows import window_sizes, windows
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
 _IN_POINT_NAME = ("replicas", *LOADS)
@@ -92,6 +93,7 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
     return title_of(sweep, point) + suffix, [
         html.Div(list(_tiles(point, percentile)), className="tiles"),
         html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
+        *_curve_link(results, choices.folder, runs),
         *_folded_warnings(warnings),
         *(result_cards.component(each, own, choices.switches, is_in_panel=True) for each in drawn),
         note(f"Changed settings: {', '.join(settings)}") if settings else None,
@@ -150,7 +152,14 @@ def _facts(point: Point) -> Iterator[tuple[str, Any]]:
         capacity = format_si(point["capacity_rps"], "requests/s")
         yield "Computed capacity", f"{capacity} ({point['bottleneck']})"
     if sizes := window_sizes(point):
-        yield "Pipelining", f"{sizes} (chosen automatically)" if point["planned"] else sizes
+        is_planned = bool(windows(point, point["planned"].split()))
+        yield "Pipelining", f"{sizes} (chosen automatically)" if is_planned else sizes
+
+
+def _curve_link(results: ResultIndex, folder: str, runs: pd.DataFrame) -> Iterator[Any]:
+    first_run = next(iter(runs_in(runs.sort_values("repeat"))))
+    if path := form_links.curve_path(results, folder, first_run):
+        yield html.P(link("Measure the whole curve", path, loads=True))
 
 
 def _folded_warnings(warnings: pd.DataFrame) -> Iterator[Any]:
