@@ -26,6 +26,7 @@ from experiments.text.headline import headline_of
 from tests.dashboards.app.browsing import open_site
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
+from tests.support.results.result_set import at_peak
 from tests.support.sweeps import below_peak, sweep_of, without_noise
 
 pytestmark = pytest.mark.system
@@ -96,6 +97,16 @@ def test_a_fix_reruns_the_sweep_that_needs_it(index: ResultIndex) -> None:
     for name, baseline in permutations(["light", "new"]):
         screen = Screen(index, name, Choices(name, baseline=baseline))
         assert "folder=light" in screen._address_of({"peak": True})
+
+
+def test_equal_load_reruns_the_sweep_whose_clients_queue(index: ResultIndex) -> None:
+    runs = without_noise(sweep_of(clients=[100]))
+    write_results(index.root / "queueing", at_peak(runs))
+    write_results(index.root / "light", below_peak(runs, "clients > 0"))
+    index.background.accepts_suites = True
+    for name, baseline in permutations(["light", "queueing"]):
+        screen = Screen(index, name, Choices(name, baseline=baseline))
+        assert "folder=queueing" in screen._address_of({"load": "auto"})
 
 
 def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultIndex) -> None:
