@@ -121,9 +121,14 @@ def _axes_sentence(figure: go.Figure) -> str:
         nouns = [re.sub(r", (.*)", r" (\1)", title) for title in titles if title]
         return " and ".join(re.sub(r"^[A-Z](?![A-Z])", lambda m: m[0].lower(), n) for n in nouns)
 
-    x = names("x_title")
+    x, y = names("x_title"), names("y_title")
+    title = str(figure.layout.title.text).lower()
+    if re.fullmatch(
+        rf"peak {re.escape(y)}|{re.escape(y)} at [\w,./ ]+", title
+    ):  # It adds the load.
+        y = title
     relation = f"vs. {x}" if x else f"by {setting_noun(facts['x'] or REGION)}"
-    return sentence(f"{names('y_title')} {relation}")
+    return sentence(f"{y} {relation}")
 
 
 def _high_load_phrase(runs: pd.DataFrame) -> str:

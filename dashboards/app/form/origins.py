@@ -96,7 +96,7 @@ class Origin(NamedTuple):
 
     def _loses_automatic_load(self, edits: Mapping[str, Entry]) -> bool:
         """Return whether a link replaces `load = "auto"`, which is only the example's default."""
-        if self.kind == "example" and not edits.keys().isdisjoint(loads.KEYS):
+        if self.kind == "example" and not edits.keys().isdisjoint((*loads.KEYS, "faults")):
             return True
         return edits.get(CLIENTS, "") not in ("", AUTO)
 

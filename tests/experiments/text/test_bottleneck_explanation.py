@@ -102,7 +102,7 @@ def test_a_saturated_host_is_named_even_below_the_capacity() -> None:
     [
         (0.0, 100.0, "client count (1,000)"),
         (100.0, 100.0, "offered rate of 100 requests/s"),
-        (9_000.0, 100.0, "client count (1,000)"),
+        (9_000.0, 100.0, "client pool (1,000)"),
     ],
 )
 def test_a_run_below_its_capacity_names_another_reason(

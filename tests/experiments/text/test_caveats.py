@@ -73,7 +73,7 @@ def test_the_report_gives_each_fix_once(tmp_path: Path) -> None:
 
 
 def test_a_cell_shows_its_most_serious_mark_and_the_frame_keeps_all() -> None:
-    runs = missed_peaks(PAIR, "protocol == 'spaxos'").assign(loading_share=[0.0, 0.5])
+    runs = missed_peaks(PAIR, "protocol == 'spaxos'").assign(loading_share=[0.0, 0.5], clients=100)
     assert marks(runs) == ([], [AT_LEAST, AT_LEAST, WARNED, WARNED])
     assert as_frame(Sweep(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
 
