@@ -95,8 +95,8 @@ def of_figure(
 
     filled_caption = re.sub(r"\{(?P<name>\w+)\}", fill, plot.caption)
     if has_own_axes and "panels" in facts_of(figure):
-        _, _, further_sentences = filled_caption.partition(". ")
-        filled_caption = f"{_axes_sentence(figure)} {further_sentences}"
+        _, *further_sentences = re.split(r"(?<!\bvs)\. ", filled_caption, maxsplit=1)
+        filled_caption = " ".join([_axes_sentence(figure), *further_sentences])
     words = filled_caption.split()  # This drops the extra space that an empty phrase leaves.
     return " ".join([*words, *_explain_marks(figure, shown_runs), _setup_sentence(shown_runs)])
 

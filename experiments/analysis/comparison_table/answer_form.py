@@ -98,7 +98,7 @@ class Answer(NamedTuple):
 
     @property
     def prices(self) -> Sequence[Compared]:
-        """The conclusive ratios of the median latency at the reference rate, for a ratio of peaks."""
+        """For a ratio of peaks, the conclusive ratios of the median at the reference rate."""
         ends = self.form.ends if isinstance(self.form, Speedup) else ()
         prices = [
             Compared(row, price)

@@ -2,6 +2,7 @@
 
 import pandas as pd
 
+from dashboards.export import captions
 from dashboards.figures import headline
 from dashboards.figures.drawing.view import View
 from experiments.analysis.sweep import Sweep
@@ -65,3 +66,10 @@ def test_client_counts_have_latency_against_throughput_unless_the_view_names_the
 
 def test_the_latency_of_one_client_count_is_labelled_with_it() -> None:
     assert "100 clients" in headline.latency(Sweep(sweep_of()).points).layout.title.text
+
+
+def test_a_caption_names_the_load_and_both_axes_once() -> None:
+    runs = at_equal_load(sweep_of(speedup_by_hosts, replicas=[3, 5]), with_price)
+    figure = headline.latency(Sweep(runs).points)
+    caption = captions.of_figure(headline.latency, figure, runs, has_own_axes=True)
+    assert caption.startswith("Latency at 100 requests/s vs. hosts. Solid")

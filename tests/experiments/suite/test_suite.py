@@ -384,7 +384,8 @@ def test_an_unknown_suite_gets_a_suggestion() -> None:
     with pytest.raises(InputError) as refusal:
         load_suite("dmeo")
     assert str(refusal.value) == (
-        "dmeo: no such suite or file; did you mean demo?; `paxoscope list` shows the built-in suites"
+        "dmeo: no such suite or file; did you mean demo?; "
+        "`paxoscope list` shows the built-in suites"
     )
 
 
