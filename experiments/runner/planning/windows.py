@@ -83,13 +83,18 @@ def _pool_size(config: RunConfig) -> int:
     return min(max(needed, RunConfig().clients), CLIENTS_MAX // config.group_count)
 
 
+def unbatched_capacity_rps(config: RunConfig) -> float:
+    """Return the capacity if each request has a batch and an instance of its own."""
+    one_request = {batch_settings(config).size: 1}
+    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **one_request)
+    return unbatched.throughput_rps
+
+
 def _batches_per_s(config: RunConfig) -> float:
     """Return the batch rate: one batch per arrival, as far as the spare capacity pays for it."""
-    size_key = batch_settings(config).size
     wide = replace(config, window=WINDOW_MAX, dissemination_window=margins.OPEN_BATCHES_MAX)
     load = expected_load(wide)
-    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **{size_key: 1})
     arriving_together = 1 if config.arrival_rate_rps else config.requests_per_piece
-    affordable_per_s = (1 - load.utilization) * unbatched.throughput_rps
+    affordable_per_s = (1 - load.utilization) * unbatched_capacity_rps(config)
     full_per_s = load.rate_rps / max(1, open_batches(config)[0])
     return max(full_per_s, min(load.rate_rps / arriving_together, affordable_per_s))
