@@ -1,16 +1,17 @@
-"""Neither a quarter nor four times a chosen window is much better."""
+"""No combination of windows from 1 to 64 is much better than the chosen one."""
 
 import pytest
 
 from experiments.runner.simulated.window_pilots import with_piloted_windows
-from tests.benchmarks.windows import misses
+from tests.benchmarks.windows import full_scan, measure, miss, with_fixed_length
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import PATIENT, Settings
 from tests.support.simulated import point
 
 
 def better_windows(load: Settings) -> str | None:
-    return "; ".join(misses(with_piloted_windows(point(**load, **PATIENT)))) or None
+    config = with_piloted_windows(with_fixed_length(point(**load, **PATIENT)))
+    return miss(measure(config), full_scan(config))
 
 
 @pytest.mark.long
