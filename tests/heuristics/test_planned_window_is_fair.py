@@ -15,6 +15,6 @@ def better_windows(load: Settings) -> str | None:
 
 
 @pytest.mark.long
-@scored_on("free_windows", misses=1, of=10)
+@scored_on("free_windows", misses=0, of=10)
 def test_no_other_window_is_much_better(corpus: Corpus) -> None:
     corpus.score(better_windows)
