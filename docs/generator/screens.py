@@ -29,7 +29,7 @@ class Screen(NamedTuple):
 
 
 SCREENS = {
-    "dashboard.png": Screen("", ".barlayer .point", 796),
+    "dashboard.png": Screen("", ".scatterlayer .point", 900),
     "form.png": Screen("start", "#form-size:has-text('runs')", 784),
     "design.png": Screen("design", ".scatterlayer .trace", 716),
     "playground.png": Screen("playground?lesson=2&t=30", ".stage", 840),

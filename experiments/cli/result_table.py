@@ -150,6 +150,11 @@ def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     columns = [_abbreviated(column) if column.role == "limit" else column for column in columns]
     yield columns
     yield _wrapped(columns)
+    ratios = [column for column in columns if column.role == "ratio" and column.group]
+    if len(ratios) > 2:  # The gain and the price matter more than the trend along the subject.
+        columns = [column for column in columns if column is not ratios[1]]
+        yield columns
+        yield _wrapped(columns)
     columns = [column for column in columns if column.role != "limit"]
     yield columns
     yield _wrapped(columns)

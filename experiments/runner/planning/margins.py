@@ -174,13 +174,10 @@ OPEN_LOOP_LATENCIES = 3
 OPEN_LOOP_WARMUP_SHARE = 0.2
 """The warm-up lasts at least this share of the measurement, so that queues can build up."""
 
-EQUAL_LOAD_REQUESTS = 2000
-"""A run of `load = "auto"` measures this many requests, if they arrive within the same time."""
+QUEUE_REQUESTS = 500
+"""A run of `load = "auto"` measures at least this / (1 - utilization) requests.
 
-QUEUE_CYCLES = 50
-"""A run of `load = "auto"` outlasts this many relaxation times of its queue.
-
-At a utilization u, a queue forgets its length after about 1 / (1 - u)^2 requests.
+Near the peak, a queue changes slowly, so neighbouring requests have similar latencies.
 """
 
 QUEUE_UTILIZATION_MAX = 0.9

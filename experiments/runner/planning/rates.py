@@ -86,13 +86,13 @@ def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, 
     """Return a warm-up and a duration that are enough for the median and the p99."""
     rate_rps = min(config.arrival_rate_rps, peak_rps)
     utilization = min(rate_rps / peak_rps, margins.QUEUE_UTILIZATION_MAX)
-    duration_s = max(
-        min(margins.EQUAL_LOAD_REQUESTS / rate_rps, margins.OPEN_LOOP_DURATION_S),
-        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.OPEN_LOOP_REQUESTS_MIN / rate_rps,
-        margins.QUEUE_CYCLES / (1 - utilization) ** 2 / rate_rps,
-        margins.MEASURED_LATENCIES * latency_s,
+    requests = max(
+        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.OPEN_LOOP_REQUESTS_MIN,
+        margins.QUEUE_REQUESTS / (1 - utilization),
     )
-    warmup_s = margins.WARMUP_LATENCIES * max(latency_s, 1 / (1 - utilization) ** 2 / rate_rps)
+    duration_s = max(requests / rate_rps, margins.MEASURED_LATENCIES * latency_s)
+    relaxation_s = 1 / (1 - utilization) ** 2 / rate_rps  # The time until a queue is steady.
+    warmup_s = margins.WARMUP_LATENCIES * max(latency_s, relaxation_s)
     if config.backend != "simulation":
         warmup_s = max(warmup_s, margins.REAL_WARMUP_S_MIN)
         duration_s = max(duration_s, 2 * margins.REAL_WARMUP_S_MIN)

@@ -71,5 +71,5 @@ def test_an_open_loop_keeps_what_the_user_has_set() -> None:
 
 
 def test_a_run_near_the_peak_measures_more_requests() -> None:
-    requests = [rate * at_rate(PEAK, 5000, rate).duration_s for rate in (10, 1000, 4500)]
+    requests = [rate * at_rate(PEAK, 5000, rate).duration_s for rate in (10, 4000, 4500)]
     assert 1000 < requests[0] < requests[1] < requests[2]
