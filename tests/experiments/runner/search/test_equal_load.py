@@ -144,3 +144,19 @@ def test_ray_actors_have_the_median_of_the_simulator(tmp_path: Path) -> None:
     table = run(tmp_path, protocol="jpaxos", backend=["simulation", "ray"]).table()
     assert list(table["latency_at_arrival_rate_rps"]) == [50, 50]
     assert table["latency_vs_first"].iloc[1] == pytest.approx(1, abs=0.2)
+
+
+@pytest.mark.long
+def test_a_link_bound_leader_queues_as_m_d_1(tmp_path: Path) -> None:
+    """Without batching, the leader's uplink needs a fixed time for each Poisson arrival."""
+    unbatched = {"protocol": "jpaxos", "request_bytes": 8000, "batch_bytes_max": 1, "window": 64}
+    unbatched |= {"network_delay_ms": 0.1}
+    (tmp_path / "alone").mkdir()
+    alone = run(tmp_path / "alone", **unbatched, clients=1, duration_s=1).runs
+    at_rates = run(tmp_path, **unbatched).runs.query("peak_role == 'rate'")
+    service_ms = 1e3 * 2 * 8020 * 8 / 10e6
+    utilization = at_rates["throughput_rps"] * service_ms / 1e3
+    expected_ms = utilization * service_ms / (2 * (1 - utilization))
+    waits_ms = at_rates["phase_ms_ordering"] - alone["phase_ms_ordering"].item()
+    assert len(at_rates) == 4
+    assert list(waits_ms) == pytest.approx(list(expected_ms), rel=0.15, abs=service_ms / 10)
