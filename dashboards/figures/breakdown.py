@@ -147,7 +147,7 @@ def _place(runs: pd.DataFrame, view: View) -> Layout:
     if view.columns or load in (view.rows, *view.where):
         return place_settings(runs, view, x="")
     if has_rates(runs):
-        return _place_rates(at_rates(runs), view)
+        return _place_rates(at_rates(runs), reference_order(runs), view)
     if has_peaks(runs):
         return _place_search(runs, view)
     curves = split_into_curves(runs, load)
@@ -174,11 +174,11 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
     return replace(_side_by_side("clients", {"lowest load": lowest, "peak": peak}), tuning=tuning)
 
 
-def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
+def _place_rates(runs: pd.DataFrame, preferred_rps: Sequence[float], view: View) -> Layout:
     """Put the reference rate beside each protocol's highest rate, if that is another one."""
     rates, asked = runs[_RATE], as_asked(runs)
     designs = asked.groupby(varying(asked, [key for key in POINT if key != _RATE])).ngroup()
-    ranks = rates.map(reference_order(runs).index)
+    ranks = rates.map(preferred_rps.index)
     is_reference = ranks == ranks.groupby(designs).transform("min")
     is_highest = rates == rates.groupby(designs).transform("max")
     if is_reference.equals(is_highest):

@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     )
     from experiments.analysis.estimates.speedups import best_of, speedup
     from experiments.analysis.last_suite import accepted_p99_ms
+    from experiments.analysis.reference_rate import reference_order
     from experiments.analysis.regions import place_in_regions, region_names
     from experiments.analysis.sweep import Sweep, read_regions, within_bound
     from experiments.analysis.sweep_pair import SweepPair
@@ -56,7 +57,6 @@ if TYPE_CHECKING:
         is_quantity,
         matching,
         named_by_variants,
-        reference_order,
         rows_of,
         swept_settings,
         usual_load,

@@ -24,15 +24,17 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
 from experiments.analysis.real_hardware import RealHardware
-from experiments.analysis.variation import reference_order, swept_settings
+from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.variation import swept_settings
 from experiments.errors import ArgumentError, InputError
 from experiments.metrics.health import failure_reason
 from experiments.metrics.offered_load import sustained_load
 from experiments.schema.peak_roles import LOWER_LOADS, as_asked
+from experiments.schema.points import CHOSEN
 from experiments.schema.rows import Point, Run, cell, runs_in
 from experiments.schema.validity import is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
-from experiments.suite import DEFAULT_POINT_KEYS
+from experiments.suite import AUTO, DEFAULT_POINT_KEYS
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""
@@ -163,7 +165,7 @@ def compare(
     - For each of `DECIDING_METRICS`, `<measure>_verdict`.
     - `verdict`: the worst of those verdicts, unless the point is lost or only one side has it.
     """
-    runs_a, runs_b = _prepare_for_matching(runs_a), _prepare_for_matching(runs_b)
+    runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
     keys = varying_settings(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
     points = sorted(points_a | points_b)
@@ -182,7 +184,7 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     compared between matching points, if there are any. A commit that ends in "-dirty" is always
     listed, because older results do not record its uncommitted changes.
     """
-    runs_a, runs_b = _prepare_for_matching(runs_a), _prepare_for_matching(runs_b)
+    runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
     keys = varying_settings(runs_a, runs_b)
     matching_a, matching_b = _runs_of_common_points(runs_a, runs_b, keys)
     settings = [key for key in _SETTINGS if key not in (*keys, "own_files")]
@@ -244,25 +246,36 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
 
 def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
     """Return the settings that distinguish points; none if each side has a single point."""
-    swept_a, swept_b = (swept_settings(_prepare_for_matching(runs)) for runs in (runs_a, runs_b))
+    swept_a, swept_b = map(swept_settings, _prepare_for_matching(runs_a, runs_b))
     keys = [key for key in _SETTINGS if key in (*swept_a, *swept_b)]
     # `own_files` numbers the versions of a user's files within one result set. Only their digests
     # can be compared between two sets.
     return ["own_digests" if key == "own_files" else key for key in keys]
 
 
-def _prepare_for_matching(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return runs with their settings as the user asked for them.
+def _prepare_for_matching(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[pd.DataFrame]:
+    """Return both sides' runs with their settings as the user asked for them.
 
     A peak search chooses settings such as the clients, and may choose differently in A and B. These
-    values become placeholders. The runs below the peak are dropped, except at the reference rate.
-    Runs of earlier releases also get a value in the column `overloaded`.
+    values become placeholders. The runs below the peak are dropped, except at one request rate: the
+    first in `reference_order` that both sides have, or else each side's own reference rate.
     """
-    is_overloaded = ~sustained_load(runs)
-    overloaded = is_overloaded.astype(float).where(runs["faults"] == "")
-    runs = runs.assign(overloaded=runs["overloaded"].fillna(overloaded))
-    is_at_reference = runs["arrival_rate_rps"].isin(reference_order(runs)[:1])
-    return as_asked(runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)])
+    rates_a, rates_b = reference_order(runs_a), reference_order(runs_b)
+    shared = [rate for rate in rates_b if rate in rates_a]
+    prepared = []
+    for runs, rates in ((runs_a, rates_a), (runs_b, rates_b)):
+        is_at_reference = runs["arrival_rate_rps"].isin((shared or rates)[:1])
+        kept = runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)]
+        prepared.append(as_asked(_with_overload(kept)))
+    return prepared
+
+
+def _with_overload(runs: pd.DataFrame) -> pd.DataFrame:
+    """Give runs of earlier releases a value in the column `overloaded`."""
+    if runs["overloaded"].notna().all():
+        return runs
+    overloaded = (~sustained_load(runs)).astype(float).where(runs["faults"] == "")
+    return runs.assign(overloaded=runs["overloaded"].fillna(overloaded))
 
 
 def _runs_of_common_points(
@@ -276,7 +289,8 @@ def _runs_of_common_points(
 
 
 def _list_values(values: set[Any]) -> str:
-    texts = [format_value(value) for value in sorted(values)[:_VALUES_SHOWN]]
+    shown = sorted(values)[:_VALUES_SHOWN]
+    texts = [AUTO if value == CHOSEN else format_value(value) for value in shown]
     if len(values) > _VALUES_SHOWN:
         texts.append("...")
     return ", ".join(texts) or "none"

@@ -5,7 +5,6 @@ that sets several others: the case, the folder, or a preset such as the profile.
 have its own values under it.
 """
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
@@ -14,16 +13,14 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from experiments.schema import variants
-from experiments.schema.peak_roles import as_asked, at_rates, has_rates
+from experiments.schema.peak_roles import as_asked, has_rates
 from experiments.schema.points import (
     CHOSEN,
     FOLDER,
     POINT,
-    varying,
     varying_settings,
     without_plans,
 )
-from experiments.schema.suite_order import named_by_suite
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
@@ -154,21 +151,6 @@ def usual_load(points: pd.DataFrame) -> str:
     is_fixed_rate = rates.all() and not varying_settings(points, ["clients"])
     is_rate = rates[rates > 0].nunique() > 1 or is_fixed_rate or has_rates(points)
     return "arrival_rate_rps" if is_rate else "clients"
-
-
-def reference_order(table: pd.DataFrame) -> list[float]:
-    """Return the rates of `load = "auto"` in some runs or points, the reference rate first.
-
-    That is the first rate that the suite gives, or else the lowest that most designs share. A
-    design that lacks it, such as one of a baseline, falls back to the next.
-    """
-    if not has_rates(table):
-        return []
-    designs = as_asked(at_rates(table))
-    rates = designs.drop_duplicates(varying(designs, POINT))["arrival_rate_rps"]
-    counts = Counter(rates.tolist())
-    given_rps = named_by_suite(table).first_rate_rps
-    return sorted(counts, key=lambda rate: (rate != given_rps, -counts[rate], rate))
 
 
 def is_quantity(key: str, value: object) -> bool:

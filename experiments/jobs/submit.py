@@ -9,7 +9,7 @@ import json
 import secrets
 import shlex
 import shutil
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -34,7 +34,7 @@ from experiments.storage import environment
 from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite, expand, load_suite
-from experiments.suite.overrides import Overrides
+from experiments.suite.overrides import Overrides, from_texts
 from experiments.terminal import Terminal, visible
 
 METADATA_BYTES_MAX = 100_000
@@ -79,7 +79,8 @@ def submit(
 ) -> int:
     """Submit the missing runs of a suite, follow the job if requested, and return the exit code."""
     destination = Destination(address, dependencies, remote_dir)
-    suite = with_rate_of_parent(load_suite(path_or_name, overrides), path_or_name)
+    overrides = overrides if isinstance(overrides, Mapping) else from_texts(overrides)
+    suite = with_rate_of_parent(load_suite(path_or_name, overrides), path_or_name, overrides)
     client = connect(destination)
     folder = out or suite.default_folder
     suite = with_defaults_of_folder(suite, folder)

@@ -4,7 +4,7 @@ A cluster's machines are unknown until Ray connects, so any two clusters count a
 """
 
 import os
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
@@ -15,8 +15,8 @@ from rich.text import Text
 
 from actors import operating_system
 from experiments.analysis.real_hardware import RealHardware
+from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
-from experiments.analysis.variation import reference_order
 from experiments.errors import InputError
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
 from experiments.storage import store
@@ -117,13 +117,18 @@ def record_parent(source: str, folder: Path) -> None:
             update_notes(folder, parent=parent.name)
 
 
-def with_rate_of_parent(suite: Suite, source: str | Path) -> Suite:
+def with_rate_of_parent(
+    suite: Suite, source: str | Path, overridden: Collection[str] = ()
+) -> Suite:
     """Return a suite that prefers the reference rate of the result folder that its file is in."""
-    if suite.load and not suite.reference_rate_rps and Path(source).name == store.SUITE_FILE:
+    is_rerun = suite.load and Path(source).name == store.SUITE_FILE
+    if is_rerun and "reference_rate_rps" not in overridden:
         with suppress(ResultsError):  # The folder may have no runs yet.
             folder = Path(source).parent
-            rates_rps = reference_order(Sweep(store.read_runs(folder), folder).runs)
-            return replace(suite, reference_rate_rps=next(iter(rates_rps), 0.0))
+            measured_rps = reference_order(Sweep(store.read_runs(folder), folder).runs)[:1]
+            # A preferred rate that the peaks ruled out is above the measured one.
+            rate_rps = min(filter(None, [*measured_rps, suite.reference_rate_rps]), default=0.0)
+            return replace(suite, reference_rate_rps=rate_rps)
     return suite
 
 

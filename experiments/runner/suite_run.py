@@ -84,7 +84,7 @@ def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) ->
         )
     for note in notes:
         console.print(note, style="yellow", soft_wrap=True)
-    return with_rate_of_parent(suite, path_or_name)
+    return with_rate_of_parent(suite, path_or_name, overrides)
 
 
 def run_suite(

@@ -31,6 +31,8 @@ class _Listed(msgspec.Struct):
     subject: str = ""
     measure: str = ""
     percentile: str = ""
+    load: str = ""
+    reference_rate_rps: float = 0.0
 
 
 class Named(NamedTuple):
@@ -42,6 +44,9 @@ class Named(NamedTuple):
     percentile: str = "p99"
     first_rate_rps: float = 0.0
     """The first request rate that the suite gives, or 0."""
+    load: str = ""
+    preferred_rate_rps: float = 0.0
+    """The suite's `reference_rate_rps`."""
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -56,9 +61,14 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
     order = [f"{key}={text}" for key in values for text in values[key] if isinstance(text, str)]
     if order:
         table.attrs[_ORDER] = tuple(order)
-    # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
     shown = listed.subject, listed.measure, listed.percentile
-    table.attrs[_NAMED] = *shown, _first_rate_rps(listed), *listed.axes
+    loads = _first_rate_rps(listed), listed.load, listed.reference_rate_rps
+    _attach(table, Named(tuple(listed.axes), *shown, *loads))
+
+
+def _attach(table: pd.DataFrame, named: Named) -> None:
+    # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
+    table.attrs[_NAMED] = *named[1:], *named.axes
 
 
 def _first_rate_rps(listed: _Listed) -> float:
@@ -69,7 +79,7 @@ def _first_rate_rps(listed: _Listed) -> float:
 def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
     """Mark one folder of a two-sweep table as the baseline, which sorts first."""
     table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={folder}")
-    table.attrs[_NAMED] = *asked[1:], *asked.axes
+    _attach(table, asked)
 
 
 def baseline_name(table: pd.DataFrame) -> str:
@@ -87,9 +97,9 @@ def _protocols(listed: _Listed) -> list[Any]:
 
 def named_by_suite(table: pd.DataFrame) -> Named:
     """Return what the suite of a table says about its question."""
-    subject, measure, percentile, rate_rps, *axes = table.attrs.get(_NAMED, ("", "", "", 0.0))
-    asked = Named(tuple(axes), subject, measure, first_rate_rps=rate_rps)
-    return asked._replace(percentile=percentile) if percentile in PERCENTILE_COLUMNS else asked
+    values, count = table.attrs.get(_NAMED, ()), len(Named._fields) - 1
+    named = Named(tuple(values[count:]), *values[:count])
+    return named if named.percentile in PERCENTILE_COLUMNS else named._replace(percentile="p99")
 
 
 def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:

@@ -100,7 +100,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     peak: bool = False
     """Whether to find each point's peak throughput by tuning the settings that are not given."""
     loads_below_peak: int = 4
-    """The number of lower client counts to measure with each peak's settings."""
+    """The number of lower client counts to measure for each peak."""
     load: Literal["", "auto"] = ""
     """With "auto", find each peak, then measure all protocols at the same request rates."""
     reference_rate_rps: float = 0.0

@@ -140,9 +140,11 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
             overridden_keys.add(key)
 
     # `load` and `clients` both say how to load the hosts, so an override of one replaces the other.
+    # So does an override that asks for the closed loops of `peak`.
+    asks_for_peak = "peak" in overrides and top_level["peak"]
     if overrides.get("load") == AUTO and "clients" not in overrides:
         settings["clients"] = AUTO
-    elif overrides.get("clients", AUTO) != AUTO and "load" not in overrides:
+    elif "load" not in overrides and (asks_for_peak or overrides.get("clients", AUTO) != AUTO):
         top_level["load"] = ""
 
     # The value "auto" leaves a setting to its default, or to the search for the peak throughput. So

@@ -30,7 +30,7 @@ from experiments.analysis.warnings.result_checks import RuleSummary, group_by_ru
 from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of, is_queueing
-from experiments.schema.peak_roles import BEST
+from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
 from experiments.suite import AUTO
@@ -155,7 +155,8 @@ def queueing_caveats(table: ComparisonTable) -> list[Caveat]:
         return []
     detail = "With a saturated resource, latency is just clients / throughput."
     has_peaks = not any(point["faults"] or point["pairing"] == "duet" for point in points)
-    fix = Fix("Compare at equal load", {"load": AUTO}) if has_peaks else None
+    is_auto = suite_order.named_by_suite(table.points).load  # Its open loops have not finished.
+    fix = Fix("Compare at equal load", {"load": AUTO}) if has_peaks and not is_auto else None
     return [Caveat("queueing", detail, fix, scope=Scope.COLUMN)]
 
 
@@ -223,6 +224,8 @@ def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, F
     if all(cause_of(point).kind is CauseKind.HARNESS for point in points):
         detail = "The machine or the load generator saturated before any host did."
         return f"{detail} Use modelled hosts or more machines.", None
+    if any(point["peak_role"] == RATE for point in points):
+        return "The run at the peak has failed, or has not finished.", None
     if any(cause_of(point) is Cause.OFFERED_RATE for point in points):
         rate_rps = two_digits(2 * table.points["arrival_rate_rps"].max())
         fix = Fix("Offer more load", {"arrival_rate_rps": rate_rps})

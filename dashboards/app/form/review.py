@@ -98,8 +98,9 @@ def review(
         result.errors[NAME] = str(error)
     else:
         result.suite = replace(result.suite, name=result.destination.suite_name)
-    if origin.kind == "folder" and not (result.destination and result.destination.continued):
-        result.suite = _with_measured_rate(result.suite, root / origin.name)
+    is_rerun = origin.kind == "folder" and not (result.destination and result.destination.continued)
+    if is_rerun and size.has_automatic_rates(result.suite):
+        result.suite = with_rate_of_parent(result.suite, root / origin.name / SUITE_FILE)
     return result
 
 
@@ -176,14 +177,6 @@ def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Su
     if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
         description = origin.suite.description
     return replace(suite, description=description)
-
-
-def _with_measured_rate(suite: Suite, parent: Path) -> Suite:
-    """Return a rerun with its parent's measured reference rate, or else its preferred one."""
-    if not size.has_automatic_rates(suite):
-        return suite
-    rerun = with_rate_of_parent(replace(suite, reference_rate_rps=0.0), parent / SUITE_FILE)
-    return rerun if rerun.reference_rate_rps else suite
 
 
 def _load_conflicts(suite: Suite, point: RunConfig) -> Iterator[tuple[str, str]]:

@@ -8,6 +8,7 @@ from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, legend_entry
 from experiments.analysis import PEAK
+from experiments.schema import RATE
 from experiments.text import cell_text
 
 NAME = "peak"
@@ -20,6 +21,8 @@ _LABEL_STEP_SHARE = 0.085
 def traces(curve: Curve, colour: str, y_axis: Json, label_row: int) -> Iterator[Json]:
     """Yield the line and its label, which stands `label_row` rows below the upper edge."""
     peak = curve.rows[PEAK].iloc[0]
+    if peak.point["peak_role"] == RATE:  # The run at the peak is missing.
+        return
     low, high = y_axis["range"]
     heights = [low, high, high - (high - low) * _LABEL_STEP_SHARE * label_row]
     bottom, top, label_y = (

@@ -13,31 +13,17 @@ from experiments.schema.bottleneck import DELAYS
 from experiments.schema.peak_roles import RATE
 from experiments.suite.run_config import WINDOWS, RunConfig
 
-REFERENCE_SHARE_MAX = 0.5
-"""The reference rate is at most this share of the lowest peak."""
-
 CURVE_SHARES = (0.6, 0.8, 0.9)
 """The further rates of a whole curve, as shares of a peak."""
 
 MERGE_FACTOR = 1.05
 """Rates that differ by less than this factor are merged."""
 
-_ROUND_STEPS = (1, 2, 5)
 _STEPS_PER_PEAK_MIN = 20
 """A rate on a curve is a multiple of a power of ten that fits this often into the peak."""
 
 _NOT_INHERITED = (*WINDOWS, *DELAYS, *margins.TIMEOUT_LATENCIES)
 """The settings of a peak that suit only its long queues."""
-
-
-def reference_rate_rps(peaks_rps: Iterable[float], preferred_rps: float = 0.0) -> float:
-    """Return the preferred rate if the peaks allow it, or else the highest of 1, 2, 5, 10, ..."""
-    limit_rps = REFERENCE_SHARE_MAX * min(peaks_rps)
-    if 0 < preferred_rps <= limit_rps:
-        return preferred_rps
-    power = math.floor(math.log10(limit_rps))
-    rates = (float(f"{step}e{each}") for each in (power - 1, power) for step in _ROUND_STEPS)
-    return max(rate for rate in rates if rate <= limit_rps)
 
 
 def curve_rates_rps(peaks_rps: Sequence[float]) -> list[list[float]]:

@@ -9,10 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from msgspec.structs import replace
 
+from experiments.analysis.reference_rate import reference_rate_rps
 from experiments.runner.plan import Forecast
 from experiments.runner.planning import margins
 from experiments.runner.planning.load import expected_load
-from experiments.runner.planning.rates import curve_rates_rps, reference_rate_rps
+from experiments.runner.planning.rates import curve_rates_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite, run_of

@@ -44,7 +44,7 @@ class Search:
     """The search for the peak of one point.
 
     `loads` are the client counts that the user has asked for. They are measured after the
-    search, with the other settings of the peak.
+    search, like the lower loads.
     """
 
     def __init__(self, suite: Suite, settings: PeakSettings, loads: Sequence[int]) -> None:

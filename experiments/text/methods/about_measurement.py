@@ -19,8 +19,8 @@ from experiments.analysis.estimates.precision import (
     is_given,
     why_repeats_cannot_tell,
 )
+from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.regressions import group_by_point
-from experiments.analysis.variation import reference_order
 from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
@@ -81,8 +81,7 @@ def rates(runs: pd.DataFrame) -> Iterator[str]:
     if rates_rps := reference_order(runs):
         yield (
             "We measured latency in open loops, and compare it at a reference rate of "
-            f"{format_values(rates_rps[:1])} requests/s. These runs kept the protocol options and "
-            "batch sizes of the peak, but not its windows or batch delays."
+            f"{format_values(rates_rps[:1])} requests/s."
         )
 
 

@@ -116,7 +116,8 @@ def test_automatic_load_and_clients_replace_each_other_also_in_cases(tmp_path: P
 
 def test_the_setting_that_leaves_no_peak_has_the_error(tmp_path: Path) -> None:
     crash = "1 kill host leader"
-    assert edited(EXAMPLE, tmp_path, faults=crash).errors.keys() == {"faults"}
+    assert edited(EXAMPLE, tmp_path, load="auto", faults=crash).errors.keys() == {"faults"}
+    assert not edited(EXAMPLE, tmp_path, faults=crash).errors  # As in a link without a load.
     assert edited(EXAMPLE, tmp_path, profile=[], network_delay_ms="1").errors.keys() == {"profile"}
     with_case = origin_of({}, cases={"crash": {"faults": crash}})
     assert edited(with_case, tmp_path, load="auto").errors.keys() == {CASES}

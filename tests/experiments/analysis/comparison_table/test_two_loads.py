@@ -55,6 +55,21 @@ def test_a_stale_rate_that_only_some_protocols_have_is_not_the_reference() -> No
     assert list(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == [100, 100]
 
 
+@pytest.mark.parametrize(("preferred_rps", "rate_rps"), [(0, 100), (140, 140), (250, 100)])
+def test_the_peaks_pick_the_reference_in_a_reused_folder(preferred_rps, rate_rps) -> None:
+    runs = auto(lambda **_: dict.fromkeys([20, 100, 140, 250], 10.0))
+    suite_order.remember(runs, {"load": "auto", "reference_rate_rps": preferred_rps})
+    assert set(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == {rate_rps}
+
+
+@pytest.mark.parametrize("finished", ["peak_role == 'at'", "peak_role == 'rate'"])
+def test_an_unfinished_sweep_gets_no_advice_about_its_load(finished: str) -> None:
+    runs = auto().query(finished)
+    suite_order.remember(runs, {"load": "auto"})
+    changes = {key for each in texts_of(runs).caveats if each.fix for key in each.fix.change}
+    assert not changes & {"load", "arrival_rate_rps"}
+
+
 def test_the_latency_at_a_peak_is_in_no_row() -> None:
     by_load = as_frame(Sweep(auto()).table(), by_load=True)
     assert list(by_load["latency_ms_p50"].isna()) == list(by_load["arrival_rate_rps"] == 0)
@@ -123,9 +138,13 @@ def test_a_baseline_has_latency_ratios_only_at_equal_rates(rate_rps: float, rati
     assert list(current["latency_vs_first"]) == pytest.approx([ratio] * 2, nan_ok=True)
 
 
-def test_a_regression_at_the_reference_rate_is_found() -> None:
-    points = regressions.compare(auto(lambda **_: {100: 10.0}), auto(lambda **_: {100: 30.0}))
-    assert set(points.loc[points["verdict"] == "worse", "arrival_rate_rps"]) == {100}
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize(("reference_rps", "shared_rps"), [(100, 100), (50, 250)])
+def test_a_regression_is_found_at_a_rate_that_both_sweeps_have(reference_rps, shared_rps) -> None:
+    before = auto(lambda **_: {100: 10.0, 250: 10.0}).assign(tuned="clients duration_s")
+    after = auto(lambda **_: {reference_rps: 30.0, 250: 30.0}).assign(tuned="clients duration_s")
+    points = regressions.compare(before, after)
+    assert set(points.loc[points["verdict"] == "worse", "arrival_rate_rps"]) == {shared_rps}
 
 
 def test_a_lower_load_that_beats_the_search_is_the_peak() -> None:

@@ -5,7 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from experiments.runner.planning.rates import at_rate, curve_rates_rps, reference_rate_rps
+from experiments.analysis.reference_rate import reference_rate_rps
+from experiments.runner.planning.rates import at_rate, curve_rates_rps
 from experiments.runner.search.peak_settings import TUNED
 from experiments.suite.run_config import RunConfig, conflicts
 

@@ -81,6 +81,7 @@ def test_an_override_of_the_load_replaces_the_clients_and_the_reverse() -> None:
     assert auto == auto.without("clients")
     fixed = parse({"name": "x", "load": "auto"}, ["clients=5"])
     assert (fixed.load, fixed.base) == ("", {"clients": 5})
+    assert not parse({"name": "x", "load": "auto"}, ["peak=true"]).load
 
 
 @pytest.mark.parametrize(
