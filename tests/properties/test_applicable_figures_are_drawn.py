@@ -108,6 +108,25 @@ def test_reads_are_drawn_if_the_fewest_clients_are_a_load_below_the_peak(tmp_pat
     assert_all_are_drawn(tmp_path / "laws")
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "axes",
+    [
+        {"groups": [1, 3]},
+        {"reads_from": ["log", "leader"]},
+        {"arrival_rate_rps": [50, 1000]},
+        {"replicas": [3, 5], "request_bytes": [1000, 2000]},
+    ],
+    ids=" ".join,
+)
+def test_every_figure_of_an_automatic_load_is_drawn(tmp_path: Path, axes: Settings) -> None:
+    base = SLOW_HOSTS | {"backend": "simulation", "warmup_s": 0.5, "duration_s": 1.0}
+    base |= STORE if "reads_from" in axes else {}
+    suite = parse({"name": "laws", "load": "auto", "base": base, "axes": axes})
+    simulate_into(tmp_path / "laws", suite)
+    assert_all_are_drawn(tmp_path / "laws")
+
+
 @pytest.fixture
 def overloaded(tmp_path: Path) -> Path:
     """Return the folder of a sweep in which every point is overloaded."""

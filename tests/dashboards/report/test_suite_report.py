@@ -34,7 +34,7 @@ def render(runs: pd.DataFrame, **tables: pd.DataFrame) -> str:
         return suite_report.render_folder(Path(folder)).replace(plotly_script.text(), "")
 
 
-FURTHER_TITLES = ["Latency vs. throughput", "Load per host"]
+FURTHER_TITLES = ["Load per host"]
 RECORDS = [
     "All runs",
     "Methods",

@@ -21,7 +21,7 @@ def test_the_figure_its_export_and_the_link_follow_a_switch(site: Site) -> None:
     page = site.open("/", folder="before", requests="slowest")
     cards = page.locator("#further-figures .card")
     expect(cards.locator(".gtitle")).to_have_text([plot.title for plot in CARDS])
-    expect(cards.nth(1).locator(".xtitle")).to_contain_text("1%")
+    expect(cards.first.locator(".xtitle")).to_contain_text("1%")
     cards.last.get_by_text("Per request").click()
     expect(cards.last.locator(".xtitle")).to_contain_text("/request")
     assert page.url.endswith("requests=slowest&scale=per_request")
@@ -42,7 +42,7 @@ def test_a_report_has_the_same_cards_and_switches(
         page.set_content(render_folder(root / "before"))
         cards = page.locator("section.further")
         expect(cards.locator("h2")).to_have_text([plot.title for plot in CARDS])
-        for index, position, unit in ((1, "Slowest 1%", "1%"), (2, "Per request", "/request")):
+        for index, position, unit in ((0, "Slowest 1%", "1%"), (1, "Per request", "/request")):
             cards.nth(index).get_by_text(position, exact=True).click()
             expect(cards.nth(index).locator(".xtitle")).to_contain_text(unit)
         assert figure_faults(page) == []
