@@ -112,10 +112,9 @@ class _Drawing:
         if isinstance(self._x, ThroughputAxis) and self._x.has_peaks:
             rows = {curve.name: row for row, curve in enumerate(current)}
             for curve in panel.curves:
-                for trace in peak_lines.traces(
-                    curve, self._colour(curve), y, rows.get(curve.name, 0)
-                ):
-                    yield trace | {"legendgroup": curve.name, "showlegend": False}
+                line = peak_lines.traces(curve, self._colour(curve), y, rows.get(curve.name, 0))
+                names = {"legendgroup": curve.name, "showlegend": False}
+                yield from (trace | names for trace in line)
         if self._x.has_scale and len(current) == 2:
             one, other = (
                 dict(zip(self._x.places(curve), self._cells(curve), strict=True))

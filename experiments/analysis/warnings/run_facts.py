@@ -152,7 +152,8 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     """Return the facts about the requests, and about whether the system kept up with them."""
     # A fault raises the mean latency only after the warm-up, and no warm-up ends an overload.
     is_steady = (runs["faults"] == "") & offered_load.sustained_load(runs)
-    has_small_pool = (runs["limited_by"] == bottleneck.Cause.CLIENTS) & _is_overloaded(runs)
+    is_pool = np.array([bottleneck.Bottleneck.of(run).is_pool for run in runs_in(runs)], bool)
+    has_small_pool = _is_overloaded(runs) & is_pool
     return {
         "has_small_pool": has_small_pool,
         "steady_latency_s": 1e-3 * runs["latency_ms_mean"].where(is_steady),
