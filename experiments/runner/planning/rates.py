@@ -22,7 +22,7 @@ MERGE_FACTOR = 1.05
 _STEPS_PER_PEAK_MIN = 20
 """A rate on a curve is a multiple of a power of ten that fits this often into the peak."""
 
-_NOT_INHERITED = (*WINDOWS, *DELAYS, *margins.TIMEOUT_LATENCIES)
+_NOT_INHERITED = (*WINDOWS, *DELAYS)
 """The settings of a peak that suit only its long queues."""
 
 
@@ -50,7 +50,8 @@ def _merged(rate_rps: float, known: Iterable[float]) -> float:
 def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     """Return the settings of an open loop with the design of a peak.
 
-    It keeps the peak's protocol variant, batch sizes and buffers. Pilots choose its windows.
+    It keeps the peak's protocol variant and batch sizes. It also keeps the buffers and timeouts, so
+    that it recovers from a stall in which all its clients queue. Pilots choose its windows.
     """
     sizing, defaults = Sizing(peak, peak.tuned.split()), RunConfig()
     windows = " ".join(key for key in WINDOWS if key in sizing.free)
@@ -58,14 +59,10 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     config = sizing.change(config, {key: getattr(defaults, key) for key in _NOT_INHERITED})
     unloaded_s = sizing.unloaded_latency_s(config, peak_rps)
     latency_s = margins.OPEN_LOOP_LATENCY_FACTOR * unloaded_s
-    timeouts_ms = {
-        key: max(round_up(1e3 * latencies * latency_s), getattr(defaults, key))
-        for key, latencies in margins.TIMEOUT_LATENCIES.items()
-    }
     # The peak's clients saturate the hosts, so a request that finds none free would queue anyway.
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
     pool = {"clients": max(peak.clients, round_up(in_flight_max))}
-    return sizing.change(config, {**timeouts_ms, **pool, **_times_s(config, peak_rps, latency_s)})
+    return sizing.change(config, {**pool, **_times_s(config, peak_rps, latency_s)})
 
 
 def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, float]:

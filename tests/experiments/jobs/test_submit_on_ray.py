@@ -156,6 +156,18 @@ def test_a_job_searches_a_peak_and_is_not_submitted_again(lab: Lab) -> None:
 
 
 @pytest.mark.long
+def test_a_job_measures_request_rates_below_its_peak(lab: Lab) -> None:
+    lab.suite.write_text(PEAK)
+    overrides = "--set=load=auto", "--set=replicas=[3, 5]"
+    done = lab.submit("--follow", "--parallel=1", *overrides).ended()
+    assert done.code == 0, done
+    assert sorted(store.read_runs(lab.home)["arrival_rate_rps"]) == [0, 0, 100, 100]
+    again = lab.submit(*overrides).ended()
+    assert again.code == 0, again
+    assert "all runs are finished" in str(again)
+
+
+@pytest.mark.long
 def test_a_job_can_be_left_running_attached_to_and_stopped(lab: Lab) -> None:
     """Ctrl-C does not stop the job. Its progress is copied here only while it is followed."""
     short_first = begin_with(

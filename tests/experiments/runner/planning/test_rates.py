@@ -21,7 +21,7 @@ PEAK = RunConfig(
     window=7,
     batch_bytes_max=8192,
     batch_delay_ms=5,
-    retransmit_timeout_ms=5000,
+    client_timeout_ms=9000,
 )
 
 
@@ -54,12 +54,12 @@ def test_rates_lie_between_the_reference_rate_and_each_peak(peaks_rps) -> None:
         assert 0.83 * peak_rps < rates_rps[-1] < 0.95 * peak_rps
 
 
-def test_an_open_loop_keeps_the_design_of_its_peak_but_not_its_waits() -> None:
+def test_an_open_loop_keeps_the_design_of_its_peak_but_not_its_windows_or_delays() -> None:
     config = at_rate(PEAK, 5000, 1000)
     assert (config.accept_to, config.batch_bytes_max) == ("leader", 8192)
     assert config.planned.split() == ["window", "dissemination_window"]
     assert config.batch_delay_ms == 0
-    assert config.retransmit_timeout_ms == RunConfig().retransmit_timeout_ms
+    assert config.client_timeout_ms == PEAK.client_timeout_ms
     assert not any(conflicts(config))
 
 
