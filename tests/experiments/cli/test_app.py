@@ -94,7 +94,7 @@ def test_a_sweep_ends_with_a_table_of_its_points(bench: Bench) -> None:
 def test_without_a_terminal_every_run_prints_one_plain_line(
     bench: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("experiments.runner.progress.time_estimate.slowness", lambda: 1.0)
+    monkeypatch.setattr("experiments.runner.suite_run.slowness", lambda: 1.0)
     lines = [line for line in bench.run().stdout.splitlines() if not line.endswith(" left")]
     assert lines[0] == "x: 4 runs, about 13 s, on this machine"
     assert [line.split("]")[0] for line in lines[1:5]] == ["[1/4", "[2/4", "[3/4", "[4/4"]

@@ -65,11 +65,11 @@ def test_the_peaks_are_what_the_links_can_carry(found) -> None:
 
 
 @pytest.mark.long
-def test_smaller_loads_have_the_settings_of_their_peak(found) -> None:
+def test_smaller_loads_have_the_batch_size_of_their_peak_and_their_own_windows(found) -> None:
     for _, curve in found.points.groupby("protocol"):
         assert list(curve["peak_role"]) == ["below"] * 3 + ["at"]
         assert curve["throughput_rps"].is_monotonic_increasing
-        assert (curve[["window", "dissemination_window", "batch_bytes_max"]].nunique() == 1).all()
+        assert curve["batch_bytes_max"].nunique() == 1 < curve["window"].nunique()
     assert len(found.figure("latency_by_throughput").data) >= 4
 
 
