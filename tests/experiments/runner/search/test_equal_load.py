@@ -108,12 +108,12 @@ def run(folder: Path, **chosen):
 
 @pytest.mark.system
 def test_a_sweep_states_the_gain_and_the_price_and_a_rerun_keeps_its_rate(tmp_path: Path) -> None:
-    results = run(tmp_path, replicas=5, arrival_rate_rps=[30, 20])
+    results = run(tmp_path, replicas=5, arrival_rate_rps=[20, 30])
     table = results.table().set_index("protocol")
     assert list(table["throughput_rps"]) == pytest.approx([LINK_RPS / 4, LINK_RPS], rel=0.05)
-    assert list(table["latency_at_arrival_rate_rps"]) == [30, 30]
+    assert list(table["latency_at_arrival_rate_rps"]) == [20, 20]
     assert table["latency_vs_protocol_direction"]["spaxos"] == "worse"
-    assert "at 30 requests/s" in results.findings.sentence
+    assert "at 20 requests/s" in results.findings.sentence
     assert set(results.warnings["severity"]) <= {"note"}
 
     stored = str(results.folder / "suite.toml")
@@ -126,7 +126,7 @@ def test_a_sweep_states_the_gain_and_the_price_and_a_rerun_keeps_its_rate(tmp_pa
         replicas=[3, 5],
         request_bytes=1000,
     )
-    assert set(rerun.runs["arrival_rate_rps"]) == {0, 30}
+    assert set(rerun.runs["arrival_rate_rps"]) == {0, 20}
 
 
 @pytest.mark.long
