@@ -152,7 +152,7 @@ def _with_each_window(config: RunConfig, key: str) -> Iterator[RunConfig]:
 
 
 def _largest(gains: dict[RunConfig, float], template: str) -> str | None:
-    best = max(gains, key=gains.get, default=None)
+    best = max(gains, key=gains.__getitem__, default=None)
     if best is None or gains[best] <= GAIN_MAX:
         return None
     return template.format(_windows(best), gains[best] - 1)
