@@ -29,7 +29,7 @@ def printed(capsys: pytest.CaptureFixture[str], out: Path, *settings: str) -> li
 def test_each_point_has_a_row_with_its_window(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    lines = printed(capsys, tmp_path / "out", *SMALL, "clients=1..4:x4")
+    lines = printed(capsys, tmp_path / "out", *SMALL, "clients=1..4:x4", "window=auto")
     assert [line[:2] for line in lines[2:-1]] == [["1", "2"], ["4", "2"]]
     assert lines[-1][1] == "2"
     assert not (tmp_path / "out").exists()
