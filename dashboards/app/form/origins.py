@@ -67,9 +67,7 @@ class Origin(NamedTuple):
         if key in SUITE_FIELDS:
             value = getattr(self.suite, key)
             return [] if value == getattr(DEFAULTS, key) else [value]
-        if key in self.suite.axes:
-            return self.suite.axes[key]
-        return [self.suite.base[key]] if key in self.suite.base else []
+        return self.suite.values_of(key)
 
     def with_changes(self, changes: Mapping[str, str]) -> "Origin":
         """Return the origin with other entries, which also replace the settings of its cases.

@@ -34,8 +34,9 @@ def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
 
     peaks = np.empty(len(points), object)
     for row in table.folded:
+        peak = row.cell(THROUGHPUT)
         for point in row.points:
-            peaks[cell(point, _POSITION)] = row.cell(THROUGHPUT)
+            peaks[cell(point, _POSITION)] = peak
     columns = {
         BELOW_PEAK: are_among(row.highest for row in table.rows if row.is_below_peak),
         IS_HIGHEST: are_among(row.highest for row in table.folded),
