@@ -15,7 +15,8 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
 - Frames for a host that is slow or has fallen behind may wait for the uplink in `backlogs`. After
   a pause, even heartbeats do.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
-  from another host, for each byte of all these, and for each executed request.
+  from another host, for each byte of all these, and for each executed request. A single core
+  executes before the next message. Several cores have `execution_threads`.
 - Headers and the costs of an external system are added if the host has any (`overheads`).
 """
 
@@ -26,13 +27,15 @@ from functools import lru_cache, partial
 import msgspec
 
 from actors.host_limits.backlogs import Backlogs, SlowPath
-from actors.host_limits.client_pieces import Part, Pieces, finish
+from actors.host_limits.client_pieces import Part, Passed, Pieces, finish
 from actors.host_limits.client_queue import ClientQueue, Timer
+from actors.host_limits.execution_threads import ExecutionThreads
 from actors.host_limits.overheads import client_bytes, cost_between_hosts
 from actors.host_limits.resource_budget import CHUNK_BYTES, HostResources
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import Config
 from actors.protocols.execution.executor import Executor
+from actors.protocols.messages import InGroup, Message
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds
 from actors.protocols.types import NodeId, ReplicaId
 from actors.transport.framing import FRAME_BYTES_MIN
@@ -105,14 +108,19 @@ class ActorLimits:
             early_s=cpu_ahead_s,
             servers=config.modelled_cores,
         )
-        self.to_clients = Pieces(config, timer, self._send_replies)
-        """Takes replies, and calls back with the time at which they have left the host."""
+        self._replies = Pieces(config, timer, self._send_replies)
         self.from_clients = Pieces(config, timer, self._receive_requests)
         """Takes requests, and calls back with the time at which the node can read them."""
         self._executor = executor
         self._executed_before = 0
         self._last_processed_at = self._last_local_at = -math.inf
-        self._cores = config.modelled_cores
+        self._threads: ExecutionThreads | None = None
+        if (
+            executor is not None
+            and config.cpu_us_per_executed_request
+            and config.modelled_cores > 1
+        ):
+            self._threads = ExecutionThreads(config, resources, executor)
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
@@ -157,6 +165,8 @@ class ActorLimits:
         counts = {"modelled_cpu_s": self.cpu_s}
         if not self.is_unlimited:
             counts |= {"modelled_bytes_out": self._bytes_out, "modelled_bytes_in": self._bytes_in}
+        if self._threads is not None:
+            counts["modelled_execution_s"] = self._threads.busiest_s
         if self.models_disk:
             counts |= {"modelled_sync_s": self._sync_s, "modelled_write_s": self._write_s}
         return counts
@@ -170,6 +180,8 @@ class ActorLimits:
         and for the messages before it.
         """
         ready_at = self._resources.reserve_cpu(now, self._charge_cpu(0.0))
+        if self._threads is not None:
+            ready_at = max(ready_at, self._threads.done_at())
         self._last_local_at = max(self._last_local_at, ready_at)
         return self._last_local_at
 
@@ -258,10 +270,25 @@ class ActorLimits:
         waits: a node has one inbox for all peers, which keeps the order of each connection.
         """
         processed_at = self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
+        if self._threads is not None:
+            processed_at = max(processed_at, self._threads.has_room_at)
         self._last_processed_at = max(self._last_processed_at, processed_at)
         return self._last_processed_at
 
     # --- Messages of clients ---
+
+    def to_clients(
+        self, now: float, messages: Sequence[Message], sizes: Sequence[int], passed: Passed
+    ) -> None:
+        """Send replies once they are executed. `passed` gets the time at which they have left."""
+        if self._threads is not None:
+            self._charge_cpu(0.0)
+            groups = (message.group if type(message) is InGroup else 0 for message in messages)
+            if (done_at := self._threads.done_at(groups)) > now:
+                send = partial(self._replies.add, done_at, messages, sizes, passed)
+                self._timer.call_at(done_at, send)
+                return
+        self._replies.add(now, messages, sizes, passed)
 
     def _send_replies(self, now: float, piece: list[Part]) -> None:
         """Reserve the CPU for a piece of replies, and then queue it for the network interface."""
@@ -316,33 +343,26 @@ class ActorLimits:
         return sync_s + write_s
 
     def pending_execution_s(self) -> float:
-        """Return how long the requests just executed take. The next message pays for them."""
+        """Return how long it takes until the requests just executed have had their CPU time."""
+        if self._threads is not None:
+            return self._threads.pending_s(self._timer.now(), self._cpu_s_per_execution)
         if self._executor is None:
             return 0.0
-        requests = self._executor.executed_here - self._executed_before
-        return self._cpu_s_per_execution * max(requests / self._cores, 1) if requests else 0.0
+        return (self._executor.executed_here - self._executed_before) * self._cpu_s_per_execution
 
     def _charge_cpu(self, cpu_s: float) -> float:
-        """Count and return CPU time, including the requests executed since the last call."""
+        """Count CPU time, and the requests executed since the last call. Return what to reserve."""
         if self._executor is not None:
             executed = self._executor.executed_here
-            requests = executed - self._executed_before
+            execution_s = (executed - self._executed_before) * self._cpu_s_per_execution
             self._executed_before = executed
-            if requests > 1 and self._cores > 1:
-                cpu_s += self._execute_in_parallel(requests)
-            else:
-                cpu_s += requests * self._cpu_s_per_execution
+            if self._threads is None:
+                cpu_s += execution_s
+            elif execution_s:
+                self._threads.reserve(self._timer.now(), self._cpu_s_per_execution)
+                self.cpu_s += execution_s
         self.cpu_s += cpu_s
         return cpu_s
-
-    def _execute_in_parallel(self, requests: int) -> float:
-        """Split the execution of requests between the cores. Return the share of the caller."""
-        shares = min(requests, self._cores)
-        share_s = requests * self._cpu_s_per_execution / shares
-        for _ in range(shares - 1):
-            self._resources.reserve_cpu(self._timer.now(), share_s)
-            self.cpu_s += share_s
-        return share_s
 
 
 def client_cpu_s(config: Config) -> float:

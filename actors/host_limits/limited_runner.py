@@ -131,7 +131,7 @@ class LimitedNodeRunner(NodeRunner):
         if is_reply:  # The model queues replies, and calls back when it knows their time.
             backlogs.count(to, sum(sizes))
             replies = list(map(_REPLY_DECODER.decode, encoded))
-            self.limits.to_clients.add(now, replies, sizes, on_replies_left)
+            self.limits.to_clients(now, replies, sizes, on_replies_left)
             return
         queue = self._urgent_leaving if is_urgent else self._leaving_for_hosts
         requests = self._requests_in(encoded)

@@ -5,7 +5,7 @@ Work is done in the order in which it is reserved (FIFO), at the speed of the ho
 - What a host sends first takes CPU, then passes the interface, byte by byte.
 - What it receives passes the interface, then takes CPU. Bytes pass the interfaces of the sender and
   of the receiver at the same time, as packets do, so an idle path costs one transmission, not two.
-- Work goes to the core that is free first.
+- Work goes to the core that is free first. A thread with a backlog stays on one core.
 - *Urgent* messages, the heartbeats, go before all others, after the packet that is in transit.
 
 A reservation begins when the resource is free, however late it is made. So late timers do not
@@ -72,6 +72,18 @@ class HostResources:
             return now
         with self._lock:
             return self._reserve_core(now, cpu_s)
+
+    def reserve_thread(self, starts_at: float, cpu_s: float) -> float:
+        """Reserve CPU for work that cannot begin before `starts_at`; return when it is done.
+
+        It takes the core that idles least until then, so the others remain free for earlier work.
+        """
+        with self._lock:
+            idle = [core for core in self._cores if self._free_at[core] <= starts_at]
+            if not idle:
+                return self._reserve_core(starts_at, cpu_s)
+            self._free_at[max(idle, key=self._free_at.__getitem__)] = end = starts_at + cpu_s
+            return end
 
     def reserve_send(
         self, now: float, cpu_s: float, size: float, *, is_urgent: bool = False

@@ -13,7 +13,7 @@ import msgspec
 from msgspec import Meta
 
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds, speeds_of_hosts
-from actors.protocols.traits import Label, MethodsPhrase, Trait, settings_with
+from actors.protocols.traits import Label, MethodsPhrase, MistakenFor, Needs, Trait, settings_with
 
 AcceptTo = Literal["all", "leader"]
 Clients = Literal["leader", "nearest", "key"]
@@ -79,6 +79,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1000, description="header size per packet; 66 for Ethernet, IP and TCP"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes of headers per packet"),
+        Needs.LIMITED_HOSTS,
     ] = 0.0
     overhead_bytes_per_message: Annotated[
         float,
@@ -86,6 +87,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="extra bytes per message between hosts"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per message between hosts"),
+        Needs.LIMITED_HOSTS | Needs.PEERS,
     ] = 0.0
     overhead_bytes_per_client_request: Annotated[
         float,
@@ -93,6 +95,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="extra bytes per client request"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per client request"),
+        Needs.LIMITED_HOSTS,
     ] = 0.0
     overhead_bytes_per_reply: Annotated[
         float,
@@ -100,6 +103,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="extra bytes per reply"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per reply"),
+        Needs.LIMITED_HOSTS,
     ] = 0.0
     overhead_bytes_per_replicated_request: Annotated[
         float,
@@ -107,6 +111,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="extra bytes per request sent to another host"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per request sent to another host"),
+        Needs.LIMITED_HOSTS | Needs.PEERS,
     ] = 0.0
     ack_bytes_per_replicated_request: Annotated[
         float,
@@ -114,6 +119,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="bytes that acknowledge a request between hosts"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes to acknowledge a request from another host"),
+        Needs.LIMITED_HOSTS | Needs.PEERS,
     ] = 0.0
     cpu_us_per_client_request: Annotated[
         float,
@@ -135,6 +141,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="CPU time to send or receive a request between hosts"),
         Trait.CPU_COST | Trait.OVERHEAD,
         MethodsPhrase("{} µs per request sent to or received from another host"),
+        Needs.PEERS,
     ] = 0.0
     cpu_us_per_message: Annotated[
         float,
@@ -142,6 +149,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Meta(ge=0, le=1e6, description="CPU time to send or receive a message between hosts"),
         Trait.CPU_COST,
         MethodsPhrase("{} µs to send or receive a message between hosts"),
+        Needs.PEERS,
     ] = 0.0
     cpu_ns_per_byte: Annotated[
         float,
@@ -154,21 +162,38 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         int,
         Label("Cores per host", "{value} core{s}"),
         Meta(ge=1, le=1024, description="cores per modelled host"),
+        Needs.MODELLED_CPU,
+        MistakenFor("cores_per_host"),
+    ] = 1
+    execution_threads: Annotated[
+        int,
+        Label("Execution threads", "{value} execution thread{s}"),
+        Meta(
+            ge=1,
+            le=1024,
+            description="threads that execute the requests of a group; more than 1 assumes that "
+            "requests never conflict",
+        ),
+        Needs.EXECUTION_ON_CORES,
+        MistakenFor("modelled_cores"),
     ] = 1
     disk: Annotated[
         str,
         Label("Disk"),
         Meta(description="named set of disk limits; individual settings override it"),
+        Needs.JOURNAL,
     ] = "none"
     disk_sync_ms: Annotated[
         Milliseconds,
         Label("Sync time", "{value} syncs"),
         Meta(ge=0, le=10_000, description="latency of an fsync, excluding the time to write"),
+        Needs.JOURNAL,
     ] = 0.0
     disk_mb_s: Annotated[
         float,
         Label("Disk bandwidth", "{value} disks"),
         Meta(ge=0, le=1e6, description="disk write bandwidth, in MB/s; 0 = no limit"),
+        Needs.JOURNAL,
     ] = 0.0
     dilation: Annotated[
         float,
@@ -178,11 +203,14 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
             le=DILATION_MAX,
             description="time dilation: factor that slows a run down; results are in modelled time",
         ),
+        Needs.RAY,
     ] = 1.0
     cores_per_host: Annotated[
         int,
         Label("Pinned cores per host"),
         Meta(ge=0, le=1024, description="real cores that each host is pinned to; 0 = all"),
+        Needs.RAY,
+        MistakenFor("modelled_cores"),
     ] = 0
 
     @property
@@ -283,6 +311,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="a leader goes on without a follower that cannot keep up (leave_behind), "
             "or stays within half of execution_backlog_max batches of it (wait)"
         ),
+        Needs.REPLICATION | Needs.PEERS,
     ] = "leave_behind"
     groups: Annotated[
         int,
@@ -308,6 +337,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="after a fault, the leadership of a group returns to its first host "
             "(balanced), or stays with the host that was elected (sticky)"
         ),
+        Needs.GROUPS,
     ] = "balanced"
     clients: Annotated[
         int,
@@ -326,6 +356,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Label("Vote recipients", "votes to {value}"),
         Meta(description="who receives Accept (phase 2b): all replicas, or the leader"),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN,
+        Needs.REPLICATION | Needs.PEERS,
     ] = "all"
     reads_from: Annotated[
         ReadsFrom,
@@ -340,6 +371,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Label("Ordering window"),
         Meta(ge=1, le=WINDOW_MAX, description="pipeline depth: undecided instances in flight"),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.REPLICATION,
     ] = 2
     batch_bytes_max: Annotated[
         int,
@@ -347,9 +379,10 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=8 << 20,
-            description="maximum size of a proposed batch; a larger request is proposed alone",
+            description="maximum size of a batch; a larger request is a batch of its own",
         ),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.BATCHES,
     ] = 65_507
     batch_delay_ms: Annotated[
         Milliseconds,
@@ -357,39 +390,54 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=0,
             le=10_000,
-            description="maximum wait for a batch to fill; 0 = only for the window (not S-Paxos)",
+            description="maximum wait for a batch to fill; 0 = only for the window",
         ),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.BATCHES,
     ] = 0.0
     dissemination_batch_bytes_max: Annotated[
         int,
         Label("Dissemination batch size"),
-        Meta(ge=1, le=8 << 20, description="maximum size of a disseminated batch (S-Paxos)"),
+        Meta(
+            ge=1,
+            le=8 << 20,
+            description="maximum size of a disseminated batch; batch_bytes_max by default",
+        ),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.DISSEMINATION,
+        MistakenFor("batch_bytes_max"),
     ] = 65_507
     dissemination_batch_delay_ms: Annotated[
         Milliseconds,
         Label("Dissemination batch delay"),
         Meta(
-            ge=0, le=10_000, description="maximum wait for a disseminated batch to fill (S-Paxos)"
+            ge=0,
+            le=10_000,
+            description="maximum wait for a disseminated batch to fill; batch_delay_ms by default",
         ),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.DISSEMINATION,
+        MistakenFor("batch_delay_ms"),
     ] = 0.0
     dissemination_window: Annotated[
         int,
         Label("Dissemination window"),
-        Meta(ge=1, le=1024, description="unstable batches in flight per coordinator (S-Paxos)"),
+        Meta(ge=1, le=1024, description="unstable batches in flight per coordinator"),
         Trait.TUNED | Trait.SHOWN | Trait.THROTTLE | Trait.TUNING,
+        Needs.DISSEMINATION,
+        MistakenFor("window"),
     ] = 2
     ack_delay_ms: Annotated[
         Milliseconds,
         Label("Ack delay"),
-        Meta(ge=0, le=10_000, description="maximum wait to piggyback a BatchAck (S-Paxos)"),
+        Meta(ge=0, le=10_000, description="maximum wait to piggyback a BatchAck"),
+        Needs.DISSEMINATION,
     ] = 0.0
     heartbeat_interval_ms: Annotated[
         Milliseconds,
         Label("Heartbeat interval"),
         Meta(ge=1, le=60_000, description="interval between heartbeats (Alive)"),
+        Needs.REPLICATION,
     ] = 100.0
     suspect_timeout_ms: Annotated[
         Milliseconds,
@@ -400,24 +448,28 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="time without messages until a replica suspects the leader",
         ),
         Trait.TUNED,
+        Needs.REPLICATION,
     ] = 1000.0
     retransmit_timeout_ms: Annotated[
         Milliseconds,
         Label("Retransmission timeout"),
         Meta(ge=1, le=60_000, description="minimum retransmission timeout"),
         Trait.TUNED,
+        Needs.REPLICATION | Needs.PEERS,
     ] = 200.0
     catch_up_delay_ms: Annotated[
         Milliseconds,
         Label("Catch-up delay"),
         Meta(ge=1, le=60_000, description="wait before missed decisions are requested"),
         Trait.TUNED,
+        Needs.REPLICATION | Needs.PEERS,
     ] = 100.0
     fetch_delay_ms: Annotated[
         Milliseconds,
         Label("Fetch delay"),
-        Meta(ge=1, le=60_000, description="wait before a missing payload is requested (S-Paxos)"),
+        Meta(ge=1, le=60_000, description="wait before a missing payload is requested"),
         Trait.TUNED,
+        Needs.DISSEMINATION,
     ] = 100.0
     pending_requests_max: Annotated[
         int,
@@ -428,12 +480,14 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="unanswered requests that cause backpressure, until half are left",
         ),
         Trait.TUNED | Trait.THROTTLE | Trait.TUNING,
+        Needs.NODES,
     ] = 65_536
     requests_per_frame_max: Annotated[
         int,
         Label("Requests per frame"),
         Meta(ge=0, le=1 << 20, description="requests per client frame; 0 = all that are ready"),
         Trait.CAPACITY,
+        Needs.NODES,
     ] = 0
     client_groups: Annotated[
         int,
@@ -444,6 +498,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="client pools that modelled hosts serve independently; more pools "
             "are more accurate, but slower to simulate",
         ),
+        Needs.MODELLED_HOSTS,
+        MistakenFor("client_actors"),
     ] = 32
     execution_backlog_max: Annotated[
         int,
@@ -451,14 +507,17 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 20,
-            description="unexecuted decided batches at which the leader stops proposing (S-Paxos)",
+            description="unexecuted decided batches at which an S-Paxos leader stops proposing, "
+            "and a host with several modelled cores stops reading",
         ),
+        Needs.REPLICATION,
     ] = 128
     frame_bytes_max: Annotated[
         int,
         Label("Frame size limit"),
         Meta(ge=4 << 20, le=256 << 20, description="maximum size of a frame from a peer"),
         Trait.TUNED | Trait.TUNING,
+        Needs.NODES,
     ] = 16 << 20
     queue_bytes_max: Annotated[
         int,
@@ -469,6 +528,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="maximum send queue per peer; further frames are dropped",
         ),
         Trait.TUNED | Trait.TUNING,
+        Needs.NODES,
     ] = 64 << 20
     transport: Annotated[
         Transport,
@@ -477,6 +537,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="how messages travel: Unix sockets within a machine and TCP between "
             "machines (sockets), TCP only (tcp), or Ray actor calls (ray)"
         ),
+        Needs.RAY,
     ] = "sockets"
 
     regions: Annotated[
@@ -519,6 +580,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             "frame_bytes_max more meanwhile",
         ),
         Trait.TUNED | Trait.TUNING,
+        Needs.REPLICATION,
     ] = 64 << 20
     journal_bytes_max: Annotated[
         int,
@@ -529,6 +591,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="journal size at which a snapshot compacts it (crash_model full)",
         ),
         Trait.TUNED | Trait.TUNING,
+        Needs.JOURNAL | Needs.NODES,
     ] = 256 << 20
 
     def host_speeds(self, leader: int = 0) -> HostSpeeds:
@@ -620,6 +683,18 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         ),
         Trait.CAPACITY,
     ] = 20
+    hot_host_fraction: Annotated[
+        float,
+        Label("Clients on one host", "{value} of clients on one host"),
+        Meta(
+            ge=0,
+            le=1,
+            description="share of the clients that host 0 serves; they take turns, so it is also "
+            "its share of the requests; 0 = even",
+        ),
+        Trait.CAPACITY,
+        Needs.OWN_HOSTS | Needs.PEERS,
+    ] = 0.0
     arrival_rate_rps: Annotated[
         float,
         Label("Offered load", "{value} offered"),
@@ -639,6 +714,7 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
             description="open-loop requests that arrive within this time are sent together; their "
             "wait counts as latency, and a longer tick is faster to simulate",
         ),
+        Needs.OPEN_LOOP,
     ] = 0.05
     client_timeout_ms: Annotated[
         Milliseconds,
@@ -661,20 +737,23 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     kv_keys: Annotated[
         int,
         Label("Keys", "{value} key{s}"),
-        Meta(ge=1, le=1 << 32, description="distinct keys (kv service)"),
+        Meta(ge=1, le=1 << 32, description="distinct keys"),
         Trait.OPEN_LOOP,
+        Needs.RANDOM_KEYS,
     ] = 10_000
     kv_get_fraction: Annotated[
         float,
         Label("Read fraction", "{value} reads"),
-        Meta(ge=0, le=1, description="fraction of requests that are reads (kv service)"),
+        Meta(ge=0, le=1, description="fraction of requests that are reads"),
         Trait.CAPACITY,
+        Needs.RANDOM_KEYS,
     ] = 0.5
     kv_reads: Annotated[
         Reads,
         Label("Read operation", "{value} reads"),
-        Meta(description="read operation: get, or scan of up to 100 keys (kv service)"),
+        Meta(description="read operation: get, or scan of up to 100 keys"),
         Trait.CAPACITY,
+        Needs.RANDOM_KEYS,
     ] = "get"
     kv_writes: Annotated[
         Writes,
@@ -682,9 +761,10 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         Meta(
             description="80% puts, 10% compare-and-sets and 10% deletes on an empty store (mixed), "
             "or one operation on a preloaded store: exchange returns the former value, insert puts "
-            "a new key, and update replaces a tenth of a value (kv service)"
+            "a new key, and update replaces a tenth of a value"
         ),
         Trait.CAPACITY,
+        Needs.RANDOM_KEYS,
     ] = "mixed"
     kv_zipf_skew: Annotated[
         float,
@@ -692,26 +772,31 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         Meta(
             ge=0,
             le=10,
-            description="skew of the Zipf distribution of keys; 0 = uniform (kv service)",
+            description="skew of the Zipf distribution of keys; 0 = uniform",
         ),
+        Needs.RANDOM_KEYS,
     ] = 0.0
     kv_popular_keys: Annotated[
         PopularKeys,
         Label("Popular keys"),
         Meta(
             description="hot keys under a skew: adjacent, scattered as in YCSB, or the latest "
-            "inserts (kv service)"
+            "inserts"
         ),
+        Needs.RANDOM_KEYS | Needs.SKEW,
+        MistakenFor("kv_zipf_skew"),
     ] = "adjacent"
     kv_conflict_fraction: Annotated[
         float,
         Label("Hot-key fraction", "{value} for one key"),
-        Meta(ge=0, le=1, description="fraction of requests that access one hot key (kv service)"),
+        Meta(ge=0, le=1, description="fraction of requests that access one hot key"),
+        Needs.RANDOM_KEYS,
     ] = 0.0
     kv_value_sizes: Annotated[
         ValueSizes,
         Label("Value sizes"),
-        Meta(description="distribution of value sizes, whose mean is request_bytes (kv service)"),
+        Meta(description="distribution of value sizes, whose mean is request_bytes"),
+        Needs.RANDOM_KEYS,
     ] = "fixed"
     kv_trace: Annotated[
         str,

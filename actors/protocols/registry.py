@@ -193,6 +193,8 @@ class Protocol(NamedTuple):
     """Returns how many relays get each proposal from the leader. Any relay adds a round trip."""
     is_advised: bool = False
     """Whether `paxoscope advise` compares it with one leader. For built-in protocols only."""
+    ignores: tuple[str, ...] = ()
+    """Settings that it does not read, unlike similar protocols. For built-in protocols only."""
 
     @property
     def syncs_of_a_request(self) -> int:

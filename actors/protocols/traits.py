@@ -35,6 +35,39 @@ class Trait(Flag):
     """The planner chooses it for a run at a given rate, whatever the peak's run has."""
 
 
+class Needs(Flag):
+    """What a run must have for a setting to affect it. `experiments.suite.scope` tests each."""
+
+    NOTHING = 0
+    RAY = auto()
+    MODELLED_HOSTS = auto()
+    LIMITED_HOSTS = auto()
+    """A modelled link or CPU, which messages use."""
+    MODELLED_CPU = auto()
+    EXECUTION_ON_CORES = auto()
+    """An execution time, and several modelled cores."""
+    NODES = auto()
+    """A protocol that runs as Paxoscope's nodes, or an external system that reads the setting."""
+    REPLICATION = auto()
+    BATCHES = auto()
+    DISSEMINATION = auto()
+    PEERS = auto()
+    JOURNAL = auto()
+    GROUPS = auto()
+    OWN_HOSTS = auto()
+    """Clients that choose their host, rather than follow a leader or a key."""
+    OPEN_LOOP = auto()
+    RANDOM_KEYS = auto()
+    """The kv service without a trace."""
+    SKEW = auto()
+
+
+class MistakenFor(NamedTuple):
+    """The setting that a user probably meant, if this one has no effect."""
+
+    key: str
+
+
 class Label(NamedTuple):
     """The display name of a setting, for tables, figures and the form."""
 
@@ -58,6 +91,9 @@ class Declared(NamedTuple):
     description: str
     phrase: str
     """The template of `MethodsPhrase`, or empty."""
+    needs: Needs
+    mistaken_for: str
+    """The key of `MistakenFor`, or empty."""
 
 
 @cache
@@ -68,7 +104,8 @@ def declared(settings: type) -> dict[str, Declared]:
         marks = {type(mark): mark for mark in annotation.__metadata__}
         phrase = marks.get(MethodsPhrase, MethodsPhrase("")).template
         meta, traits = marks[Meta], marks.get(Trait, Trait.NONE)
-        declarations[key] = Declared(traits, marks[Label], meta.description, phrase)
+        needs, (meant,) = marks.get(Needs, Needs.NOTHING), marks.get(MistakenFor, [""])
+        declarations[key] = Declared(traits, marks[Label], meta.description, phrase, needs, meant)
     return declarations
 
 

@@ -408,7 +408,7 @@ class HostSimulator(Simulator):
             on_left(_ALL_MESSAGES, limits.send_locally(self.now) if limits else self.now)
         elif to_clients:
             limits.backlogs.count(to, size)
-            limits.to_clients.add(self.now, [record.message for record in messages], sizes, on_left)
+            limits.to_clients(self.now, [record.message for record in messages], sizes, on_left)
         elif limits.is_unlimited:  # A short cut: `limits.send` would not delay them either.
             on_left(_ALL_MESSAGES, self.now)
         else:

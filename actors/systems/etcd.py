@@ -217,4 +217,5 @@ SYSTEM = System(
     label="etcd",
     colour="#C0392B",
     refusal=refusal,
+    settings=("heartbeat_interval_ms", "suspect_timeout_ms"),
 )

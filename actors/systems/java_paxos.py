@@ -90,6 +90,13 @@ def class_file(build: Path, name: str) -> Path:
     return build / "bin" / f"{name.replace('.', '/')}.class"
 
 
+_SETTINGS = (
+    "window", "batch_bytes_max", "batch_delay_ms", "heartbeat_interval_ms", "suspect_timeout_ms",
+    "dissemination_batch_bytes_max", "dissemination_batch_delay_ms", "ack_delay_ms",
+)  # fmt: skip
+"""The settings that `_properties` passes on."""
+
+
 class JavaPaxos(NamedTuple):
     """One of the two code bases. Its methods are the fields of a `System`."""
 
@@ -120,6 +127,7 @@ class JavaPaxos(NamedTuple):
             resembles=resembles,
             refusal=self.refusal,
             restarts=False,
+            settings=_SETTINGS,
             **fields,
         )
 

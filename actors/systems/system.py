@@ -146,3 +146,5 @@ class System(NamedTuple):
     """
     restarts: bool = True
     """Whether a host may be restarted under any crash model. The verdict shows what it has lost."""
+    settings: tuple[str, ...] = ()
+    """For built-in systems: the settings of protocols, such as `window`, that it reads, too."""

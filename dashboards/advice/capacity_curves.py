@@ -25,6 +25,7 @@ _VALUES = {
 
 _SYMBOLS = {
     Cause.CPU: "circle",
+    Cause.EXECUTION: "circle",
     Cause.UPLINK: "triangle-up",
     Cause.DOWNLINK: "triangle-up",
     Cause.DISK: "square",

@@ -36,7 +36,7 @@ from experiments.storage.atomic_files import link_out
 from experiments.storage.progress_file import PROGRESS_FILE, Progress
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.suite import FIGURES, RunConfig
-from experiments.suite.revisions import former_leaders
+from experiments.suite.revisions import former_values
 from experiments.suite.run_config import NEW_SETTINGS
 
 DEPTH_MAX = 3
@@ -367,7 +367,7 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
     depend on the machine or the release. Therefore a setting that was added after the first release
     enters the hash only if it differs from the value that older runs implicitly had. That value is
-    the default, except for `group_leaders`, where it depends on the groups and the faults.
+    the default, except for the `former_values`.
     """
     defaults = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
     old_keys = [key for key in POINT if key not in NEW_SETTINGS]
@@ -375,12 +375,9 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     ids = []
     for row in rows_of(table, keys):
         settings = dict(zip(keys, row, strict=True))
-        leaders = former_leaders(settings["groups"], settings["faults"])
-        former_values = defaults | {"group_leaders": leaders}
+        former = defaults | former_values(settings)
         old_values = tuple(settings[key] for key in old_keys)
-        changed = [
-            (key, settings[key]) for key in NEW_SETTINGS if settings[key] != former_values[key]
-        ]
+        changed = [(key, settings[key]) for key in NEW_SETTINGS if settings[key] != former[key]]
         identity = repr((folder, old_values, *changed))
         ids.append(blake2b(identity.encode(), digest_size=8).hexdigest())
     return ids

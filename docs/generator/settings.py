@@ -11,6 +11,7 @@ from actors.host_limits.profiles import NONE
 from actors.protocols.config import Config, HostLimits, WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from docs.generator.markdown import code, facts, sentence, table
+from experiments.suite.derived import FOLLOWERS
 from experiments.suite.run_config import (
     DECLARED,
     IMPLIED,
@@ -19,11 +20,13 @@ from experiments.suite.run_config import (
     describe_type,
     setting_unit,
 )
+from experiments.suite.scope import where_it_applies
 
 _INTRODUCTION = """\
 These are the keys of a [suite](suites.md) and of `--set`, and columns of `runs.parquet`.
-`paxoscope list settings` prints them. Settings marked *S-Paxos* also apply to `mandator` and
-`sraft`. A delay of 0 means no waiting. Impossible combinations are refused before the first run."""
+`paxoscope list settings` prints them. A delay of 0 means no waiting. Impossible combinations are
+refused before the first run, and so is an axis that applies to no point. If a varied setting
+affects only some protocols, a tag names the others."""
 
 _SECTIONS: Mapping[type[msgspec.Struct], str] = {
     Config: "Protocol and system",
@@ -51,7 +54,7 @@ def page() -> Iterator[str]:
 def _setting(key: str) -> Iterator[str]:
     unit = _UNITS.get(setting_unit(key), setting_unit(key))
     yield f"### `{key}`"
-    yield sentence(DECLARED[key].description)
+    yield " ".join([sentence(DECLARED[key].description), *_scope(key)])
     yield facts(default=_value(getattr(RunConfig(), key)), values=_values(key), unit=unit)
     if key in IMPLIED:
         yield _implied(key)
@@ -62,6 +65,15 @@ def _setting(key: str) -> Iterator[str]:
         )
     if key == "protocol_options":
         yield table(("option", "protocols", "default", "meaning"), _options())
+
+
+def _scope(key: str) -> Iterator[str]:
+    """Yield the sentences that say where a setting applies."""
+    if conditions := where_it_applies(key):
+        yield f"Applies only {', '.join(conditions)}."
+    ignoring = [name for name, protocol in PROTOCOLS.built_in().items() if key in protocol.ignores]
+    if ignoring and key not in FOLLOWERS:
+        yield f"Ignored by {code(*ignoring)}."
 
 
 def _value(value: object) -> str:

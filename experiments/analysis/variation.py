@@ -45,7 +45,13 @@ _SET_BY_PRESET = {
     for preset, choices in IMPLIED.items()
 }
 
-_OFF_AT_ZERO = ("arrival_rate_rps", "egress_mbit_s", "ingress_mbit_s", "disk_mb_s")
+_OFF_AT_ZERO = (
+    "arrival_rate_rps",
+    "egress_mbit_s",
+    "ingress_mbit_s",
+    "disk_mb_s",
+    "hot_host_fraction",
+)
 """Settings for which 0 means off, rather than the smallest amount."""
 
 
@@ -132,6 +138,8 @@ class Variation:
 
 
 def _goes_without_saying(table: pd.DataFrame, key: str) -> bool:
+    if key == "execution_threads":  # Older results executed on all cores, which a tag says.
+        return "modelled_cores" in table and bool((table[key] == table["modelled_cores"]).all())
     # Too few clients leave regions empty. That changes the latency, so it has to be shown.
     return key in DERIVED and bool(has_derived_default(table.assign(clients=CHOSEN), key).all())
 

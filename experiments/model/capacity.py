@@ -22,6 +22,7 @@ from numpy.typing import NDArray
 
 from actors.host_limits.client_pieces import modelled_bytes
 from actors.host_limits.overheads import carried_requests, client_bytes, cost_between_hosts
+from actors.protocols.clients.hot_host import has_hot_host
 from actors.protocols.clients.keys import partition
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.config import WorkloadConfig
@@ -82,6 +83,7 @@ SPEED_OF_RESOURCE = {
     Cause.UPLINK: "link",
     Cause.DOWNLINK: "link",
     Cause.CPU: "cpu",
+    Cause.EXECUTION: "cpu",
     Cause.DISK: "disk",
 }
 """The field of `Speeds` that each resource follows."""
@@ -120,10 +122,14 @@ class UsagePerRequest(NamedTuple):
     bytes_in: float
     cpu_s: float
     disk_s: float = 0.0
+    execution_s: float = 0.0
+    """The part of `cpu_s` that the host's busiest group spends on execution."""
 
 
 UsageByHost = NDArray[np.float64]
 """A row for each host, with a column for each field of `UsagePerRequest`."""
+
+_EXECUTION = UsagePerRequest._fields.index("execution_s")
 
 
 def capacity(config: WorkloadConfig) -> Capacity:
@@ -205,6 +211,7 @@ def _rates_rps(config: WorkloadConfig, usage: UsagePerRequest) -> dict[Cause, fl
         Cause.UPLINK: (_bytes_per_s(config.egress_mbit_s), usage.bytes_out),
         Cause.DOWNLINK: (_bytes_per_s(config.ingress_mbit_s), usage.bytes_in),
         Cause.CPU: (config.modelled_cores, usage.cpu_s),
+        Cause.EXECUTION: (config.execution_threads, usage.execution_s),
         Cause.DISK: (1.0, usage.disk_s),
     }
     return {
@@ -270,7 +277,7 @@ def _usage_of_one_log(
         by_host = np.array([ordered.use(host) for host in range(config.replicas)])
     if not has_local_reads:
         return by_host
-    reader = ResourceUsage(config, sample.reads)
+    reader = ResourceUsage(replace(config, hot_host_fraction=0.0), sample.reads)
     reader.read(LEADER, reader.batch(LARGE_BATCH_BYTES))
     of_writes = (1 - sample.read_share) * by_host
     if config.reads_from == "any_replica" and not serves_clients:
@@ -290,8 +297,17 @@ def _read_shares(config: WorkloadConfig) -> Iterator[list[float]]:
     if config.reads_from == "leader" or not followers:
         yield [1.0] + [0.0] * followers
         return
+    if has_hot_host(config):
+        yield _hot_shares(config)
+        return
     for leader_share in np.linspace(0, 1 / config.replicas, READ_SPREADS).tolist():
         yield [leader_share] + [(1 - leader_share) / followers] * followers
+
+
+def _hot_shares(config: WorkloadConfig) -> list[float]:
+    """Return the share of the requests that each host serves, if the first is a hot host."""
+    others = config.replicas - 1
+    return [config.hot_host_fraction] + [(1 - config.hot_host_fraction) / others] * others
 
 
 def _lowest_rate_rps(config: WorkloadConfig, by_host: UsageByHost) -> float:
@@ -309,6 +325,7 @@ def _usage_with_groups(
         group_config,
         # The open batches of all groups on a host can share one sync to disk.
         window=group_config.window * config.groups_per_host,
+        hot_host_fraction=0.0,  # It does not apply to groups.
         overhead_bytes_per_message=group_config.overhead_bytes_per_message + GROUP_BYTES,
     )
     members_by_group = _live_members(config, groups)
@@ -324,7 +341,11 @@ def _usage_with_groups(
         shares = _group_shares(workload_settings(config), len(groups))
     usage_by_host = np.zeros((config.replicas, len(UsagePerRequest._fields)))
     for members, share in zip(members_by_group, shares, strict=True):
-        usage_by_host[members] += share * usage_by_size[len(members)]
+        usage = share * usage_by_size[len(members)]
+        # Groups share a host's resources, but each has its own execution threads.
+        busiest_s = np.maximum(usage_by_host[members, _EXECUTION], usage[:, _EXECUTION])
+        usage_by_host[members] += usage
+        usage_by_host[members, _EXECUTION] = busiest_s
     return np.delete(usage_by_host, config.down_hosts, axis=0)
 
 
@@ -376,8 +397,12 @@ class ResourceUsage:
         self._hosts = np.arange(config.replicas)
         self._used = np.zeros((len(UsagePerRequest._fields), config.replicas))
         # These are views of the rows of `_used`, each with an entry for every host.
-        self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s = self._used
+        self._bytes_out, self._bytes_in, self._cpu_s, self._disk_s, self._execution_s = self._used
         self._requests = 0
+        self._weights = [1.0] * config.replicas
+        """The requests that each host serves, relative to what the protocol's round gives it."""
+        if has_hot_host(config) and find_protocol(config.protocol).clients_go_to == "nearest":
+            self._weights = [config.replicas * share for share in _hot_shares(config)]
         self._batches_per_sync: float = 0  # A host without replication stores nothing.
         if find_protocol(config.protocol).is_replicated:
             names = batch_settings(config)
@@ -399,6 +424,7 @@ class ResourceUsage:
         self._requests += requests
         if not self.counts_own_requests:
             return
+        served = requests * self._weights[host]
         frame_limit = self._config.requests_per_frame_max  # 0 means no limit.
         per_frame = min(requests, frame_limit or requests)
         replying_host = host if replier is None else replier
@@ -411,19 +437,17 @@ class ResourceUsage:
             _, size = modelled_bytes(frame, len(encode(frame)), frame_limit)
             is_reply = type(frame) is Replies
             size = client_bytes(self._config, size, per_frame, frame_limit, is_reply=is_reply)
-            self._count_client_bytes(byte_counts, counted_host, size * requests / per_frame)
-        self._cpu_s[host] += requests * self._config.cpu_us_per_client_request * 1e-6
+            self._count_client_bytes(byte_counts, counted_host, size * served / per_frame)
+        self._cpu_s[host] += served * self._config.cpu_us_per_client_request * 1e-6
 
     def read(self, host: ReplicaId, batch: bytes) -> None:
         """Let one host serve and execute a batch of reads that bypass the log."""
         self.serve(host, batch)
-        requests, _ = RequestBatch.header(batch)
-        self._cpu_s[host] += requests * self._config.cpu_us_per_executed_request * 1e-6
+        self._count_execution(batch, host)
 
     def execute(self, batch: bytes) -> None:
         """Store and execute a batch on every host."""
-        requests, _ = RequestBatch.header(batch)
-        self._cpu_s += requests * self._config.cpu_us_per_executed_request * 1e-6
+        self._count_execution(batch, slice(None))
         if self._config.crash_model == "full" and self._batches_per_sync:
             size = len(batch) + RECORD_BYTES
             # The batches that are written together share the time of one sync.
@@ -439,6 +463,10 @@ class ResourceUsage:
         size, ack_bytes, cpu_s = cost_between_hosts(
             self._config, _frame_bytes(message), 1, requests
         )
+        if requests:
+            size, ack_bytes, cpu_s = (
+                self._weights[sender] * each for each in (size, ack_bytes, cpu_s)
+            )
         # The arrays below have an entry for each host. Each receiver gets `size` bytes and returns
         # `ack_bytes`, and each copy of the message takes `cpu_s` at both of its ends.
         is_peer = self._hosts != sender
@@ -450,6 +478,12 @@ class ResourceUsage:
         self._bytes_out += size * copies_sent + ack_bytes * is_receiver
         self._bytes_in += size * is_receiver + ack_bytes * copies_sent
         self._cpu_s += cpu_s * (copies_sent + is_receiver)
+
+    def _count_execution(self, batch: bytes, hosts: ReplicaId | slice) -> None:
+        requests, _ = RequestBatch.header(batch)
+        execution_s = requests * self._config.cpu_us_per_executed_request * 1e-6
+        self._cpu_s[hosts] += execution_s
+        self._execution_s[hosts] += execution_s
 
     def _count_client_bytes(
         self, byte_counts: NDArray[np.float64], host: ReplicaId, size: float

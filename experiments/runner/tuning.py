@@ -34,7 +34,9 @@ from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
-from experiments.suite.run_config import KINDS, RunConfig, Value
+from experiments.suite.derived import FOLLOWERS
+from experiments.suite.revisions import SAME_MEANING_SINCE
+from experiments.suite.run_config import RunConfig, Value
 
 SEED = 1
 """The seed of Optuna. Given the same results and round size, a search repeats its choices."""
@@ -159,21 +161,18 @@ def _suites_to_search(suite: Suite) -> Iterator[Suite]:
 
 
 def _with_dissemination_axes(suite: Suite) -> Suite:
-    """Return a suite whose axes name the settings that control batching in its protocol.
+    """Return a suite whose axis `window` limits the request batches of its protocol.
 
     S-Paxos and Mandator batch requests when they disseminate them, and order only the ids of these
-    batches. For them, an axis such as `window` is renamed to `dissemination_window`.
+    batches. For them, the axis is renamed to `dissemination_window`.
     """
     if not find_protocol(next(suite.points()).protocol).orders_ids:
         return suite
-    axes = {}
-    for key, values in suite.axes.items():
-        counterpart = f"dissemination_{key}"
-        is_setting = counterpart in KINDS
-        if is_setting and counterpart not in suite.axes:
-            axes[counterpart] = values
-        else:
-            axes[key] = values
+    renamed = {"window": "dissemination_window"}
+    if suite.revision < SAME_MEANING_SINCE:  # A stored search continues with the axes that it had.
+        renamed |= FOLLOWERS
+    renamed = {key: new for key, new in renamed.items() if new not in suite.axes}
+    axes = {renamed.get(key, key): values for key, values in suite.axes.items()}
     return replace(suite, axes=axes)
 
 

@@ -61,6 +61,8 @@ class Cause(StrEnum):
     UPLINK = "uplink"
     DOWNLINK = "downlink"
     CPU = "CPU"
+    EXECUTION = "execution thread"
+    """Requests execute in order, so further cores do not help."""
     DISK = "disk"
     WINDOW = "window"
     DISSEMINATION_WINDOW = "dissemination_window"
@@ -84,7 +86,7 @@ class Cause(StrEnum):
     def kind(self) -> CauseKind:
         """The class that this cause belongs to."""
         match self:
-            case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
+            case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.EXECUTION | Cause.DISK:
                 return CauseKind.RESOURCE
             case (
                 Cause.WINDOW
@@ -136,6 +138,7 @@ class Place(StrEnum):
 RESOURCES = tuple(cause for cause in Cause if cause.kind is CauseKind.RESOURCE)
 OF_SETTINGS = tuple(cause for cause in Cause if cause.kind is CauseKind.SETTING)
 LINKS = (Cause.UPLINK, Cause.DOWNLINK)
+OF_CPU = (Cause.CPU, Cause.EXECUTION)
 WINDOWS = (Cause.WINDOW, Cause.DISSEMINATION_WINDOW)
 DELAYS = (Cause.BATCH_DELAY, Cause.DISSEMINATION_BATCH_DELAY)
 

@@ -29,7 +29,7 @@ def describe_bottleneck(row: RunOrPoint) -> str:
     """Return a run's or a point's bottleneck, to follow "was limited by"; "" if it is unknown."""
     bottleneck = Bottleneck.of(row)
     match bottleneck.cause:
-        case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
+        case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.EXECUTION | Cause.DISK:
             description = _describe_resource(bottleneck)
         case (
             Cause.WINDOW
@@ -120,6 +120,8 @@ def short_name(bottleneck: Bottleneck) -> str:
                 if is_lagging
                 else f"{bottleneck.where}'s {bottleneck.cause}"
             )
+        case Place.EVERY_HOST if bottleneck.cause is Cause.EXECUTION:
+            name = "execution"
         case Place.EVERY_HOST:
             name = f"all {bottleneck.cause}s"
         case Place.NOWHERE:

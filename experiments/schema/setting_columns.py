@@ -22,6 +22,7 @@ class SettingColumns(TypedDict):
     cpu_us_per_message: float
     cpu_ns_per_byte: float
     modelled_cores: int
+    execution_threads: int
     disk: str
     disk_sync_ms: float
     disk_mb_s: float
@@ -67,6 +68,7 @@ class SettingColumns(TypedDict):
     workload: str
     client_actors: int
     request_bytes: int
+    hot_host_fraction: float
     arrival_rate_rps: float
     arrival_tick_ms: float
     client_timeout_ms: float

@@ -70,11 +70,12 @@ from experiments.storage.table_files import (
 )
 from experiments.suite import Suite
 from experiments.suite.revisions import (
-    BALANCED_SINCE,
+    ADDED_SINCE,
+    FORMER_SOURCES,
     RAFT_PROTOCOLS,
     REVISION,
     SUITE_DIGEST,
-    former_leaders,
+    former_values,
     options_today,
     unless_stated,
     upgraded,
@@ -212,10 +213,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
-    # Older runs get the value of `group_leaders` that describes how their release behaved.
-    former_values = list(map(former_leaders, table["groups"], table["faults"]))
-    is_older = table["revision"] < BALANCED_SINCE
-    table["group_leaders"] = table["group_leaders"].mask(is_older, former_values).astype(str)
+    table = _with_former_values(table)
     presentations.load(folder)  # The labels and colours of the user's protocols.
     table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.
@@ -229,6 +227,18 @@ def _fill_added_columns(table: pd.DataFrame) -> pd.DataFrame:
     table = pd.concat([table, pd.DataFrame(missing, table.index)], axis=1)
     # An earlier release may also have added rows to a table that has these columns.
     return table.fillna({key: value for key, value in ADDED_COLUMNS.items() if pd.notna(value)})
+
+
+def _with_former_values(table: pd.DataFrame) -> pd.DataFrame:
+    """Return runs whose later settings describe how the release of each run behaved."""
+    for key, since in ADDED_SINCE.items():
+        is_older = table["revision"] < since
+        if is_older.any():
+            former = [
+                former_values(run)[key] for run in table[list(FORMER_SOURCES)].to_dict("records")
+            ]
+            table[key] = table[key].mask(is_older, former).astype(type(former[0]))
+    return table
 
 
 def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:

@@ -13,17 +13,18 @@ from typing import Any, Literal, Self
 
 import msgspec
 import tomli_w
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from actors.systems.registry import find_protocol, is_system
-from experiments.suite.derived import SOURCES, derived_defaults
+from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
 from experiments.suite.revisions import (
-    BALANCED_SINCE,
+    ADDED_SINCE,
     MEASURED_SINCE,
     PER_LOAD_SINCE,
     PLANNED_SINCE,
     REVISION,
-    former_leaders,
+    SAME_MEANING_SINCE,
+    former_values,
     with_defaults_of,
 )
 from experiments.suite.run_config import (
@@ -69,8 +70,12 @@ def split_description(description: str) -> tuple[str, str]:
 
 
 def _with_derived_defaults(config: RunConfig, stated: Collection[str]) -> RunConfig:
-    """Apply the derived defaults that the suite leaves open and that the protocol supports."""
-    defaults = derived_defaults({key: getattr(config, key) for key in SOURCES})
+    """Apply the derived defaults that the suite leaves open and that the protocol supports.
+
+    `FOLLOWERS` are left out: they count as given, so that a search leaves them alone.
+    """
+    sources = {key: getattr(config, key) for key in SOURCES if key not in FOLLOWERS}
+    defaults = derived_defaults(sources)
     if "crash_model" in defaults:
         protocol = find_protocol(config.protocol)
         if defaults["crash_model"] not in protocol.crash_models or not protocol.is_replicated:
@@ -175,6 +180,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
                 settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
+                if self.revision >= SAME_MEANING_SINCE:
+                    settings = followers_of(settings) | settings
                 yield self._configure_point(case, settings), frozenset(settings)
 
     def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
@@ -195,8 +202,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         # A suite of an older revision keeps the defaults that it had then.
         options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
         config = replace(config, protocol_options=options)
-        if self.revision < BALANCED_SINCE and "group_leaders" not in settings:
-            config = replace(config, group_leaders=former_leaders(config.groups, config.faults))
+        if lacked := [key for key, since in ADDED_SINCE.items() if self.revision < since]:
+            former = former_values(asdict(config))
+            config = replace(config, **{key: former[key] for key in lacked if key not in stated})
 
         # The digests of the user's own files make a run with changed code a different run.
         return replace(config, own_files=digest_own_files(config))

@@ -1,6 +1,7 @@
 """Defaults that are derived from other settings, so that a short suite means what it says.
 
 A modelled disk makes the log durable. Regions get clients in each of them, and a LAN delay inside.
+The batch size and delay apply to every protocol's request batches, also to disseminated ones.
 """
 
 from collections.abc import Mapping
@@ -10,10 +11,16 @@ from typing import Any
 from actors.protocols.clients import regions
 from actors.protocols.config import CLIENT_ACTORS_MAX
 
-DERIVED = ("crash_model", "client_actors", "network_delay_ms")
+FOLLOWERS = {
+    "batch_bytes_max": "dissemination_batch_bytes_max",
+    "batch_delay_ms": "dissemination_batch_delay_ms",
+}
+"""The setting that takes the value of each of these, unless a suite gives it one of its own."""
+
+DERIVED = ("crash_model", "client_actors", "network_delay_ms", *FOLLOWERS.values())
 """The settings whose default can be derived."""
 
-SOURCES = ("disk_sync_ms", "disk_mb_s", "regions", "clients", "backend")
+SOURCES = ("disk_sync_ms", "disk_mb_s", "regions", "clients", "backend", *FOLLOWERS)
 """The settings that `derived_defaults` reads."""
 
 INTRA_REGION_DELAY_MS = 0.1
@@ -22,7 +29,7 @@ INTRA_REGION_DELAY_MS = 0.1
 
 def derived_defaults(settings: Mapping[Any, Any]) -> dict[str, Any]:
     """Return the defaults that follow from the settings of a point or a stored run."""
-    defaults: dict[str, Any] = {}
+    defaults = followers_of(settings)
     if settings["disk_sync_ms"] or settings["disk_mb_s"]:
         defaults["crash_model"] = "full"
     if settings["regions"]:
@@ -34,3 +41,8 @@ def derived_defaults(settings: Mapping[Any, Any]) -> dict[str, Any]:
         if settings["backend"] == "simulation":
             defaults["network_delay_ms"] = INTRA_REGION_DELAY_MS
     return defaults
+
+
+def followers_of(settings: Mapping[Any, Any]) -> dict[str, Any]:
+    """Return the values that some settings give to their `FOLLOWERS`."""
+    return {follower: settings[key] for key, follower in FOLLOWERS.items() if key in settings}

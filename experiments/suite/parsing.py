@@ -37,6 +37,7 @@ from experiments.suite.run_config import (
     one_of,
     setting_unit,
 )
+from experiments.suite.scope import idle_axes
 from experiments.suite.toml_text import decode, read_toml
 from experiments.suite.value_lists import with_commas_restored
 
@@ -93,6 +94,9 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
                 'add some under [base], such as protocol = "raft"'
             )
         conflicts = _first_conflicts(suite)
+        if not conflicts:
+            for key, problem in idle_axes(suite):
+                raise InputError(f"{key} = {suite.axes[key]}: {problem}")
         return suite, {case: f"{path_or_name}: {conflict}" for case, conflict in conflicts.items()}
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the built-in suites"

@@ -25,15 +25,19 @@ durable, and each region has clients. Windows and lengths that are not set are m
 Revision 5 sizes the client pool of an open loop, which had been 1,000. And the loads below a peak
 get their own windows, instead of the peak's.
 
+Revision 6 executes the requests of a group in one thread, instead of on all modelled cores. And the
+dissemination batches follow `batch_bytes_max` and `batch_delay_ms`, which had left them alone.
+
 The module also lists which settings each release had. Older results lack the later settings.
 """
 
 import re
+from collections.abc import Mapping
 from typing import Any
 
 from actors.protocols.config import GroupLeaders
 
-REVISION = 5
+REVISION = 6
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
 BALANCED_SINCE = 2
@@ -47,6 +51,15 @@ MEASURED_SINCE = 4
 
 PER_LOAD_SINCE = 5
 """The first revision that plans client pools, and the windows of the loads below a peak."""
+
+SAME_MEANING_SINCE = 6
+"""The first revision with sequential execution, and with batch settings for every protocol."""
+
+ADDED_SINCE = {"group_leaders": BALANCED_SINCE, "execution_threads": SAME_MEANING_SINCE}
+"""The revision that added each of the `former_values`."""
+
+FORMER_SOURCES = ("groups", "faults", "modelled_cores")
+"""The settings that `former_values` reads."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
@@ -95,12 +108,22 @@ change the ids of stored runs.
 """
 
 
+def former_values(settings: Mapping[Any, Any]) -> dict[str, Any]:
+    """Return the values that describe a run from before these settings, given its other settings.
+
+    The id of a run omits a setting that has the returned value, so old ids stay valid.
+    """
+    return {
+        "group_leaders": former_leaders(settings["groups"], settings["faults"]),
+        "execution_threads": settings["modelled_cores"],
+    }
+
+
 def former_leaders(groups: int, faults: str) -> GroupLeaders:
     """Return the value of `group_leaders` that describes a run of revision 0 or 1.
 
     All these runs behaved as "sticky". But the two values differ only if a run has several groups
-    and a fault, so any other run gets today's default, "balanced", and equals a new run. The id of
-    a run omits the setting if it has the returned value, so old ids stay valid.
+    and a fault, so any other run gets today's default, "balanced", and equals a new run.
     """
     return "sticky" if groups != 1 and faults else "balanced"
 
@@ -127,6 +150,8 @@ def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
     has_own_loads = suite.get("peak") or "arrival_rate_rps" in settings
     if suite.get("revision") == MEASURED_SINCE and not has_own_loads:
         suite = suite | {"revision": PER_LOAD_SINCE}
+    if suite.get("revision") == PER_LOAD_SINCE and not re.search("batch_|cores", settings):
+        suite = suite | {"revision": SAME_MEANING_SINCE}
     return suite
 
 

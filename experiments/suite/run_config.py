@@ -31,7 +31,7 @@ from actors.protocols.config import SCANNED_KEYS_MAX, WINDOW_MAX, Config, Worklo
 from actors.protocols.execution.service import ReadableService
 from actors.protocols.registry import PROTOCOLS, parse_options
 from actors.protocols.speeds import parse_slow_hosts
-from actors.protocols.traits import Label
+from actors.protocols.traits import Label, Needs
 from actors.protocols.traits import Trait as Trait  # noqa: PLC0414 # Dashboards import no actors.
 from actors.runtime.metrics import BIN_S as BIN_S  # noqa: PLC0414 # As above.
 from actors.services.registry import SERVICES
@@ -47,7 +47,7 @@ from experiments.suite.revisions import (
     ADDED_BY_FIRST_RELEASE,
     ADDED_BY_SECOND_RELEASE,
     IN_EVERY_RESULT,
-    former_leaders,
+    former_values,
     identifying_options,
 )
 from experiments.suite.slow_host_conflicts import slow_host_conflicts
@@ -112,12 +112,19 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
         Literal["spread", "strict_spread"],
         Label("Placement"),
         Meta(description="place hosts on distinct nodes: if possible, or strictly"),
+        Needs.RAY,
     ] = "spread"
     host_labels: Annotated[
-        str, Label("Host labels"), Meta(description="node labels for hosts; separate hosts by ;")
+        str,
+        Label("Host labels"),
+        Meta(description="node labels for hosts; separate hosts by ;"),
+        Needs.RAY,
     ] = "paxoscope!=client_actor"
     client_labels: Annotated[
-        str, Label("Client labels"), Meta(description="node labels for client actors")
+        str,
+        Label("Client labels"),
+        Meta(description="node labels for client actors"),
+        Needs.RAY,
     ] = "paxoscope!=host"
     pairing: Annotated[
         Literal["in_turn", "duet"],
@@ -126,6 +133,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
             description="on Ray, run one at a time (in_turn), or the protocols of a point at the "
             "same time, with a node for each host (duet)"
         ),
+        Needs.RAY,
     ] = "in_turn"
     case: Annotated[
         str, Label("Case", "{value}"), Meta(description="case name; set by [cases] only")
@@ -208,7 +216,7 @@ UNPLANNED_WINDOWS: Mapping[str, Value] = {key: getattr(RunConfig(), key) for key
 ADDED_SETTINGS = tuple(key for key in RunConfig.__struct_fields__ if key not in IN_EVERY_RESULT)
 """Settings that older results of the same format do not have. Their runs had the default.
 
-The exception is `group_leaders`: see `former_leaders`.
+The exceptions are the `former_values`.
 """
 
 NEW_SETTINGS = tuple(
@@ -264,7 +272,7 @@ def identity(config: RunConfig) -> dict[str, object]:
     """
     settings = msgspec.structs.asdict(config)
     settings["protocol_options"] = identifying_options(config.protocol, config.protocol_options)
-    former_defaults = RunConfig(group_leaders=former_leaders(config.groups, config.faults))
+    former_defaults = RunConfig(**former_values(settings))
     for key in ADDED_SETTINGS:
         if settings[key] == getattr(former_defaults, key):
             del settings[key]
@@ -349,6 +357,7 @@ _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {
     "arrival_rate_rps": {"closed loop": 0.0},
     "protocol_options": {"default options": ""},
     "groups": {"one per host": 0},
+    "hot_host_fraction": {"even": 0.0, "evenly spread": 0.0},
 }
 """For some settings, the labels that figures show instead of a value. Users may type them, too."""
 

@@ -23,8 +23,18 @@ class Subject(NamedTuple):
         return path.stem in self.names or path.parent.name == self.folder
 
 
+QUESTIONS = Subject(
+    "Questions",
+    (
+        "gain_and_price", "more_hosts", "larger_requests", "batch_size", "expensive_execution",
+        "wan", "packet_loss", "uneven_clients", "leader_failure",
+    ),
+)  # fmt: skip
+"""Short simulations whose descriptions are the questions that they answer."""
+
 SUBJECTS = (
     Subject("First steps", ("intro", "demo")),
+    QUESTIONS,
     Subject("Offloading the leader", ("designs",), "protocol_family"),
     Subject("Workloads and regions", ("regions", "ycsb", "reads"), "key_value"),
     Subject(
@@ -54,6 +64,13 @@ def suites_by_subject() -> dict[str, dict[str, str]]:
     for name in dict.fromkeys([*first_names, *built_in]):
         path = built_in[name]
         subject = next((subject for subject in SUBJECTS if subject.has(path)), _OTHERS)
-        summary, _ = split_description(tomllib.loads(path.read_text("utf-8"))["description"])
+        summary, _ = description_of(name)
         grouped.setdefault(subject.title, {})[name] = summary
     return grouped
+
+
+@cache
+def description_of(name: str) -> tuple[str, str]:
+    """Return the first line of a built-in suite's description, and its introduction."""
+    text = built_in_suites()[name].read_text("utf-8")
+    return split_description(tomllib.loads(text)["description"])

@@ -40,6 +40,7 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     about_runs += [
         Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(sweep, table)
     ]
+    about_runs += tags.without_effect(table)
     found = answer(table)
     line = answer_line(table, found) if found else ""
     conditions = tags.conditions(table.points)

@@ -8,6 +8,8 @@ import pandas as pd
 
 from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
+from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.analysis.comparison_table.unaffected import unaffected
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
@@ -18,6 +20,9 @@ from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import points_in
 from experiments.schema.validity import OK, is_valid
+from experiments.storage.presentations import protocol_name
+from experiments.suite.defaults import default_settings
+from experiments.suite.run_config import IMPLIED
 from experiments.text import setting_names
 from experiments.text.numbers import TIMES
 from experiments.text.places import place_name
@@ -26,6 +31,8 @@ Tone = Literal["plain", "good", "warning", "error"]
 
 _UNDECIDED = "weak-verdict"
 _REGIONS_NAMED_MAX = 5
+_OF_CPU = ("modelled_cores", "cpu_us_per_executed_request")
+"""The settings of a modelled CPU that are tags if they differ from the profile."""
 
 _RULE_NAMES = {
     "lag": "late messages",
@@ -78,7 +85,15 @@ def conditions(points: pd.DataFrame) -> list[str]:
     elif not is_symmetric:
         texts += [phrase(key) for key in ("egress_mbit_s", "ingress_mbit_s") if is_shared(key)]
     if asked[list(CPU_COSTS)].any(axis=1).all():
-        texts.append("modelled CPU")
+        presets = default_settings(*(first[key] for key in IMPLIED))
+        given = [key for key in _OF_CPU if is_shared(key) and first[key] != presets[key]]
+        texts += [phrase(key) for key in given] or ["modelled CPU"]
+    if (asked["execution_threads"] > 1).any() and asked["cpu_us_per_executed_request"].any():
+        is_on_all_cores = (asked["execution_threads"] == asked["modelled_cores"]).all()
+        if is_on_all_cores or is_shared("execution_threads"):
+            texts.append("parallel execution" if is_on_all_cores else phrase("execution_threads"))
+    if first["hot_host_fraction"] and is_shared("hot_host_fraction"):
+        texts.append(phrase("hot_host_fraction"))
     if is_shared(load, "arrival_rate_rps"):
         texts.append(phrase(load))
     delays = ["network_delay_ms"] if _does_delay_matter(points) else []
@@ -176,6 +191,16 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
         yield Tag(f"{total}, safety check inconclusive", "warning")
     else:
         yield Tag(f"{total}, all safe" if len(runs) > 1 else f"{total}, safe", "good")
+
+
+def without_effect(table: ComparisonTable) -> Iterator[Tag]:
+    """Yield a tag for each varied setting that does not affect every protocol."""
+    for each in unaffected(table.points, table.question):
+        noun = setting_names.setting_noun(each.key, table.points["service"])
+        if each.are_all:
+            yield Tag(f"{noun}: no effect", "warning", f"It has no effect, because {each.reason}.")
+        else:
+            yield Tag(f"{noun}: no effect on {listed(map(protocol_name, each.protocols), 'or')}")
 
 
 def rule_name(name: str) -> str:

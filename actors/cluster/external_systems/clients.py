@@ -23,6 +23,7 @@ import numpy as np
 from actors.cluster.external_systems.supervisor import NO_ANSWER
 from actors.protocols.clients.answer_log import Rows
 from actors.protocols.clients.client_pool import Load
+from actors.protocols.clients.hot_host import has_hot_host, uses_hot_host
 from actors.protocols.execution.service import REPLY_PREFIX_BYTES, ReadBackWorkload, Workload
 from actors.protocols.request_batch import U32, U32s
 from actors.protocols.types import NodeId, ReplicaId, format_error
@@ -141,7 +142,7 @@ class SystemClients(Load, SampledRunner):
     async def connect(self) -> None:
         """Connect each client to its host, one by one: a listen queue may be short."""
         for client in self._clients.values():
-            host = self._preferred_host(client, is_read=False)
+            host = self._preferred_host(client, client.sequence, is_read=False)
             client.connections[host] = await self._connect(host)
 
     def start(self) -> None:
@@ -271,7 +272,7 @@ class SystemClients(Load, SampledRunner):
     ) -> bool:
         """Perform one operation, and record its outcome; return whether it is ok."""
         kind = _read_or_write(operation)
-        preferred = self._preferred_host(client, is_read=kind == "read")
+        preferred = self._preferred_host(client, sequence, is_read=kind == "read")
         if (host := await self._reach_host(client, preferred, operation)) is None:
             return False
         self.recorder.sent(client.number, sequence, self._clock.now())
@@ -316,9 +317,14 @@ class SystemClients(Load, SampledRunner):
         self.routes.record_success(host)
         return "ok", kv_reply(operation, former_value), host
 
-    def _preferred_host(self, client: _Client, is_read: bool) -> ReplicaId:
-        is_spread = self._spreads_all or (is_read and self._spreads_reads)
-        return client.number % self._config.replicas if is_spread else self.routes.leader
+    def _preferred_host(self, client: _Client, sequence: int, is_read: bool) -> ReplicaId:
+        config = self._config
+        if not (self._spreads_all or (is_read and self._spreads_reads)):
+            return self.routes.leader
+        if not has_hot_host(config):
+            return client.number % config.replicas
+        is_hot = uses_hot_host(config.hot_host_fraction, client.number, sequence)
+        return 0 if is_hot else 1 + client.number % (config.replicas - 1)
 
     async def _reach_host(
         self, client: _Client, preferred: ReplicaId, operation: Operation

@@ -1,7 +1,7 @@
 """The host that each client uses, if clients have hosts of their own.
 
-At first these are the nearest hosts, or the hosts of their keys. Clients leave a host that replies
-to none of them, and return when it replies again.
+At first these are the nearest hosts, the hosts of their keys, or a `hot_host`. Clients leave a host
+that replies to none of them, and return when it replies again.
 """
 
 from collections.abc import Sequence
@@ -9,6 +9,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
+from actors.protocols.clients.hot_host import has_hot_host, uses_hot_host
 from actors.protocols.clients.regions import parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.log.retransmission import BACKOFF_MAX
@@ -24,9 +25,13 @@ class HostChoice:
     ) -> None:
         # Clients have long learnt which hosts were down before the load began.
         live_hosts = [host for host in hosts if host not in config.down_hosts]
+        self._hot_fraction = config.hot_host_fraction
+        self.hot_host = hosts.index(live_hosts.pop(0)) if has_hot_host(config) else None
+        """If there is one, `take_turns` must choose the host of each new request."""
         nearest_live = parse(config.regions).nearest_among(client_actor, live_hosts)
         nearest = np.array([hosts.index(live_hosts[position]) for position in nearest_live])
-        self._preferred = nearest[np.arange(config.clients) % len(nearest)].astype(np.int16)
+        self._nearest = nearest[np.arange(config.clients) % len(nearest)].astype(np.int16)
+        self._preferred = self._nearest.copy()
         self.of_client = self._preferred.copy()
         self.replied_at: NDArray[np.float64] = np.full(len(hosts), -np.inf)
         """When each host last replied."""
@@ -34,6 +39,12 @@ class HostChoice:
         """Hosts that clients have left, with the number of calls of `ask_failed` since."""
         self._hosts = len(hosts)
         self._last_retried_host = self.of_client.copy()
+
+    def take_turns(self, clients: U32s, sequences: U32s) -> None:
+        """Have each client use the hot host, or the nearest other one, for its new request."""
+        assert self.hot_host is not None
+        is_hot = uses_hot_host(self._hot_fraction, clients, sequences)
+        self.prefer(clients, np.where(is_hot, self.hot_host, self._nearest[clients]).astype(U32))
 
     def prefer(self, clients: U32s, hosts: U32s) -> None:
         """Have clients use these hosts for their new requests, or the next ones that are up."""

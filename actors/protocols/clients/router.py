@@ -185,6 +185,8 @@ class Router:
             workload, sequences = self._requests.workload, self._requests.sequences[clients]
             key_hosts = partition(workload, clients, sequences, self._host_count)
             self._own_hosts.prefer(clients, key_hosts)
+        elif self._own_hosts.hot_host is not None:
+            self._own_hosts.take_turns(clients, self._requests.sequences[clients])
         self._send(clients)
 
     # --- Replies and redirects ---

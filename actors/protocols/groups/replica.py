@@ -11,7 +11,7 @@ What a host has only once is shared:
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from actors.protocols.groups.group import Group
 from actors.protocols.groups.journal import SharedJournal
@@ -53,7 +53,7 @@ class GroupedReplica:
             group.number: create(group, self._journal.records_of(group.number)) for group in groups
         }
         """By the number of their group."""
-        self.executor = _Executors(self.replicas.values())
+        self.executor = GroupExecutors(self.replicas)
         self._undrained: dict[int, None] = {}  # An ordered set of the groups that had an event.
         self._await_heartbeat: set[int] = set()
         self._alive: defaultdict[NodeId, list[tuple[int, Alive]]] = defaultdict(list)
@@ -207,14 +207,16 @@ class GroupedReplica:
         return dict(sums)
 
 
-class _Executors:
+class GroupExecutors:
     """What all groups of a host have executed, for its modelled CPU and for reports."""
 
-    def __init__(self, replicas: Collection[ReplicaNode]) -> None:
-        self._executors = [replica.executor for replica in replicas]
+    def __init__(self, replicas: Mapping[int, ReplicaNode]) -> None:
+        self.by_group = {group: replica.executor for group, replica in replicas.items()}
+        self._executors = list(self.by_group.values())
 
     @property
     def executed_here(self) -> int:
+        """The sum of the groups' `Executor.executed_here`."""
         executed = 0
         for executor in self._executors:  # Each message asks, and this is faster than `sum`.
             executed += executor.executed_here
@@ -222,4 +224,5 @@ class _Executors:
 
     @property
     def batches(self) -> int:
+        """How many batches the groups have executed."""
         return sum(executor.batches for executor in self._executors)

@@ -47,4 +47,5 @@ PROTOCOL = Protocol(
     ),
     rank=7,
     comparisons=(("raft", "jpaxos"),),
+    ignores=("accept_to",),
 )

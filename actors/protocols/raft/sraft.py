@@ -41,4 +41,5 @@ PROTOCOL = SPAXOS._replace(
     is_advised=True,
     rank=9,
     comparisons=(),
+    ignores=(*SPAXOS.ignores, "accept_to"),
 )

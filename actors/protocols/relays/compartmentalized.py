@@ -321,4 +321,5 @@ PROTOCOL = Protocol(
     baseline="jpaxos",
     rank=5,
     comparisons=(("pigpaxos", "compartmentalized"),),
+    ignores=("accept_to",),
 )

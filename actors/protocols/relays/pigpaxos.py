@@ -348,4 +348,5 @@ PROTOCOL = Protocol(
     baseline="jpaxos",
     rank=4,
     comparisons=(("jpaxos", "pigpaxos"),),
+    ignores=("accept_to",),
 )

@@ -220,4 +220,5 @@ PROTOCOL = Protocol(
     baseline="jpaxos",
     rank=6,  # The position among the protocols in menus and in the palette.
     comparisons=(("spaxos", "mandator"), ("jpaxos", "pigpaxos", "spaxos", "mandator")),
+    ignores=("batch_delay_ms",),
 )

@@ -75,4 +75,5 @@ PROTOCOL = Protocol(
     baseline="jpaxos",
     rank=2,
     comparisons=(("jpaxos", "spaxos"),),
+    ignores=("batch_delay_ms",),
 )

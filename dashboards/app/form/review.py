@@ -30,6 +30,7 @@ from experiments.runner.rerun import hardware_change, with_rate_of_parent
 from experiments.storage.store import SUITE_FILE
 from experiments.suite import RunConfig, Suite, parse
 from experiments.suite.run_config import Value, conflicts, has_peak
+from experiments.suite.scope import idle_axes
 from experiments.suite.self_contained import check_settings
 
 WHOLE_SWEEP = ""
@@ -201,3 +202,5 @@ def _conflicts(suite: Suite, points: Sequence[RunConfig]) -> Iterator[tuple[str,
                 yield key, f'{value}, in the case "{point.case}": {requirement}'
             else:
                 yield key, f"{value}: {requirement}"
+    for key, problem in idle_axes(suite):
+        yield key, f"this setting {problem}"

@@ -1,7 +1,7 @@
 """Two pages from which a reader starts measurements: the welcome, and the page "New sweep".
 
-`welcome` is the first page of a dashboard without results. `layout` is the page "New sweep", which
-also has the form of `start_form` and lists the built-in suites. Both have cards. The card of a
+`welcome` is the first page of a dashboard without results. `layout` is the page "New sweep": the
+questions, the form of `start_form`, and the other built-in suites. Both have cards. The card of a
 `Task` has its duration, a button and its command line.
 """
 
@@ -21,7 +21,7 @@ from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
-from experiments.suite.subjects import suites_by_subject
+from experiments.suite.subjects import QUESTIONS, description_of, suites_by_subject
 from experiments.text import counted_values, format_duration
 
 PATH = form_links.PATH
@@ -35,7 +35,7 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     """Return the first page of a dashboard without results."""
     form = _card(
         "Your own sweep",
-        "Choose protocols, hosts and a load. Give any setting several values to sweep it.",
+        "Start from a question, or choose protocols, hosts and a load yourself.",
         dmc.Group(prefix.link("Set up your own sweep", PATH, className="button primary")),
     )
     playground = _link_card(
@@ -61,15 +61,17 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
 
 
 def layout(results: ResultIndex, query: str) -> Any:
-    """Return the page with the form, the two ready-made tasks, and the built-in suites."""
+    """Return the page. The questions come first, unless a link has filled in the form."""
     has_form = activity.can_start_suites(results)
+    is_blank = FormQuery.parse(query) == FormQuery()
     parts = [
         html.H1("New sweep"),
+        *(_questions(has_form=has_form) if is_blank else ()),
         start_form.layout(results, query) if has_form else note(activity.why_no_suites(results)),
         # Only these cards follow the commands. Laying out the page again would disturb typing.
         html.Div(_task_cards(results), id="start-tasks"),
         following.trigger("start-commands", Change.COMMANDS),
-        html.Div([html.H2("Built-in suites"), *_subjects(has_form=has_form)], className="card"),
+        html.Div([html.H2("More"), *_subjects(has_form=has_form)], className="card"),
     ]
     return dmc.Stack(parts)
 
@@ -96,9 +98,29 @@ def _task_cards(results: ResultIndex) -> Any:
     return dmc.Stack([*map(running_notice, running), dmc.SimpleGrid(cards, cols=_COLUMNS)])
 
 
+def _questions(*, has_form: bool) -> Iterator[Any]:
+    """Yield a card for each question, which fills in the form, and the form's heading."""
+    cards = []
+    for name in QUESTIONS.names:
+        question, introduction = description_of(name)
+        content = [
+            html.Strong(question),
+            html.Span(introduction),
+            html.Code(f"paxoscope run {name}"),
+        ]
+        address = FormQuery(suite=name).address
+        card = prefix.link(content, address) if has_form else html.Div(content)
+        cards.append(html.Li(card))
+    yield note("Start from a question. Each compares JPaxos and S-Paxos in about a minute.")
+    yield html.Ul(cards, className="questions")
+    yield html.H2("Your own sweep")
+
+
 def _subjects(*, has_form: bool) -> Iterator[Any]:
-    """Yield a folded list of suites for each subject. Their descriptions open the form."""
+    """Yield a folded list of suites for each other subject. Their descriptions open the form."""
     for subject, suites in suites_by_subject().items():
+        if subject == QUESTIONS.title:
+            continue
         items = []
         for name, summary in suites.items():
             text = link(summary, FormQuery(suite=name).address) if has_form else summary

@@ -18,7 +18,7 @@ from experiments.extras.advice.model_error import (
 )
 from experiments.extras.advice.question import Question
 from experiments.model.model_errors import Errors, Situation, Statistic
-from experiments.schema.bottleneck import LINKS, Cause
+from experiments.schema.bottleneck import LINKS, OF_CPU
 from experiments.suite.profile_file import Profile
 
 LIGHT_LOAD_SHARE = 0.2
@@ -59,7 +59,7 @@ def accuracy(question: Question, subject: Assessment) -> Accuracy:
     return Accuracy(
         peak=_peak_precedent(situation) if situation else None,
         calibrated_percent=None if replaced else profile.error_percent,
-        lacks_cpu_calibration=subject.design.resource is Cause.CPU and not is_cpu_calibrated,
+        lacks_cpu_calibration=subject.design.resource in OF_CPU and not is_cpu_calibrated,
         statistic=statistic,
         latency=latency,
         external_p99_ms_max=_external_p99_ms_max(question, subject, latency) if latency else None,
@@ -75,7 +75,7 @@ def _peak_situation(
     question: Question, design: Design, *, is_cpu_calibrated: bool
 ) -> Situation | None:
     """Return the measured situation that applies to a design's peak, if there is one."""
-    if design.resource is Cause.CPU:
+    if design.resource in OF_CPU:
         return _cpu_situation(design) if is_cpu_calibrated else OVERESTIMATED.get(design.name)
     if small_request_error(question, design) > errors_of_peaks()[Situation.LINK].highest:
         return Situation.SMALL_REQUESTS

@@ -64,8 +64,6 @@ class Remedies(NamedTuple):
     outcomes: list[Outcome]
     is_latency_known: bool
     """Whether the outcomes also meet the needed latency, and not only the load."""
-    one_thread_rps: float | None
-    """One thread's execution rate, if more cores help only a parallel service."""
     obstacle: Obstacle | None
 
 

@@ -243,14 +243,9 @@ def _remedies(
     question: Question, designs: Sequence[Design], outcomes: Sequence[Outcome], obstacle: Obstacle
 ) -> Remedies:
     with_latency = {design.name for design in designs if need.has_simulated_p99(design)}
-    adds_cores = any(each.quantity in (Quantity.CORES, Quantity.ALL_HARDWARE) for each in outcomes)
-    one_thread_rps = None
-    if adds_cores and question.config().modelled_cores == 1:  # Otherwise the `Decision` has it.
-        one_thread_rps = _one_thread_rps(question, question.load_rps or 0)
     return Remedies(
         outcomes=list(outcomes),
         is_latency_known=not question.p99_ms or {each.design for each in outcomes} <= with_latency,
-        one_thread_rps=one_thread_rps,
         obstacle=None if outcomes else obstacle,
     )
 

@@ -18,7 +18,7 @@ from experiments.model.model_errors import (
     Statistic,
     built_in_validation,
 )
-from experiments.schema.bottleneck import LINKS, Cause
+from experiments.schema.bottleneck import LINKS, OF_CPU
 
 OVERESTIMATED = {RELAYS: Situation.RELAYS, ROTATING_OWNERS: Situation.ROTATING_OWNERS}
 """The designs whose CPU-bound peak the model overestimates, each with its situation."""
@@ -33,7 +33,7 @@ def peak_situation(design: Design) -> Situation:
     A design without its own measurements borrows the single leader's. A disk counts as a link,
     since both limit the bytes per second.
     """
-    if design.resource is Cause.CPU:
+    if design.resource in OF_CPU:
         return OVERESTIMATED.get(design.name, Situation.CPU)
     return Situation.LINK
 

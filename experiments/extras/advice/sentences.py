@@ -24,7 +24,6 @@ from experiments.extras.advice.phrases import (
     describe_hosts_down,
     describe_load,
     describe_quantity,
-    describe_single_thread,
 )
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.spending import Use
@@ -277,8 +276,6 @@ def _describe_remedies(question: Question, shortfall: NoneIsEnough) -> Iterator[
     else:
         yield f"According to the capacity model, the load could be served with {options}."
         yield "Rerun with that hardware to get its latency."
-    if remedies.one_thread_rps:
-        yield describe_single_thread(remedies.one_thread_rps)
 
 
 def _describe_remedy(remedy: Outcome, nearest: Design) -> str:

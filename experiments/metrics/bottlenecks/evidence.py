@@ -2,7 +2,7 @@
 
 These numbers are stored with the run. `detection` decides its bottleneck from them.
 
-- `busiest_resource`, `busiest_share`: the most utilized link, CPU or disk, and its utilization.
+- `busiest_resource`, `busiest_share`: the most utilized resource of a host, and its utilization.
 - `batch_loss_share`: the share of the capacity that was lost because batches were small.
 - `backlog_share`: the share of the time in which a full batch waited for a place in the window.
 - `machine_share`: the utilization of the physical cores that ran the experiment.
@@ -79,7 +79,8 @@ Utilizations = dict[Cause, ArrayLike]
 """For each resource, its utilization at each host."""
 
 _COUNTERS = (
-    "cpu_s", "modelled_sync_s", "modelled_write_s", "batches", "batch_bytes", "batch_requests",
+    "cpu_s", "modelled_execution_s", "modelled_sync_s", "modelled_write_s",
+    "batches", "batch_bytes", "batch_requests",
 )  # fmt: skip
 
 
@@ -106,6 +107,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
             run, hosts, nodes, physical_cores, host_of_actor
         )
     by_host = by_actor.groupby(host_of_actor).sum().reindex(hosts.index)
+    utilizations[Cause.EXECUTION] = by_host["modelled_execution_s"] / config.duration_s
     utilizations[Cause.DISK] = _disk_utilization(by_host / config.duration_s)
     own_share = _machine_share(config, run, physical_cores, host_of_actor)
     by_role, candidates = _by_role(utilizations, hosts["leads"], counters, span), utilizations
@@ -136,7 +138,7 @@ def _by_role(
     counters: pd.DataFrame,
     span: tuple[float, float],
 ) -> Utilizations:
-    """Return the utilizations after `follow_leader`. Disks stay, since every role writes."""
+    """Return the utilizations after `follow_leader`. Every role executes and writes alike."""
     shares = {column: by_host[RESOURCE_OF_USAGE[column].name] for column in USAGE}
     moved = follow_leader(pd.DataFrame(shares, leads.index).assign(leads=leads), counters, *span)
     return by_host | {RESOURCE_OF_USAGE[column].name: moved[column] for column in USAGE}

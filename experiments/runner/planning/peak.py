@@ -25,7 +25,7 @@ from experiments.model.capacity import (
 from experiments.runner.planning import margins
 from experiments.runner.planning.path import longest_round_trip_s, request_path, saturated_sync_s
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
-from experiments.schema.bottleneck import Cause
+from experiments.schema.bottleneck import OF_CPU
 from experiments.suite.run_config import RunConfig, conflicts, has_peak
 
 _MBIT_PER_BYTE = 8e-6
@@ -155,7 +155,7 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
     window_limit_rps = batched_requests / least_open_s if least_open_s else math.inf
     rate_rps = min(sizing.capacity_rps(config), window_limit_rps)
 
-    is_cpu_bound = capacity(config).bottleneck.cause is Cause.CPU
+    is_cpu_bound = capacity(config).bottleneck.cause in OF_CPU
     if is_cpu_bound:  # No request waits for a full batch, so fewer requests may be enough.
         open_requests = rate_rps * _batch_open_s(config)
         queued_batches = margins.QUEUED_BATCHES_PER_CPU * batching_hosts

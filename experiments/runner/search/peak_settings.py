@@ -222,7 +222,7 @@ class PeakSettings:
         longer_delay = self._longer_delay
         steps: Sequence[Step]
         match cause := cause_of(row):
-            case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.DISK:
+            case Cause.UPLINK | Cause.DOWNLINK | Cause.CPU | Cause.EXECUTION | Cause.DISK:
                 # If small batches waste some of the saturated resource, fill them first.
                 fill_batches = [longer_delay] if row["batch_loss_share"] > 0 else []
                 steps = (*fill_batches, more_clients, other_options)

@@ -38,7 +38,7 @@ _TRANSPORTS = {"sockets": "sockets", "tcp": "TCP", "ray": "Ray actor calls"}
 
 DESCRIBED = (
     *("backend", "transport", "dilation", "profile", "regions", "crash_model", "faults"),
-    *("network_delay_ms", "jitter_ms", "loss_fraction", "modelled_cores"),
+    *("network_delay_ms", "jitter_ms", "loss_fraction", "modelled_cores", "execution_threads"),
     *("disk", "disk_sync_ms", "disk_mb_s"),
     *(*_LINKS, *_CPU_COSTS, *_BYTE_COSTS, *_TIMEOUTS),
 )
@@ -176,7 +176,11 @@ def cpu(runs: pd.DataFrame) -> Iterator[str]:
     def describe(group: pd.DataFrame) -> str:
         if costs := _describe_costs(group, _CPU_COSTS):
             cores = counted_values(group["modelled_cores"], "core")
-            return f"each host had a modelled CPU with {cores}, which took {costs}"
+            clause = f"each host had a modelled CPU with {cores}, which took {costs}"
+            if (group["modelled_cores"] > 1).any() and group["cpu_us_per_executed_request"].any():
+                threads = counted_values(group["execution_threads"], "thread")
+                clause += f", and each replica executed requests in {threads}"
+            return clause
         return "we did not model CPU cost" if group["backend"].iloc[0] == "simulation" else ""
 
     has_cpu_costs = runs[list(_CPU_COSTS)].any(axis=1)

@@ -256,7 +256,7 @@ def test_eight_cores_serve_eight_times_as_many_requests(cost: str) -> None:
     """With a few large batches, the leader would idle while its followers execute them."""
     load = {"clients": 4000, "window": 8, "batch_bytes_max": 8000}
     hosts = {"protocol": "raft", "network_delay_ms": 0.1, "modelled_cores": 8, cost: 100}
-    run = measure(**hosts, **load, warmup_s=0.2, duration_s=0.5)
+    run = measure(**hosts, **load, execution_threads=8, warmup_s=0.2, duration_s=0.5)
     assert run["throughput_rps"] == pytest.approx(80_000, rel=0.1)
 
 

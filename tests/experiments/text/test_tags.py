@@ -81,3 +81,28 @@ def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
     assert head.further_conditions
     assert count_words(shown) <= WORDS_MAX
     assert all(each in head.conditions for each in tags.conditions(sweep.points))
+
+
+def test_cores_and_execution_time_are_tags_if_they_are_not_the_profiles() -> None:
+    def shown(**settings: Any) -> str:
+        hosts = {"profile": "srds12", "cpu_us_per_executed_request": 1.4} | settings
+        return " ".join(tags.conditions(Sweep(sweep_of().assign(**hosts)).points))
+
+    assert "1.4" not in shown()
+    assert {"8", "250"} <= set(numbers(shown(modelled_cores=8, cpu_us_per_executed_request=250.0)))
+    assert "parallel" not in shown(modelled_cores=8)
+    assert "parallel" in shown(modelled_cores=8, execution_threads=8)
+
+
+def test_a_tag_names_the_protocols_that_a_varied_setting_leaves_alone() -> None:
+    sweep = analysed(protocol=["jpaxos", "spaxos", "raft"], ack_delay_ms=[0.0, 5.0])
+    (tag,) = tags.without_effect(sweep.table())
+    assert tag in headline_of(sweep, sweep.table()).tags
+    assert [name in tag.text for name in ("JPaxos", "S-Paxos", "Raft")] == [True, False, True]
+    assert not list(tags.without_effect(analysed(replicas=[3, 5]).table()))
+
+
+def test_cases_that_differ_only_in_a_setting_without_effect_get_a_warning() -> None:
+    sweep = analysed(lambda case, **_: {"cores_per_host": int(case)}, case=["1", "8"])
+    (tag,) = tags.without_effect(sweep.table())
+    assert tag.tone == "warning"

@@ -23,6 +23,7 @@ from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.storage import progress_file
 from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import built_in_suites, expand, load_suite
+from experiments.suite.subjects import QUESTIONS
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC
 
@@ -201,4 +202,19 @@ def test_the_form_says_that_earlier_runs_of_a_folder_are_left_out(
 def test_the_page_lists_every_built_in_suite_by_its_description(results: ResultIndex) -> None:
     found = links(server.PAGES["/start"].layout(results, ""))
     for name in built_in_suites():
-        assert FormQuery(suite=name).address in found[load_suite(name).description.split("\n")[0]]
+        summary = load_suite(name).description.split("\n")[0]
+        (addresses,) = (each for text, each in found.items() if text.startswith(summary))
+        assert FormQuery(suite=name).address in addresses
+
+
+def test_the_page_opens_with_nine_questions_unless_a_link_fills_in_the_form(
+    results: ResultIndex,
+) -> None:
+    def first_links(query: str) -> list[str]:
+        return [each[0] for each in links(server.PAGES["/start"].layout(results, query)).values()][
+            :9
+        ]
+
+    questions = [FormQuery(suite=name).address for name in QUESTIONS.names]
+    assert first_links("") == questions
+    assert not set(first_links("suite=wan")) & set(questions)

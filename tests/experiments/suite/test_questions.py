@@ -1,0 +1,47 @@
+"""Each question's answer agrees with arithmetic, and needs no warning."""
+
+import pytest
+
+import paxoscope
+from experiments.analysis.sweep import Sweep
+from experiments.storage import store
+from experiments.suite.subjects import QUESTIONS
+from experiments.text.headline import headline_of
+
+LINK_RPS = 10e6 / 8 / 1008
+"""Requests of 1 kB, with their headers, that pass a link of 10 Mbit/s."""
+
+# A request takes 4 delays in JPaxos, and 6 in S-Paxos with five hosts. On `srds12`, a host needs
+# 12.7 µs per request of its clients, and 1.4 µs to execute any request.
+PREDICTIONS = {
+    "gain_and_price": ("throughput_rps", [LINK_RPS / 4], [LINK_RPS]),
+    "more_hosts": ("throughput_rps", [LINK_RPS / 2, LINK_RPS / 4, LINK_RPS / 6], [LINK_RPS] * 3),
+    "larger_requests": ("throughput_rps", [70e3, 57e3, 6250], [174e3, 124e3, 12_500]),
+    "batch_size": ("throughput_rps", None, None),
+    "expensive_execution": ("throughput_rps", [135e3, 88e3, 10e3], [315e3, 100e3, 10e3]),
+    "wan": ("latency_ms_p50", [4.3, 40, 200], [6.3, 60, 300]),
+    "packet_loss": ("latency_ms_p99", None, None),
+    "uneven_clients": (
+        "throughput_rps",
+        [LINK_RPS / 4] * 3,
+        [LINK_RPS, LINK_RPS / 2, LINK_RPS / 4],
+    ),
+    "leader_failure": ("unavailability_s", [0.24, 0.55], [0.24, 0.55]),
+}
+"""The main measure of each question, and its values for JPaxos and S-Paxos along the axis."""
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", QUESTIONS.names)
+def test_a_question_has_the_predicted_answer_and_no_warning(name, tmp_path):
+    paxoscope.run(name, out=tmp_path)
+    sweep = Sweep(store.read_runs(tmp_path), tmp_path)
+    table = sweep.table()
+    headline = headline_of(sweep, table)
+    assert headline.answer
+    assert not [tag for tag in headline.tags if tag.tone in ("warning", "error")]
+    measure, *predicted = PREDICTIONS[name]
+    assert table.question.measure == measure
+    for protocol, values in zip(("jpaxos", "spaxos"), predicted, strict=True):
+        points = [row.highest for row in table.rows if row.highest["protocol"] == protocol]
+        assert [point[measure] for point in points] == pytest.approx(values, rel=0.1)
