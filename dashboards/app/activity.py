@@ -11,6 +11,7 @@ folder. There are two sources of information:
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import PurePosixPath
 from threading import Lock
 from typing import NamedTuple
 
@@ -48,6 +49,12 @@ class RunningCommand(NamedTuple):
     """Whether this server has started it, and so can stop it."""
     is_starting: bool = False
     """Whether this server started it, and it has no progress or new run yet."""
+
+    @property
+    def sweep(self) -> str:
+        """The result folder that it is filling. A reproduction has one per suite."""
+        below = self.progress.sweep_folder if self.progress else "."
+        return PurePosixPath(self.folder, below).as_posix()
 
 
 def running_commands(results: ResultIndex) -> list[RunningCommand]:
@@ -89,6 +96,11 @@ def _last_run_at_ns(results: ResultIndex, folder: str) -> int:
     stamps = results.stamps(RUNS_FILE)
     times_ns = [at_ns for name, (at_ns, _size) in stamps.items() if is_within(name, folder)]
     return max(times_ns, default=0)
+
+
+def is_filling(running: Sequence[RunningCommand], name: str) -> bool:
+    """Return whether one of the `running` commands is adding runs to a result folder."""
+    return any(command.sweep == name for command in running)
 
 
 def is_within(name: str, folder: str) -> bool:

@@ -23,8 +23,6 @@ from experiments.storage import CurrentRun
 from experiments.text import format_duration
 
 PATH = "/activity"
-LIVE_PATH = "/live"
-"""The address of the page that shows the current run of a command."""
 
 POLL_MS = {"idle": 2000, "running": 1000, "watched": 500, "sensitive": 5000}
 """The time between two polls: while nothing runs, while a command runs, while a page shows the
@@ -68,8 +66,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def live_link(folder: str) -> str:
-    """Return the address of the page that shows the command of a folder."""
-    return f"{LIVE_PATH}?{urlencode({'folder': folder})}"
+    """Return the address of the page "Results" for the command of a folder."""
+    return f"/?{urlencode({'folder': folder})}"
 
 
 def is_sensitive(run: CurrentRun) -> bool:

@@ -71,20 +71,16 @@ def preliminary(results: ResultIndex, *names: str) -> list[Any]:
     running = activity.running_commands(results)
     for command in running:
         if writes_shown_folder(command.folder):
-            return [still_running_note(command)]
+            text = f"{command.title} is running. This page fills in as its runs finish."
+            return [_preliminary_note(text)]
     for folder in activity.unfinished_folders(results, running):
         if writes_shown_folder(folder):
             return [_stopped_note(results, running, folder)]
     return []
 
 
-def still_running_note(command: RunningCommand) -> Any:
-    """Return a note that the results of a command are preliminary, because it is running."""
-    return _preliminary_note(f"{command.title} is running. This page fills in as its runs finish.")
-
-
 def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
-    text = "The sweep was stopped early, so runs are missing."
+    text = f"{results.label(folder)} was stopped early, so runs are missing."
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
         return _preliminary_note(text, *buttons)
     return _preliminary_note(f"{text} To resume it, repeat its command.")

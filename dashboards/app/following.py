@@ -7,7 +7,7 @@ when a token differs from the last one. So pages need no timers of their own.
 There are two ways to follow:
 
 - A `server.Page` with `follows` gets a `page_marker`. It is laid out again as a whole, and keeps
-  its scroll position.
+  its scroll position. A part that follows other changes by itself can be `kept` meanwhile.
 - A page contains a `trigger`, a hidden button that `activity.js` clicks. That runs the callbacks
   that have the button's `n_clicks` as an input.
 """
@@ -18,7 +18,7 @@ from hashlib import blake2b
 from typing import Any
 from urllib.parse import parse_qs
 
-from dash import Output, html
+from dash import Dash, Input, Output, State, dcc, html
 
 from dashboards.app import activity
 from dashboards.app.result_index import ResultIndex, Stamp
@@ -75,6 +75,27 @@ def page_marker(results: ResultIndex, change: Change, query: str) -> Any:
         "data-token": tokens(results, [change], folder)[change],
     }
     return html.Div(id="followed", hidden=True, **attributes)
+
+
+def kept(key: str, content: Any) -> Any:
+    """Return a hidden component that shows `content` below the page. A page may have one.
+
+    The content stays untouched as long as each new layout of the page has the same `key`.
+    """
+    return dcc.Store(id="to-keep", data={"key": key, "content": content})
+
+
+def connect(app: Dash) -> None:
+    """Let the browser replace or remove the `kept` content after a page was laid out."""
+    app.clientside_callback(
+        "(_title, wanted, key) => (wanted?.key ?? '') === key"
+        " ? dash_clientside.no_update : [wanted?.content ?? [], wanted?.key ?? '']",
+        Output("kept", "children"),
+        Output("kept-key", "data"),
+        Input("title", "data"),
+        State("to-keep", "data", allow_optional=True),
+        State("kept-key", "data"),
+    )
 
 
 def requested_folder(query: str) -> str:

@@ -43,6 +43,7 @@ def layout(root: Path, prefix: str) -> Any:
     label: Any = {"aria-label": "Running commands"}
     activity_bar = html.Section(id="activity", **label)  # `activity.js` fills it.
     page = html.Div(hidden_graph, id="page")
+    kept = html.Div(id="kept")  # See `following.kept`.
     templates = {name: template.to_plotly_json() for name, template in theme.TEMPLATES.items()}
     return dmc.MantineProvider(
         [
@@ -52,13 +53,14 @@ def layout(root: Path, prefix: str) -> Any:
             # `activity.js` sets and clicks these to lay out the page again.
             dcc.Store(id="redraw-query"),
             html.Button(id="redraw", hidden=True),
+            dcc.Store(id="kept-key", data=""),
             dcc.Store(id="templates", data=templates),
             html.A("Skip to the content", href="#content", className="skip"),
             export.shared_components(),
             dmc.AppShell(
                 [
                     dmc.AppShellHeader(_header(root, prefix)),
-                    dmc.AppShellMain([activity_bar, page], id="content", tabIndex=-1),
+                    dmc.AppShellMain([activity_bar, page, kept], id="content", tabIndex=-1),
                 ],
                 header={"height": {"base": 56, "xs": 46}},
                 padding={"base": 12, "sm": 20},

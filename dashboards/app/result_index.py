@@ -218,6 +218,16 @@ class ResultIndex:
             raise ResultsError(f"{name}: no result folder of that name")
         return folder
 
+    def awaits_runs(self, name: str) -> bool:
+        """Return whether a folder of this name exists, but has no table of runs."""
+        folder = self.root / name
+        is_folder = self._is_searchable(name) and os.path.isdir(folder)
+        return is_folder and not os.path.lexists(folder / RUNS_FILE)
+
+    def label(self, name: str) -> str:
+        """Return what a page calls a folder: its name, unless it is the root."""
+        return self.root.absolute().name if name == "." else name
+
     def reproductions(self) -> list[str]:
         """Return the names of the folders with a reproduction's scorecard, the latest first."""
         return list(filter(_is_valid_unicode, self._folders_with(SCORECARD)))

@@ -30,6 +30,7 @@ from dashboards.app import (
     index_page,
     layout,
     manual,
+    old_links,
     prefix,
     reports,
     security,
@@ -41,7 +42,6 @@ from dashboards.app.following import Change
 from dashboards.app.pages import (
     current_run,
     design,
-    live,
     paper,
     playground,
     run,
@@ -78,7 +78,6 @@ PAGES = {
     ),
     design.PATH: Page("Design", design.layout),
     "/playground": Page("Playground", playground.layout),
-    activity_bar.LIVE_PATH: Page("Live", live.layout, in_navigation=False, follows=Change.COMMANDS),
 }
 """All pages by address, in the order of the menu."""
 
@@ -126,14 +125,16 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     _route(app, results)
     index_page.connect(app)
     layout.connect(app)
+    following.connect(app)
     export.connect(app)
     manual.connect(app)
-    for page in (results_page, design, playground, runs, current_run, paper, reports, start, live):
+    for page in (results_page, design, playground, runs, current_run, paper, reports, start):
         page.connect(app, results)
     activity_bar.connect(app, results)
     form_links.connect(app, results)
     sweep_routes.connect(app, results)
     security.protect(app, access, [index_page.FIRST_SCRIPT])
+    old_links.connect(app)
     prefix.mount(app.server, access.prefix)
     return app
 

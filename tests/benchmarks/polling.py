@@ -6,10 +6,10 @@ Each part starts `paxoscope dashboard` on an empty folder, and the Chromium that
 
 - `click`: the time from a click on "Run the demo" until the live figure has a measured point.
 - `cpu`: the CPU time of the server and of the browser, while nothing runs and during a sweep.
-  The page shows nothing that changes, so this is the cost of polling. During the sweep, the live
-  page is measured as well, which also draws.
+  The page shows nothing that changes, so this is the cost of polling. During the sweep, the
+  page "Results" is measured as well, which also draws.
 - `throughput`: a Ray run without modelled hosts, alternately without a page and with the
-  live page open. The server and the browser share the cores with the run.
+  page "Results" open. The server and the browser share the cores with the run.
 """
 
 import argparse
@@ -110,7 +110,7 @@ def measure_cpu(dashboard: Dashboard, seconds: float, _pairs: int) -> None:
             _wait_for_replies(folder)
             dashboard.open("/start", settling_s)
             _print_cpu(f"a run on {name} hosts, polling", dashboard, seconds)
-            dashboard.open(f"/live?folder={name}", settling_s)
+            dashboard.open(f"/?folder={name}", settling_s)
             _print_cpu(f"a run on {name} hosts, its live figure", dashboard, seconds)
 
 
@@ -150,15 +150,15 @@ def _cpu_s(processes: Sequence[psutil.Process]) -> float:
 
 
 def measure_throughput(dashboard: Dashboard, seconds: float, pairs: int) -> None:
-    """Print the throughput of equal runs, without a page and with the live page."""
-    rates_rps: dict[str, list[float]] = {"no page": [], "the live page": []}
+    """Print the throughput of equal runs, without a page and with the page "Results"."""
+    rates_rps: dict[str, list[float]] = {"no page": [], "Results": []}
     for pair in range(pairs):
         for place, (condition, rates) in enumerate(rates_rps.items()):
             folder = dashboard.root / f"run-{pair}-{place}"
             if condition == "no page":
                 dashboard.page.goto("about:blank")
             else:
-                dashboard.open(f"/live?folder={folder.name}", 1.0)
+                dashboard.open(f"/?folder={folder.name}", 1.0)
             with _run_on_ray(folder, seconds, "none") as process:
                 process.communicate()
             rates.append(float(store.read_runs(folder)["throughput_rps"].iloc[0]))

@@ -148,7 +148,7 @@
 
     // --- Buttons and links -----------------------------------------------------------------------
 
-    // Send one of the ACTIONS for the command of a name, and open the page that the server names.
+    // Send one of the ACTIONS for the command of a name, and open its page unless the reader is on it.
     async function send(action, name, button) {
         if (button.ariaBusy === "true") {
             return;
@@ -164,7 +164,7 @@
             const { address, error } = await answer.json();
             if (error) {
                 refusal = refusalRow(name, error);
-            } else if (address) {
+            } else if (address && document.getElementById("shown-sweep")?.dataset.folder !== name) {
                 open(addressOf(address));
             }
         } finally {

@@ -9,10 +9,10 @@
     function selectedHere() {
         const query = new URLSearchParams(location.search);
         if (isAt("/runs")) return query.has("folders") ? selectedOnRuns() : [];
-        if (isAt("/live")) return document.getElementById("live-finished") ? [] : null; // Its sweep is the latest.
         if (isAt("/run")) return stored().includes(query.get("folder")) ? null : query.getAll("folder");
         if (!isAt("/")) return null;
-        const { folder, baseline } = document.getElementById("shown-sweep")?.dataset ?? {};
+        const { folder, baseline, awaitedBaseline } = document.getElementById("shown-sweep")?.dataset ?? {};
+        if (awaitedBaseline) return []; // This rerun is the latest sweep. Selecting it would turn off its baseline.
         return query.has("folder") || baseline ? [folder, baseline].filter(Boolean) : [];
     }
 

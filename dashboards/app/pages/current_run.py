@@ -18,7 +18,7 @@ import dash_mantine_components as dmc
 import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
-from dashboards.app import following
+from dashboards.app import activity, following
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
@@ -89,9 +89,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
         keys = ("head", "is_hidden", "drawn", "figure", "added")
         outputs: dict[str, Any] = dict.fromkeys(keys, no_update)
         sweep = results.watcher.sweep(folder)
-        if sweep is None:
-            text = "All its runs are in the table."
-            return {**outputs, "head": dmc.Alert(text, title="The sweep has ended", color="teal")}
+        if sweep is None or sweep.was_killed:
+            return {**outputs, "head": _head_without_run(results, folder, sweep)}
         outputs["head"] = _head(sweep)
         run = _plotted_run(sweep.progress)
         shall_hide = run is None
@@ -163,10 +162,19 @@ def describe(sweep: WatchedSweep) -> str:
     return f"{progress.title} is running: {done}, about {time_left} left"
 
 
-def _head(sweep: WatchedSweep) -> Any:
-    if sweep.was_killed:
+def _head_without_run(results: ResultIndex, folder: str, killed: WatchedSweep | None) -> Any:
+    """Return what the command of a folder does before its first run, or after its last."""
+    for command in activity.running_commands(results):
+        if command.folder == folder:
+            is_done = command.progress is None and not command.is_starting
+            return dmc.Text("Writing the report." if is_done else "The sweep is starting.")
+    if killed:
         text = "The sweep was probably killed. Finished runs are saved."
-        return error_alert(describe(sweep), text)
+        return error_alert(describe(killed), text)
+    return dmc.Alert("Its finished runs are saved.", title="The sweep has ended", color="teal")
+
+
+def _head(sweep: WatchedSweep) -> Any:
     parts = list(_state_of_run(sweep.progress))
     if plotted := _plotted_run(sweep.progress):
         parts.append(

@@ -4,12 +4,15 @@ The link keeps the choices, as in `?folder=mine&subject=window&where.replicas=5`
 the link, and the page is laid out anew from that.
 """
 
-from collections.abc import Iterable, Mapping
+import posixpath
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, Self
 from urllib.parse import parse_qs
 
 from dash import ALL, Dash, Input, Output, State
 
+from dashboards.app import activity
+from dashboards.app.activity import RunningCommand
 from dashboards.app.components import select, switch
 from dashboards.app.result_index import ResultIndex
 from dashboards.report.cards import SWITCHES
@@ -42,6 +45,8 @@ class Choices(NamedTuple):
     """The id of the point in the side panel, or of one of its runs."""
     baseline: str = ""
     """The folder to compare with."""
+    awaited_baseline: str = ""
+    """The parent that becomes the baseline when the running sweep ends."""
 
     @property
     def folders(self) -> list[str]:
@@ -70,15 +75,20 @@ class Choices(NamedTuple):
 
     @classmethod
     def of_link(cls, results: ResultIndex, query: str) -> Self:
-        """Return the choices with their defaults: the latest folder, and its parent as baseline.
+        """Return the choices with their defaults: the latest sweep, and its parent as baseline.
 
-        The parent must be comparable. An empty `baseline` in the link turns the comparison off.
+        The parent must be comparable, and the sweep must have ended: runs that are still to come
+        would look like changed settings. An empty `baseline` in the link turns the comparison off.
         """
         choices = cls.parse(query)
-        folder, baseline = choices.folder or results.latest(), choices.baseline
+        running = activity.running_commands(results)
+        folder, baseline = _sweep_of_link(results, running, choices.folder), choices.baseline
         given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
         if "baseline" not in given and not results.problem(folder):
-            baseline = cls(folder, baseline=results.parent(folder)).drawable(results).baseline
+            parent = results.parent(folder)
+            if activity.is_filling(running, folder):
+                return choices._replace(folder=folder, awaited_baseline=parent)
+            baseline = cls(folder, baseline=parent).drawable(results).baseline
         return choices._replace(folder=folder, baseline="" if baseline == folder else baseline)
 
     def pair(self, results: ResultIndex) -> SweepPair | None:
@@ -158,6 +168,19 @@ def connect(app: Dash) -> None:
         State(SHOWN_SWEEP, "data-folder", allow_optional=True),
         prevent_initial_call=True,
     )
+
+
+def _sweep_of_link(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> str:
+    """Return the sweep that a link's `folder` stands for. A running sweep is the latest.
+
+    The folder of a reproduction stands for its running suite, or else for its first one with runs.
+    """
+    folder = folder or (running[0].folder if running else results.latest())
+    if not results.awaits_runs(folder):
+        return folder
+    suites = [command.sweep for command in running if command.folder == folder]
+    suites += [name for name in results.names() if (posixpath.dirname(name) or ".") == folder]
+    return next((name for name in suites if not results.problem(name)), folder)
 
 
 def _id(parameter: Any, shown: Any) -> dict[str, Any]:

@@ -57,19 +57,18 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
     return figures
 
 
-def card(figures: Sequence[Drawn], choices: Choices | None) -> Any:
-    """Return the card with the figures side by side. Without `choices`, it has no controls."""
+def card(figures: Sequence[Drawn], choices: Choices) -> Any:
+    """Return the card with the figures side by side, and their controls."""
     halves = []
     for each in figures:
-        parts = [percentile_switch(choices)] if choices and each.place.has_percentiles else []
+        parts = [percentile_switch(choices)] if each.place.has_percentiles else []
         if isinstance(each.figure, Failure):
             parts = [error_alert(each.figure.heading, each.figure.reason)]
         else:
             parts += bare_graph(each.name, each.figure, each.code)
         halves.append(html.Div(parts))
-    selectors = _selectors(figures) if choices else []
     pair = html.Div(halves, className="pair uneven" if figures[-1].place.is_wide else "pair")
-    return html.Div([*selectors, pair], className="card")
+    return html.Div([*_selectors(figures), pair], className="card")
 
 
 def _selectors(figures: Iterable[Drawn]) -> list[Any]:

@@ -1,4 +1,4 @@
-"""The first screen of a result folder, for the pages "Results" and "Live"."""
+"""The first screen of a result folder on the page "Results"."""
 
 from collections.abc import Callable, Sequence
 from functools import cached_property, partial
@@ -21,15 +21,13 @@ from experiments.text.tags import Tag
 
 
 class Screen:
-    """The parts of the first screen of the folder `name`. Without `choices`, it has no controls."""
+    """The parts of the first screen of the chosen folder."""
 
-    def __init__(self, results: ResultIndex, name: str, choices: Choices | None = None) -> None:
+    def __init__(self, results: ResultIndex, choices: Choices) -> None:
         self._results = results
-        self._name = name
-        chosen = choices or Choices(name)
-        self._sweep = results.sweep(*chosen.folders)
-        self._chosen = chosen._replace(percentile=chosen.percentile or self._sweep.percentile)
-        self._choices = self._chosen if choices else None
+        self._name = choices.folder
+        self._sweep = results.sweep(*choices.folders)
+        self._chosen = choices._replace(percentile=choices.percentile or self._sweep.percentile)
         self.table = None if self._sweep.points.empty else self._chosen.table(self._sweep)
         self.percentile = self._chosen.percentile
         self._texts = (
@@ -45,7 +43,7 @@ class Screen:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
         parts = [head(headline_of(self._sweep, self.table), actions, self._address_of), *remarks]
         if self.table is not None:
-            parts += [result_figures.card(self.figures, self._choices), self._table_card()]
+            parts += [result_figures.card(self.figures, self._chosen), self._table_card()]
         return html.Div(parts, className="result")
 
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
@@ -73,8 +71,8 @@ class Screen:
     def _table_card(self) -> Any:
         assert self.table is not None
         assert self._texts is not None
-        selectors = table_selectors(self._sweep, self.table) if self._choices else []
-        name_of = partial(point_panel.title_of, self._sweep) if self._choices else None
+        selectors = table_selectors(self._sweep, self.table)
+        name_of = partial(point_panel.title_of, self._sweep)
         table = render_table(self._texts, self._address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.
         markup: Any = {"data-markup": table}

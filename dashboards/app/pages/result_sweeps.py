@@ -21,7 +21,7 @@ _DIFFERENCES_MAX = 4
 
 def picker(results: ResultIndex, name: str) -> Any:
     """Return the button that opens the sweep list."""
-    text = results.root.absolute().name if name == "." else name
+    text = results.label(name)
     return _list_button(html.Span(text), "folder", name, f"Switch sweep: {text}", "button picker")
 
 
@@ -63,6 +63,17 @@ def baseline_bar(pair: SweepPair) -> Any:
         html.Span(links, className="ends"),
     ]
     return html.Section(parts, className="baseline", **label)
+
+
+def awaited_baseline_bar(name: str, baseline: str) -> Any:
+    """Return the line that names the baseline of a rerun that is still running."""
+    parts = [
+        html.Span("Baseline", className="role"),
+        prefix.link(baseline, _address(baseline, ""), className="name"),
+        html.Span("Not shown until this sweep ends.", className="remark"),
+        html.Span(prefix.link("Compare now", _address(name, baseline)), className="ends"),
+    ]
+    return html.Section(parts, className="baseline")
 
 
 def _folded(differences: Sequence[Difference]) -> Iterator[Any]:

@@ -1,8 +1,13 @@
-"""The page "Results", which shows one result folder: its first screen, then further figures.
+"""The page "Results", which shows one sweep: its first screen, then further figures.
+
+It is the same page before the first run, while the sweep runs, and after its end. What it shows
+depends only on the files in the sweep's folder and on `activity`, not on who writes those files.
+While a sweep runs, its current run takes the place of the further figures, which take long to draw.
 
 Throughout, `name` is the name of the result folder.
 """
 
+import posixpath
 from collections.abc import Iterator, Sequence
 from typing import Any
 from urllib.parse import urlencode
@@ -12,18 +17,19 @@ import pandas as pd
 from dash import Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
-from dashboards.app import export, form_links
-from dashboards.app.command_controls import preliminary
+from dashboards.app import activity, export, form_links, prefix
 from dashboards.app.components import (
     explained_graph,
     link,
     no_results,
+    note,
     report_address,
     table_address,
     warnings_alert,
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages import (
+    command_status,
     point_panel,
     result_cards,
     result_choices,
@@ -39,7 +45,9 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.summary import findings_of
+from experiments.analysis.sweep import suite_description
 from experiments.extras.advice.answer import Advice, stored_advice
+from experiments.storage import read_notes
 from experiments.text import Headline
 from experiments.text.tags import Tag
 
@@ -55,23 +63,36 @@ _RULES_COVERED_BY_ADVICE = (
 
 
 def layout(results: ResultIndex, query: str) -> Any:
-    """Return the page for the `folder` of a link and its choices, or for the latest folder."""
+    """Return the page for the `folder` of a link and its choices, or for the latest sweep."""
+    running = activity.running_commands(results)
     choices = Choices.of_link(results, query)
     name = choices.folder
     if not name:
         return no_results("No results yet", results.root)
+    status = command_status.status(results, running, *choices.folders)
+    if results.awaits_runs(name):
+        return dmc.Stack([status, _without_runs(results, name)], gap="sm")
     if alerts := sweeps.unavailable(results, [name]):
         return dmc.Stack(alerts)
-    notes = sweeps.unavailable(results, choices.folders[1:], "baseline")
-    notes += preliminary(results, *choices.folders)
-    actions = [result_sweeps.picker(results, name), *result_sweeps.edit_button(results, name)]
+    alerts = sweeps.unavailable(results, choices.folders[1:], "baseline")
+    actions = [
+        result_sweeps.picker(results, name),
+        *result_sweeps.edit_button(results, name),
+        *_verdicts_button(results, name),
+    ]
     advice = stored_advice(results.path(name))
     if advice is None:
-        parts = _of_sweep(results, f"{query}&{urlencode({'folder': name})}", actions)
+        query = f"{query}&{urlencode({'folder': name})}"
+        parts = _of_sweep(results, query, actions, is_running=activity.is_filling(running, name))
     else:
         parts = _of_advice(results, name, advice, actions)
-    shown: Any = {"data-folder": name, "data-baseline": choices.drawable(results).baseline}
-    return dmc.Stack([*notes, *parts, html.Div(id=SHOWN_SWEEP, hidden=True, **shown)], gap="sm")
+    shown: Any = {
+        "data-folder": name,
+        "data-baseline": choices.drawable(results).baseline,
+        "data-awaited-baseline": choices.awaited_baseline,
+    }
+    marker = html.Div(id=SHOWN_SWEEP, hidden=True, **shown)
+    return dmc.Stack([status, *alerts, *parts, marker], gap="sm")
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -88,11 +109,35 @@ def connect(app: Dash, results: ResultIndex) -> None:
         return result_cards.below_table(results, choices)
 
 
-def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Iterator[Any]:
+def _without_runs(results: ResultIndex, name: str) -> Any:
+    folder = results.root / name
+    notes = read_notes(folder)
+    title = notes.title or suite_description(folder)[0] or results.label(name)
+    tags = [Tag(f"rerun of {notes.parent}")] if notes.parent else []
+    texts = Headline(title, [*tags, Tag("0 runs")], (), "")
+    placeholder = note("No run has finished. The figures and the table appear after the first one.")
+    parts = [
+        result_screen.head(texts, [result_sweeps.picker(results, name)]),
+        *result_sweeps.note(results, name),
+        html.Div(placeholder, className="card placeholder"),
+    ]
+    return html.Div(parts, className="result")
+
+
+def _verdicts_button(results: ResultIndex, name: str) -> Iterator[Any]:
+    """Yield a link to the verdicts, if the sweep is a suite of a reproduction that has some."""
+    folder = posixpath.dirname(name) or "."
+    if folder in results.reproductions():
+        yield prefix.link("Verdicts", f"/paper?{urlencode({'folder': folder})}", className="button")
+
+
+def _of_sweep(
+    results: ResultIndex, query: str, actions: Sequence[Any], *, is_running: bool
+) -> Iterator[Any]:
     wanted = Choices.of_link(results, query)
     choices = wanted.drawable(results)
     name, baseline = choices.folder, choices.baseline
-    screen = Screen(results, name, choices)
+    screen = Screen(results, choices)
     files = {"Report (HTML)": report_address(name, baseline)}
     if screen.table is not None:
         shown = screen.table.question, screen.percentile, baseline
@@ -106,15 +151,17 @@ def _of_sweep(results: ResultIndex, query: str, actions: Sequence[Any]) -> Itera
     remarks = list(result_sweeps.note(results, name))
     if pair := wanted.pair(results):
         remarks.append(result_sweeps.baseline_bar(pair))
+    elif wanted.awaited_baseline:
+        remarks.append(result_sweeps.awaited_baseline_bar(name, wanted.awaited_baseline))
     yield screen.layout(actions, remarks)
 
     sweep = results.sweep(name, baseline)
     warnings = screen.unstated(sweep.shown(sweep.warnings))
     is_error = warnings["severity"] == "error"
     yield warnings_alert(warnings[is_error], sweep.all_runs)
-    # They load in a separate request, so that they do not delay the first screen.
-    yield dcc.Store(id="further-query", data=query)
-    yield html.Div(id="further-figures")
+    if not is_running:  # They load in a separate request, so as not to delay the first screen.
+        yield dcc.Store(id="further-query", data=query)
+        yield html.Div(id="further-figures")
     yield from point_panel.layout(results, choices)
     yield from _foot(results, choices.folders, warnings[~is_error])
 

@@ -1,12 +1,11 @@
 """Chooses what the pages "Results" and "S-Paxos paper" show, given the results that exist so far.
 
-If there are results, `results` and `paper` lay out these pages. Before that, a page shows the
-state of the command that will produce its results or, if there is none, offers to start one.
-The page of the paper needs the results of a reproduction.
+Without any sweep, "Results" offers to start one. The page of the paper needs the verdicts of a
+reproduction. Before that, it shows the state of the command that will produce them or, if there is
+none, offers to start one.
 """
 
 import os
-from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -14,21 +13,18 @@ from dash import html
 
 from dashboards.app import activity, following, tasks
 from dashboards.app.activity import RunningCommand
-from dashboards.app.pages import live, paper, start
+from dashboards.app.pages import command_status, paper, start
 from dashboards.app.pages import results as results_page
 from dashboards.app.result_index import ResultIndex
 from experiments.storage.reproduction_files import OPTIONS_FILE
 
 
 def results_layout(results: ResultIndex, query: str) -> Any:
-    """Return the first page: the results, or what there is to see before the first result."""
+    """Return the first page: a sweep, or the welcome if there is none."""
     running = activity.running_commands(results)
-    if not results.is_empty or (following.requested_folder(query) and not running):
-        return results_page.layout(results, query)
-    if running:
-        title = "Results appear after the first run"
-        return _waiting_page(results, running, running[0].folder, title)
-    return start.welcome(results, running)
+    if results.is_empty and not running and not following.requested_folder(query):
+        return start.welcome(results, running)
+    return results_page.layout(results, query)
 
 
 def paper_layout(results: ResultIndex, query: str) -> Any:
@@ -45,7 +41,8 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
     for folder in incomplete:
         is_wanted = not requested or folder == requested
         if is_wanted and folder not in with_verdicts:
-            return _waiting_page(results, running, folder, "Verdicts appear as suites finish")
+            heading = html.H1("Verdicts appear as suites finish")
+            return dmc.Stack([heading, command_status.status(results, running, folder)])
     page = paper.layout(results, query)
     if not with_verdicts:
         return dmc.Stack([page, start.reproduction_card(results, running)])
@@ -65,11 +62,3 @@ def _is_reproduction(results: ResultIndex, command: RunningCommand) -> bool:
 def _has_options(results: ResultIndex, folder: str) -> bool:
     """Return whether a folder has the file of options, which only a reproduction writes."""
     return os.path.isfile(results.root / folder / OPTIONS_FILE)
-
-
-def _waiting_page(
-    results: ResultIndex, running: Sequence[RunningCommand], folder: str, title: str
-) -> Any:
-    """Return a page without results, which shows the state of the command that writes `folder`."""
-    heading = html.H1(title)
-    return dmc.Stack([heading, live.status(results, running, folder)])

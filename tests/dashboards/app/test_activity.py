@@ -25,7 +25,7 @@ from dashboards.app import (
 )
 from dashboards.app.background import Task
 from dashboards.app.following import Change
-from dashboards.app.pages import live
+from dashboards.app.pages import command_status
 from dashboards.app.result_index import ResultIndex
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
@@ -34,7 +34,7 @@ from experiments.storage.progress_file import Progress
 from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import built_in_suites, load_suite
-from tests.support.page_content import links, texts
+from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import PUBLIC
 from tests.support.progress import RUN, moment
 
@@ -199,25 +199,26 @@ input()
 
 
 def test_a_command_that_crashed_can_be_resumed(
-    results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+    client: FlaskClient, results: ResultIndex, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     store_stopped(results, "intro")
     monkeypatch.setattr(server_pipe, "PROGRAM", "1 / 0")  # Exits like a failed run.
     activity.start(results, tasks.task_named("intro"))
     wait_for_end(results)
-    text = page_text(results, "/live", "folder=intro")
-    assert "ZeroDivisionError" in text
-    assert "Resume" in text
+    (row,) = client.get("/activity").get_json()["rows"]
+    assert "ZeroDivisionError" in row["text"]
+    assert row["address"] == "/?folder=intro"
+    assert "Resume" in page_text(results, "/", "folder=intro")
     assert activity.resume(results) is None, "a new server would crash it again"
 
 
 def test_a_built_in_suite_is_not_run_over_one_with_other_settings(results: ResultIndex) -> None:
     store_stopped(results, "intro")
-    assert "Resume" in page_text(results, "/live", "folder=intro")
+    assert "Resume" in page_text(results, "/", "folder=intro")
     assert "Resume" in page_text(results, "/start")
     suite_file = store_stopped(results, "intro", "replicas=7") / SUITE_FILE
     assert "Resume" not in page_text(results, "/start"), "the card of the built-in suite"
-    assert "Resume" in page_text(results, "/live", "folder=intro")
+    assert "Resume" in page_text(results, "/", "folder=intro")
     resumed = tasks.task_of_folder("intro", suite_file.parents[1])
     assert any(str(argument).endswith(SUITE_FILE) for argument in resumed.arguments)
 
@@ -269,26 +270,27 @@ def test_results_are_preliminary_until_their_command_has_finished(
     path: str, results: ResultIndex, root: Path
 ) -> None:
     folder = shutil.copytree(root / "before", results.root / "mine")
+    query = "folder=mine&folders=mine"
     write_progress(results, "other")
-    assert "Preliminary" not in page_text(results, path)
+    assert "Preliminary" not in page_text(results, path, query)
     progress_file.mark_unfinished(folder)
     write_progress(results, "mine")
-    assert "Preliminary | mine is running" in page_text(results, path)
+    assert "Preliminary | mine is running" in page_text(results, path, query)
     (folder / progress_file.PROGRESS_FILE).unlink()
-    assert "Preliminary" in page_text(results, path)
+    assert "Preliminary" in page_text(results, path, query)
     progress_file.mark_finished(folder)
-    assert "Preliminary" not in page_text(results, path)
+    assert "Preliminary" not in page_text(results, path, query)
 
 
 def test_a_stopped_sweep_with_a_latency_limit_can_be_resumed(results: ResultIndex) -> None:
     store_stopped(results, "intro", "p99_ms_max=20")
-    assert "Resume" in texts(live.status(results, [], "intro"))
+    assert "Resume" in texts(command_status.status(results, [], "intro"))
 
 
 def test_a_stopped_tuning_is_not_resumed_as_a_full_sweep(results: ResultIndex) -> None:
     folder = store_stopped(results, "intro", "p99_ms_max=20")
     progress_file.mark_unfinished(folder, is_tuning=True)
-    assert "Resume" not in texts(live.status(results, [], "intro"))
+    assert "Resume" not in texts(command_status.status(results, [], "intro"))
 
 
 def test_the_paper_does_not_suggest_the_reproduction_that_is_running(results: ResultIndex) -> None:
@@ -311,15 +313,6 @@ def test_a_stopped_reproduction_without_verdicts_hides_no_other(results: ResultI
     (results.root / "finished" / SCORECARD).write_text("[]")
     assert "was stopped" not in page_text(results, "/paper")
     assert "was stopped" in page_text(results, "/paper", f"folder={stopped.name}")
-
-
-@pytest.mark.system
-def test_the_live_page_draws_the_suite_that_is_running(results: ResultIndex, root: Path) -> None:
-    for name in ("first", "second"):
-        shutil.copytree(root / "before", results.root / "both" / name)
-    for name in ("first", "second"):
-        write_progress(results, "both", sweep_folder=name)
-        assert links(live._finished_runs(results, "both"))["See the results"][0].endswith(name)
 
 
 def test_no_callback_hides_another(client: FlaskClient) -> None:

@@ -24,10 +24,10 @@ RANGES = "figure => [...figure.layout.xaxis.range, ...figure.layout.yaxis.range]
 
 
 @pytest.fixture
-def page(browser: Browser, tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Page]:
+def page(browser: Browser, tmp_path: Path) -> Iterator[Page]:
     write_results(tmp_path / "one", RUNS[RUNS["protocol"] != "raft"], SUITE)
     with open_site(browser, tmp_path) as site:
-        page = site.open(getattr(request, "param", "/"), folder="one")
+        page = site.open("/", folder="one")
         expect(page.locator(".pair .legend")).to_have_count(2)
         yield page
 
@@ -42,9 +42,6 @@ def zoom_into_the_middle(figure: Locator) -> None:
     mouse.up()
 
 
-@pytest.mark.parametrize(
-    "page", ["/live", pytest.param("/", marks=pytest.mark.long)], indirect=True
-)
 def test_a_zoomed_figure_has_ticks_and_keeps_its_view_when_runs_arrive(
     page: Page, tmp_path: Path
 ) -> None:

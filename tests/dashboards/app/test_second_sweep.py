@@ -22,8 +22,8 @@ CURVES = "plot => new Set(plot.data.filter(each => each.customdata).map(each => 
 
 def run_the_form(page: Page, folder: str) -> None:
     page.get_by_role("button", name="Start the sweep").click()
-    expect(page.get_by_text(f"{folder} has finished")).to_be_visible(timeout=300_000)
-    page.get_by_role("link", name="See the results").click()
+    page.wait_for_url(f"**/?folder={folder}")
+    expect(page.get_by_role("link", name="Edit and rerun")).to_be_visible(timeout=300_000)
     expect(page.locator("#further-figures .main-svg").first).to_be_visible()
 
 

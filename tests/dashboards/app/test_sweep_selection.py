@@ -32,9 +32,10 @@ def results_link(address: str, stored: list[str], datasets: dict[str, dict[str, 
     return subprocess.check_output(command, env=environment, text=True).strip()
 
 
-def test_live_keeps_the_selection_unless_it_shows_a_sweep() -> None:
-    assert results_link("/live", ["old"], {}) == "/?folder=old&baseline="
-    assert results_link("/live", ["old"], {"live-finished": {}}) == "/"
+def test_the_link_does_not_turn_off_the_baseline_that_a_running_rerun_awaits() -> None:
+    for awaited, link in {"old": "/", "": "/?folder=new&baseline="}.items():
+        page = {"shown-sweep": {"folder": "new", "baseline": "", "awaitedBaseline": awaited}}
+        assert results_link("/?folder=new", ["old"], page) == link
 
 
 def test_runs_selects_the_parent_as_baseline_unless_the_reader_swapped_them() -> None:

@@ -152,16 +152,16 @@ def test_the_figure_of_a_run_stays_until_the_next_run_has_samples(page: Page, fo
 
 @pytest.mark.long
 @pytest.mark.parametrize("width", [1280, 390])
-def test_the_live_page_has_the_comparison_first_and_the_progress_once(
+def test_results_has_the_comparison_first_and_the_progress_once(
     browser: Browser, tmp_path: Path, folder: Path, width: int
 ) -> None:
     runs_of(clients=(10, 100), repeats=1).to_parquet(folder / "runs.parquet")
     progress_file.write(folder, progress())
     with open_site(browser, tmp_path) as site:
         site.page.set_viewport_size({"width": width, "height": 800})
-        page = site.open("/live", folder="sweep")
+        page = site.open("/", folder="sweep")
         expect(page.locator(f"#current-run {TRACES}")).to_have_count(12)
-        expect(page.locator(f"#live-finished {POINTS}").first).to_be_in_viewport()
+        expect(page.locator(f".pair {POINTS}").first).to_be_in_viewport()
         expect(page.get_by_text("1 of 4 runs")).to_have_count(1)
         assert evaluate_on_figure(page, TITLES_OVER_PANELS) == 0
 
@@ -267,12 +267,12 @@ def test_a_sweep_that_was_killed_says_how_to_continue() -> None:
 
 
 @pytest.mark.long
-def test_the_live_page_asks_for_nothing_while_nothing_changes(
+def test_results_asks_for_nothing_while_nothing_changes(
     browser: Browser, tmp_path: Path, folder: Path
 ) -> None:
     progress_file.write(folder, progress())
     with open_site(browser, tmp_path) as site:
-        page = site.open("/live", folder="sweep")
+        page = site.open("/", folder="sweep")
         wait_until(page, "it.data?.length == 12")
         addresses = [page.wait_for_event("request").url for _ in range(12)]
         assert all("/activity" in address for address in addresses[-6:])

@@ -95,7 +95,7 @@ def test_a_fix_reruns_the_sweep_that_needs_it(index: ResultIndex) -> None:
     write_results(index.root / "light", runs)
     index.background.accepts_suites = True
     for name, baseline in permutations(["light", "new"]):
-        screen = Screen(index, name, Choices(name, baseline=baseline))
+        screen = Screen(index, Choices(name, baseline=baseline))
         assert "folder=light" in screen._address_of({"peak": True})
 
 
@@ -105,7 +105,7 @@ def test_equal_load_reruns_the_sweep_whose_clients_queue(index: ResultIndex) -> 
     write_results(index.root / "light", below_peak(runs, "clients > 0"))
     index.background.accepts_suites = True
     for name, baseline in permutations(["light", "queueing"]):
-        screen = Screen(index, name, Choices(name, baseline=baseline))
+        screen = Screen(index, Choices(name, baseline=baseline))
         assert "folder=queueing" in screen._address_of({"load": "auto"})
 
 

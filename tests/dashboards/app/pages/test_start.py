@@ -97,7 +97,7 @@ def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
             summary.get_by_role("button", name="Download the suite").click()
 
         start.click()
-        expect(page).to_have_title("Live - Paxoscope")
+        expect(page).to_have_title("Results - Paxoscope")
         wait_until(lambda: site.results.background.running is None)
         page.get_by_role("link", name="Runs", exact=True).click()
         expect(page.locator("#runs-count")).to_have_text("8 rows")
@@ -152,14 +152,14 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         assert 0 < len(before) < count
         expect(page.locator(TRACES).first).to_be_attached()
 
-        page.get_by_role("link", name="See the results").click()
-        page.locator(".preliminary").get_by_role("button", name="Resume").click()
-        expect(page).to_have_title("Live - Paxoscope")
-        page.get_by_role("link", name="Results", exact=True).click()
-        expect(page).to_have_title("Results - Paxoscope")
+        page.get_by_role("radiogroup", name="Latency percentile").get_by_text("p95").click()
+        page.wait_for_url("**percentile=p95")
+        with page.expect_response("**/activity/start"):
+            page.locator(".preliminary").get_by_role("button", name="Resume").click()
         wait_until(lambda: site.results.background.running is None)
         expect(bar).to_be_hidden()
         expect(page.locator(".preliminary")).to_have_count(0)
+        assert page.url.endswith("percentile=p95"), "resuming keeps the reader's choices"
     after = store.read_runs(tmp_path / SUITE).set_index("run_id")["started_at"]
     assert len(after) == count
     assert [path.name for path in tmp_path.rglob(".*")] == [SUMMARY_FILE], "no marker is left"

@@ -81,7 +81,7 @@ def test_a_sweep_of_the_form_is_stored_in_its_folder_and_can_be_resumed(
 ) -> None:
     client = server.create(results).server.test_client()
     answer = post(client, start_request(client, name="my thesis", replicas="3, 5"))
-    assert answer.get_json()["response"]["address"]["href"] == "/live?folder=my+thesis"
+    assert answer.get_json()["response"]["address"]["href"] == "/?folder=my+thesis"
     suite_file = results.root / "my thesis" / SUITE_FILE
     assert load_suite(str(suite_file)).axes["replicas"] == [3, 5]
     task = results.background.running
@@ -93,7 +93,7 @@ def test_a_sweep_of_the_form_is_stored_in_its_folder_and_can_be_resumed(
     results.background.close()
     assert activity.resume(results) == task
     results.background.stop(task.folder)
-    assert "Resume" in texts(server.PAGES["/live"].layout(results, "folder=my+thesis"))
+    assert "Resume" in texts(server.PAGES["/"].layout(results, "folder=my+thesis"))
     assert client.post("/activity/start", json={"name": task.folder}).status_code == 200
 
 

@@ -1,0 +1,31 @@
+"""Shows the state of the command that writes a page's results: running, or stopped early.
+
+The activity bar has its progress, the button that stops it, and the reason if it has failed.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+import dash_mantine_components as dmc
+from dash import html
+
+from dashboards.app import activity, following
+from dashboards.app.activity import RunningCommand
+from dashboards.app.command_controls import preliminary
+from dashboards.app.pages import current_run
+from dashboards.app.result_index import ResultIndex
+
+
+def status(
+    results: ResultIndex, running: Sequence[RunningCommand], name: str, *baselines: str
+) -> Any:
+    """Return a note about a folder's command, and put its current run below the page.
+
+    Both go when the command has finished. `running` is the result of `running_commands`.
+    """
+    parts = preliminary(results, name, *baselines)
+    folder = next((each.folder for each in running if activity.is_within(name, each.folder)), "")
+    if folder:
+        section = dmc.Stack([html.H2("Current run"), current_run.view(folder)], gap=6, mt="md")
+        parts.append(following.kept(folder, section))
+    return html.Div(parts, id="command-status")
