@@ -49,7 +49,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
             return {"error": str(error)}, 400
         if task.folder == tasks.REPRODUCTION:
             return {"address": f"/paper?{urlencode({'folder': task.folder})}"}, 200
-        return {"address": live_link(task.folder)}, 200
+        return {"address": results_link(task.folder)}, 200
 
     def stop() -> dict[str, str]:
         results.background.stop(str(_requested_name()))
@@ -65,7 +65,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     app.server.add_url_rule(f"{PATH}/start", view_func=start, methods=["POST"])
 
 
-def live_link(folder: str) -> str:
+def results_link(folder: str) -> str:
     """Return the address of the page "Results" for the command of a folder."""
     return f"/?{urlencode({'folder': folder})}"
 
@@ -132,7 +132,7 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         "title": command.title,
         "text": text,
         "share": share_done,
-        "address": live_link(command.folder),
+        "address": results_link(command.folder),
         "button": "Stop" if command.is_ours else "",
         "has_failed": False,
     }
@@ -144,7 +144,7 @@ def _failure_row(failure: FailedCommand) -> dict[str, Any]:
         "title": failure.task.title,
         "text": f"failed: {failure.reason}",
         "share": 0.0,
-        "address": live_link(failure.task.folder),
+        "address": results_link(failure.task.folder),
         "button": "Dismiss",
         "has_failed": True,
     }

@@ -316,7 +316,7 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
             activity.start_suite(results, suite, destination.folder, parent=form.query.folder)
         except InputError as error:
             return no_update, error_alert("The sweep was not started", str(error))
-        return prefix.address(activity_bar.live_link(destination.folder)), None
+        return prefix.address(activity_bar.results_link(destination.folder)), None
 
 
 def _reading(results: ResultIndex, form: _Form, key: str) -> list[Any]:

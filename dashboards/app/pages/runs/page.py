@@ -32,7 +32,7 @@ from dashboards.app.components import (
     note,
     sync_url,
 )
-from dashboards.app.pages import current_run, live, run, sweeps
+from dashboards.app.pages import command_status, current_run, run, sweeps
 from dashboards.app.pages.runs import controls, for_paper, selection_view, table, updates
 from dashboards.app.pages.runs.figure_menu import Selection, figure_type_of
 from dashboards.app.pages.runs_state import RunsState
@@ -124,9 +124,9 @@ def _page_without_results(results: ResultIndex) -> Any:
     """Return the page before the first run has ended: the current run, or how to start one."""
     running = activity.running_commands(results)
     if running:
-        return live.status(results, running, running[0].folder)
+        return command_status.status(results, running, running[0].folder)
     if unfinished := activity.unfinished_folders(results, running):
-        return live.status(results, running, unfinished[0])
+        return command_status.status(results, running, unfinished[0])
     return no_results("Nothing to show yet", results.root)
 
 
