@@ -7,6 +7,7 @@ it cannot reach Ray's control plane itself (`call_on_cluster`).
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import Any, TypeVar
 
@@ -19,6 +20,13 @@ T = TypeVar("T")
 def is_connected() -> bool:
     """Return whether this process is a Ray client."""
     return bool(client.is_connected())
+
+
+def stays_connected() -> bool:
+    """Return whether a Ray client still has its head. If it is reconnecting, await the outcome."""
+    with suppress(Exception):  # A disconnected Ray client also raises plain `Exception`.
+        ray.put(None)
+    return is_connected()
 
 
 async def answer_of(call: Any) -> Any:

@@ -107,6 +107,8 @@ def is_ray_there() -> bool:
 
 def is_ray_gone() -> bool:
     """Return whether Ray has stopped answering for good: one check may fail by chance."""
+    if ray_client.is_connected():
+        return not ray_client.stays_connected()
     for _ in range(CHECKS_FAILED_MAX):
         if is_ray_there():
             return False

@@ -96,6 +96,7 @@ class RayBackend:
     def __exit__(self, *_: object) -> None:
         with ExitStack() as cleanup:  # If Ctrl-C interrupts one step, the others still run.
             cleanup.callback(self._connection.__exit__)
+            cleanup.enter_context(noticing_lost_head())
             cleanup.callback(self._nodes.release)
             cleanup.callback(self._agents.shut_down)
             self._pool.shut_down()
@@ -115,14 +116,15 @@ class RayBackend:
         or if a lost node is not replaced.
         """
         paired = []
-        for run in runs:
-            if run.config.pairing == "duet":
-                paired.append(run)
-            else:
-                yield from self._run_until_valid(run)
-        for duet in duets_of(paired):
-            ended = yield from self._run_despite_node_loss(duet)
-            yield from ended
+        with noticing_lost_head():
+            for run in runs:
+                if run.config.pairing == "duet":
+                    paired.append(run)
+                else:
+                    yield from self._run_until_valid(run)
+            for duet in duets_of(paired):
+                ended = yield from self._run_despite_node_loss(duet)
+                yield from ended
 
     def _run_despite_node_loss(
         self, runs: Sequence[RunSpec]
@@ -184,13 +186,12 @@ class RayBackend:
         """Make Ray and the nodes ready for a run or a duet, and plan its windows."""
         if ray_nodes.is_ray_gone():  # It may have died between two runs.
             self._restart_ray()
-        with noticing_lost_head():
-            if self._nodes.has_draining_node():
-                # Idle actors would keep the node alive, and it counts towards `max_workers`.
-                self._pool.shut_down()
-                self._agents.shut_down()
-            self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
-            self._print_addresses(runs[0].config)
+        if self._nodes.has_draining_node():
+            # Idle actors would keep the node alive, and it counts towards `max_workers`.
+            self._pool.shut_down()
+            self._agents.shut_down()
+        self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
+        self._print_addresses(runs[0].config)
         return [self._with_final_windows(run) for run in runs]
 
     def _print_addresses(self, config: RunConfig) -> None:
@@ -206,8 +207,7 @@ class RayBackend:
             return run
         selectors = tuple(placement_of(run.config).of_hosts(run.config.replicas))
         if self._is_cluster and selectors not in self._round_trips_s:
-            with noticing_lost_head():
-                self._round_trips_s[selectors] = round_trip_s(selectors)
+            self._round_trips_s[selectors] = round_trip_s(selectors)
         config = with_piloted_windows_isolated(run.config, self._round_trips_s.get(selectors, 0.0))
         return run._replace(config=config, has_final_windows=True)
 

@@ -135,6 +135,8 @@ def noticing_lost_head() -> Iterator[None]:
     """Raise ConnectionFailed in place of whatever a block raises after Ray is gone."""
     try:
         yield
+    except ConnectionFailed:
+        raise
     except Exception as error:  # A disconnected Ray client also raises plain `Exception`.
         if ray_nodes.is_ray_gone():
             raise ConnectionFailed("Ray has stopped answering") from error

@@ -44,6 +44,7 @@ class RayWorkerPool:
     def __enter__(self) -> Self:
         with ExitStack() as opening:
             opening.enter_context(self._connection)
+            opening.enter_context(noticing_lost_head())  # It also covers `__exit__`.
             lease = NodeLease()
             opening.callback(lease.release)
             lease.acquire(Demand(hosts=(NodeSelector(),)))  # Tasks need one node, and use all.
@@ -65,7 +66,7 @@ class RayWorkerPool:
         """Start `work(item)` as a task; Ray does not retry a lost task."""
         with noticing_lost_head():
             call = _as_task(work).remote(item)
-        self._running.add(call)
+            self._running.add(call)  # A Ray client's reference needs the head to be hashed.
         return call
 
     def wait(self, calls: Sequence[Any]) -> Iterator[tuple[Any, Any]]:

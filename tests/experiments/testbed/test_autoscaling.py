@@ -119,6 +119,7 @@ def test_idle_nodes_are_held_until_ctrl_c_even_if_the_program_stays_connected() 
             command.kill()
 
 
+@pytest.mark.flaky(reruns=0)  # The moment of the loss varies, so a retry would hide a race.
 @pytest.mark.parametrize("backend", ["ray", "simulation"])
 def test_a_ray_client_reports_a_lost_head_in_one_line(tmp_path: Path, backend: str) -> None:
     options = f"--address={CLIENT}", f"--set=backend={backend}", "--set=replicas=1"
