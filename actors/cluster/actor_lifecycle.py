@@ -67,6 +67,7 @@ class ActorLifecycle:
         self.group = ActorGroup()
         self.placement = PlacementGroups(config, placement)
         self._config = config
+        self._sweep = placement.sweep
         self._run_id = run_id
         self._secret = secrets.token_bytes(32)  # Authenticates the actors to each other.
         self._agents = agents
@@ -84,6 +85,8 @@ class ActorLifecycle:
         """Place, create and connect all actors, and start the hosts. Raise ClusterError."""
         everyone = addresses(self._config)
         await self.placement.reserve_bundles()
+        if self._pool is not None:
+            self.placement.prefer(self._pool.last_nodes)
         await self.create(everyone)
         timeout_s = _start_timeout_s(everyone)
         endpoints = self._endpoints(everyone)
@@ -108,7 +111,8 @@ class ActorLifecycle:
         for address in addresses:
             dialled, dialling = peers_of(address, self._config)
             ray_node = self.placement.node_of_actor(address)
-            kind = ActorKind.of(self._classes[address.role], ray_node, len(dialled) + len(dialling))
+            actor_class, peers = self._classes[address.role], len(dialled) + len(dialling)
+            kind = ActorKind.of(actor_class, ray_node, self._sweep, str(address), peers)
             self._kinds[address] = kind
             arguments = await self._constructor_arguments(address, ray_node)
             handle = None if pool is None else await pool.take(kind)
@@ -233,6 +237,7 @@ class ActorLifecycle:
         """Return the actors of a run that has succeeded to the pool, if there is one."""
         if (pool := self._pool) is not None:
             members = self.group.members
+            pool.last_nodes |= {actor: member.ray_node for actor, member in members.items()}
             await asyncio.gather(
                 *(pool.put_back(self._kinds[actor], members[actor].handle) for actor in members)
             )

@@ -6,6 +6,8 @@ CPU of the cluster meanwhile. All actors are replaced before a run that they cou
 - Repeats of one point must be independent. In one process they would share its memory layout and
   its hash seed, and their confidence interval would be too narrow.
 - A process imports a user's file only once, so it cannot run another version of that file.
+
+Ray cannot rename an actor, so one is reused only under the address and the sweep in its name.
 """
 
 import asyncio
@@ -21,7 +23,9 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import STOP_TIMEOUT_S, kill_actors
 from actors.cluster.ray_client import answer_of
+from actors.cluster.ray_names import ray_name
 from actors.protocols.config import WorkloadConfig
+from actors.protocols.types import NodeId
 from actors.transport.ray_calls import CALLS_PER_PEER
 
 SPARE_MAX = 8
@@ -37,20 +41,26 @@ class ActorKind(NamedTuple):
     actor_class: Any
     """As `ray.remote` returns it. Ray types it as Any."""
     ray_node: str
+    sweep: str
+    part: str
+    """Its part in the sweep, such as replica-0."""
     max_concurrency: int
 
     @classmethod
-    def of(cls, actor_class: Any, ray_node: str, peers: int) -> "ActorKind":
+    def of(cls, actor_class: Any, ray_node: str, sweep: str, part: str, peers: int) -> "ActorKind":
         """Return the kind of an actor with `peers` peers, whose calls may never end."""
         # In steps, so that runs with different numbers of hosts can share actors.
         steps = 2 + CALLS_PER_PEER * peers // SPARE_CONCURRENCY
-        return cls(actor_class, ray_node, steps * SPARE_CONCURRENCY)
+        return cls(actor_class, ray_node, sweep, part, steps * SPARE_CONCURRENCY)
 
     def create(self, *arguments: object) -> Any:
         """Create an actor in a new process, and return its handle."""
         on_its_node = NodeAffinitySchedulingStrategy(self.ray_node, soft=False)
         return self.actor_class.options(
-            scheduling_strategy=on_its_node, num_cpus=0, max_concurrency=self.max_concurrency
+            name=ray_name(self.sweep, self.part),
+            scheduling_strategy=on_its_node,
+            num_cpus=0,
+            max_concurrency=self.max_concurrency,
         ).remote(*arguments)
 
 
@@ -58,6 +68,8 @@ class ActorPool:
     """The idle actors of one driver. Call `prepare` before each run, and `shut_down` in the end."""
 
     def __init__(self) -> None:
+        self.last_nodes: dict[NodeId, str] = {}
+        """The Ray node on which each address was last used, where its idle actor may wait."""
         self._idle: defaultdict[ActorKind, list[Any]] = defaultdict(list)
         self._seeds: dict[WorkloadConfig, int] = {}
         """The points that these actors have run, each with the seed of its repeat."""
@@ -100,6 +112,7 @@ class ActorPool:
         """Kill all idle actors, and wait until they are gone."""
         handles = [handle for of_kind in self._idle.values() for handle in of_kind]
         self._idle.clear()
+        self.last_nodes.clear()
         self._seeds = {}
         self._own_files = ""
         if handles and not ray_nodes.is_ray_gone():  # Otherwise calls would end this process.

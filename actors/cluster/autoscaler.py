@@ -21,6 +21,7 @@ from actors.cluster import cluster_status, node_survey, ray_nodes
 from actors.cluster.demand import Demand, Fit, Nodes, distinct_nodes
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_selector import NodeSelector
+from actors.cluster.ray_names import ray_name
 from actors.notation.formatting import counted
 
 PENDING_S_MAX = 600.0
@@ -66,7 +67,8 @@ class _Refusal(NamedTuple):
 class NodeLease:
     """The nodes that a sweep has acquired. The autoscaler keeps them until `release`."""
 
-    def __init__(self) -> None:
+    def __init__(self, sweep: str = "") -> None:
+        self._sweep = sweep
         self._holds: dict[str, PlacementGroup] = {}
         self._refusals: dict[Request, _Refusal] = {}
 
@@ -85,7 +87,7 @@ class NodeLease:
         while not asked.issuperset(requests := _unmet_requests(demand, nodes)):
             asked.update(requests)
             began_s = time.monotonic()
-            with _pending(requests):
+            with _pending(requests, self._sweep):
                 nodes = self._wait(demand, QUIET_ROUNDS_AFTER_REQUEST)
             retry_at_s = began_s + BACKOFF_FACTOR * (time.monotonic() - began_s)
             for request in set(requests) & set(_unmet_requests(demand, nodes)):
@@ -111,7 +113,9 @@ class NodeLease:
         for_hosts, for_clients = demand.assign(held_first)
         for name in (for_hosts | for_clients).keys() - self._holds.keys():
             on_node = [{"ray.io/node-id": name}]
-            self._holds[name] = placement_group([HOLD_BUNDLE], bundle_label_selector=on_node)
+            self._holds[name] = placement_group(
+                [HOLD_BUNDLE], name=ray_name(self._sweep, "hold"), bundle_label_selector=on_node
+            )
         return nodes
 
     def _backing_off(self, fit: Fit) -> set[Request]:
@@ -150,14 +154,21 @@ def _nodes_for(demand: Demand) -> Nodes:
 
 
 @contextmanager
-def _pending(requests: Iterable[Request]) -> Iterator[None]:
+def _pending(requests: Iterable[Request], sweep: str) -> Iterator[None]:
     """Show requests to the autoscaler during a `with` block."""
     groups = []
     try:
         for request in requests:
             labels = [selector.for_ray() for selector in request]
             bundles = [BUNDLE] * len(request)
-            groups.append(placement_group(bundles, "STRICT_SPREAD", bundle_label_selector=labels))
+            groups.append(
+                placement_group(
+                    bundles,
+                    "STRICT_SPREAD",
+                    name=ray_name(sweep, "request"),
+                    bundle_label_selector=labels,
+                )
+            )
         yield
     finally:
         _remove(groups)

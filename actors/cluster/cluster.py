@@ -83,7 +83,7 @@ class Cluster:
     ) -> None:
         self._config = config
         self._set_node_speeds = set_node_speeds
-        self._own_agents = NodeAgents()
+        self._own_agents = NodeAgents(placement.sweep)
         self._lifecycle = self._lifecycle_class(
             config, placement, run_id, agents or self._own_agents, classes, pool=pool
         )

@@ -22,7 +22,7 @@ from ray.exceptions import RayError
 from actors import operating_system
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
-from actors.cluster.actor_pool import SPARE_CONCURRENCY, ActorKind
+from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
 from actors.cluster.ray_client import answer_of
 from actors.host_limits.resource_budget import BUDGET_SUFFIX
@@ -108,13 +108,15 @@ class NodeAgent:
 class NodeAgents:
     """The agents of one driver, by Ray node. They start when first called, and serve all runs."""
 
-    def __init__(self) -> None:
+    def __init__(self, sweep: str = "") -> None:
+        self._sweep = sweep
         self._actors: dict[str, Any] = {}  # Ray types its handles as Any.
 
     async def call(self, node: str, method: str, *arguments: object) -> Any:
         """Call the agent of a node and return its answer; raise ClusterError if it has died."""
         if node not in self._actors:
-            self._actors[node] = ActorKind(ray.remote(NodeAgent), node, SPARE_CONCURRENCY).create()
+            kind = ActorKind.of(ray.remote(NodeAgent), node, self._sweep, "node_agent", peers=0)
+            self._actors[node] = kind.create()
         try:
             return await answer_of(getattr(self._actors[node], method).remote(*arguments))
         except RayError as error:

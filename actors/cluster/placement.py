@@ -11,7 +11,8 @@ could not be reused for the next run.
 import asyncio
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from itertools import permutations
 from typing import Literal, NamedTuple
 
 import ray
@@ -22,8 +23,9 @@ from actors.cluster.demand import Demand, Fit, Nodes, describe_shortage, matchin
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import client_nodes
 from actors.cluster.node_selector import NodeSelector
+from actors.cluster.ray_names import ray_name
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.types import NodeId, ReplicaId
+from actors.protocols.types import NodeId, ReplicaId, Role
 
 Spread = Literal["spread", "strict_spread"]
 Group = Literal["hosts", "client_actors"]
@@ -58,6 +60,8 @@ class PlacementConfig(NamedTuple):
     client_selector: NodeSelector = NodeSelector()
     fit_min: Fit = Fit.NONE
     """The run fails rather than start with a worse placement."""
+    sweep: str = ""
+    """The name under which Ray lists the run's actors and placement groups."""
 
     def of_hosts(self, replicas: int) -> list[NodeSelector]:
         """Return the selector of each host."""
@@ -85,6 +89,7 @@ class PlacementGroups:
         self._config = config
         self._demand = placement.demand(config)
         self._fit_min = placement.fit_min
+        self._sweep = placement.sweep
         self._bundle: dict[str, float] = BUNDLE
         self._groups: dict[Group, PlacementGroup] = {}
         self._nodes: dict[Group, dict[int, str]] = {}
@@ -103,6 +108,12 @@ class PlacementGroups:
             free = ray.available_resources().get("CPU", 0)
             reason = f"after {PLACE_TIMEOUT_S:g} s the cluster has {free:g} CPUs free"
             raise ClusterError(f"hosts and clients need {needed} CPUs; {reason}") from None
+
+    def prefer(self, wanted: Mapping[NodeId, str]) -> None:
+        """Swap the bundles of actors with equal selectors, so that they get the `wanted` nodes."""
+        self._swap_bundles("replica", self._demand.hosts, wanted)
+        clients = [self._demand.clients] * self._demand.client_actors
+        self._swap_bundles("client_actor", clients, wanted)
 
     def node_of_actor(self, address: NodeId) -> str:
         """Return the id of the Ray node of an actor."""
@@ -133,6 +144,16 @@ class PlacementGroups:
         for group in self._groups.values():
             remove_placement_group(group)
         self._groups = {}
+
+    def _swap_bundles(
+        self, role: Role, selectors: Sequence[NodeSelector], wanted: Mapping[NodeId, str]
+    ) -> None:
+        nodes = self._nodes[_group_of(NodeId(role, 0))]
+        wishes = [wanted.get(NodeId(role, number)) for number in range(len(selectors))]
+        for one, other in permutations(range(len(selectors)), 2):
+            is_gain = nodes[one] != wishes[one] == nodes[other] != wishes[other]
+            if is_gain and selectors[one] == selectors[other]:
+                nodes[one], nodes[other] = nodes[other], nodes[one]
 
     async def _try_reserve(self) -> bool:
         """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
@@ -212,6 +233,7 @@ class PlacementGroups:
         group = self._groups[name] = placement_group(
             [self._bundle] * len(choices),
             strategy=strategy,
+            name=ray_name(self._sweep, name),
             bundle_label_selector=[{"ray.io/node-id": f"in({','.join(ids)})"} for ids in choices],
         )
         deadline = time.monotonic() + timeout_s

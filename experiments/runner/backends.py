@@ -28,6 +28,7 @@ def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
     at_once: int | None = None,
     address_line: AddressLine | None = None,
     floor: PlacementFloor | None = None,
+    sweep: str = "",
 ) -> list[tuple[Backend, list[RunSpec]]]:
     """Return the backends that `runs` need, in order, each with its runs.
 
@@ -35,7 +36,7 @@ def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
     receives metrics of live runs, and `address_line` the addresses of their nodes. At most
     `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster, or
     more CPUs than the program's own Ray connection can provide, even with autoscaling.
-    Live runs are placed no worse than `floor` allows.
+    Live runs are placed no worse than `floor` allows. Ray lists their actors under `sweep`.
     """
     check_runs(runs, address)
     cluster = find_cluster(address)
@@ -43,7 +44,7 @@ def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
     live = [run for run in runs if run.config.backend != "simulation"]
     backends: list[tuple[Backend, list[RunSpec]]] = []
     if simulated:  # First, since nothing else may use the machine during a live run.
-        backends.append((SimulatedBackend(worker_pool(address), at_once), simulated))
+        backends.append((SimulatedBackend(worker_pool(address, sweep), at_once), simulated))
     if live:
         warn_of_idle_nodes(address)
         # Ray is slow to import, and not always needed.
@@ -51,7 +52,7 @@ def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
         from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
 
         check_own_ray(cluster, _cpus_needed(live))
-        backends.append((RayBackend(cluster, telemetry, address_line, floor), live))
+        backends.append((RayBackend(cluster, telemetry, address_line, floor, sweep), live))
     return backends
 
 
@@ -74,7 +75,7 @@ def _cpus_needed(runs: Sequence[RunSpec]) -> int:
     return max((config.replicas + config.client_actors for config in unmodelled), default=0)
 
 
-def worker_pool(address: str | None) -> WorkerPool:
+def worker_pool(address: str | None, sweep: str = "") -> WorkerPool:
     """Return workers on the cluster that `find_cluster` finds, or processes of this machine."""
     cluster = find_cluster(address)
     if cluster is None:
@@ -82,7 +83,7 @@ def worker_pool(address: str | None) -> WorkerPool:
         return LocalWorkerPool()
     from experiments.runner.on_ray.ray_pool import RayWorkerPool  # noqa: PLC0415 - Slow to import.
 
-    return RayWorkerPool(cluster)
+    return RayWorkerPool(cluster, sweep)
 
 
 def _check_systems(runs: Sequence[RunSpec], address: str | None) -> None:

@@ -262,6 +262,7 @@ class Command:
             self._parallel,
             self._address_line,
             self._floor,
+            self._name,
         )
         self._with_own_files.update(run.config for run in runs if run.config.own_files)
         return self._backends.use(backend, runs), runs

@@ -80,7 +80,7 @@ class Cloud:
     def held(self) -> set[str]:
         return {group.selectors[0]["ray.io/node-id"] for group in self.placement_groups}
 
-    def _create(self, bundles, strategy="PACK", *, bundle_label_selector) -> _PlacementGroup:
+    def _create(self, bundles, strategy="PACK", *, name, bundle_label_selector) -> _PlacementGroup:
         self._has_new_demand |= strategy == "STRICT_SPREAD"
         self.placement_groups.append(_PlacementGroup(bundles, strategy, bundle_label_selector))
         return self.placement_groups[-1]

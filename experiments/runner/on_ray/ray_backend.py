@@ -68,6 +68,7 @@ class RayBackend:
 
     `telemetry` receives live metrics of its runs. Backends that share an `address_line` print the
     addresses of a cluster only once. Backends that share a `floor` keep each other's placement.
+    Ray lists the actors and placement groups under the name `sweep`.
     """
 
     def __init__(
@@ -76,8 +77,10 @@ class RayBackend:
         telemetry: LiveMetrics | None = None,
         address_line: AddressLine | None = None,
         floor: PlacementFloor | None = None,
+        sweep: str = "",
     ) -> None:
         self._connection = RayConnection(address)
+        self._sweep = sweep
         self._is_cluster = address is not None
         self._shortages: set[tuple[int, int]] = set()
         """The pairs (hosts, nodes) about which the user has been warned."""
@@ -85,8 +88,8 @@ class RayBackend:
         """By host selectors. Each is measured once, so that all pilots use the same value."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
-        self._nodes = SweepNodes(floor or PlacementFloor())
-        self._agents = NodeAgents()
+        self._nodes = SweepNodes(floor or PlacementFloor(), sweep)
+        self._agents = NodeAgents(sweep)
         self._pool = ActorPool()
 
     def __enter__(self) -> Self:
@@ -213,7 +216,7 @@ class RayBackend:
 
     def _restart_ray(self) -> None:
         # The former actors died with Ray.
-        self._agents = NodeAgents()
+        self._agents = NodeAgents(self._sweep)
         self._pool = ActorPool()
         self._connection.renew()
 

@@ -35,7 +35,8 @@ ANSWER_TIMEOUT_S = 60.0
 class RayWorkerPool:
     """A `WorkerPool` of tasks on the cluster at `address`, or on a local Ray of its own."""
 
-    def __init__(self, address: str | None) -> None:
+    def __init__(self, address: str | None, sweep: str = "") -> None:
+        self._sweep = sweep
         self._connection = RayConnection(address)
         self._running: set[Any] = set()  # Ray types its references as Any.
         self._opened = ExitStack()
@@ -45,7 +46,7 @@ class RayWorkerPool:
         with ExitStack() as opening:
             opening.enter_context(self._connection)
             opening.enter_context(noticing_lost_head())  # It also covers `__exit__`.
-            lease = NodeLease()
+            lease = NodeLease(self._sweep)
             opening.callback(lease.release)
             lease.acquire(Demand(hosts=(NodeSelector(),)))  # Tasks need one node, and use all.
             self.count = _count_cores()

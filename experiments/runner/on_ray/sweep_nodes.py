@@ -34,9 +34,10 @@ _log = logging.getLogger(__name__)
 class SweepNodes:
     """The nodes of a sweep on Ray. `configs` are always one run, or the runs of a duet."""
 
-    def __init__(self, floor: PlacementFloor) -> None:
+    def __init__(self, floor: PlacementFloor, sweep: str = "") -> None:
         self._floor = floor
-        self._lease = NodeLease()
+        self._sweep = sweep
+        self._lease = NodeLease(sweep)
         self._nodes: Nodes = {}
         """The nodes at the end of the last `prepare`."""
 
@@ -67,7 +68,8 @@ class SweepNodes:
         """Return the placement of each run. Raise RunFailed if a duet lacks nodes."""
         first, *partners = configs
         demand = _demand_of(configs)
-        placement = placement_of(first)._replace(fit_min=self._floor.fit_min(first, demand))
+        fit_min = self._floor.fit_min(first, demand)
+        placement = placement_of(first)._replace(fit_min=fit_min, sweep=self._sweep)
         are_clients_apart = placement.fit_min is Fit.ALL_APART
         if are_clients_apart:  # Ray might give a host the only node that fits the clients.
             _, for_clients = demand.assign(self._nodes)

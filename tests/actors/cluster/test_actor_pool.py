@@ -160,7 +160,7 @@ def test_no_process_sees_two_versions_of_the_files_of_a_user(
     pool = ActorPool()
     for version in versions:
         pool.prepare(WorkloadConfig(), version)
-        kind = ActorKind.of(Idle, "node", peers=2)
+        kind = ActorKind.of(Idle, "node", "demo", "replica-0", peers=2)
         asyncio.run(pool.put_back(kind, asyncio.run(pool.take(kind)) or Idle()))
     assert len(killed) == replacements
 
@@ -169,7 +169,7 @@ def test_only_a_few_actors_stay_idle_on_each_node(killed: list[Idle]) -> None:
     pool = ActorPool()
     for node, role in (("a", "replica"), ("a", "coordinator"), ("b", "replica")):
         for _ in range(actor_pool.SPARE_MAX - 1):
-            asyncio.run(pool.put_back(ActorKind.of(role, node, peers=2), Idle()))
+            asyncio.run(pool.put_back(ActorKind.of(Idle, node, "demo", role, peers=2), Idle()))
     pool.trim()
     assert len(killed) == actor_pool.SPARE_MAX - 2
 
@@ -177,4 +177,5 @@ def test_only_a_few_actors_stay_idle_on_each_node(killed: list[Idle]) -> None:
 @pytest.mark.parametrize("peers", [2, 333, 456])
 def test_an_actor_accepts_more_calls_than_its_peers_have_in_flight(peers: int) -> None:
     """Ray accepts 1,000 calls at a time by default, and some calls last for the whole run."""
-    assert ActorKind.of(Idle, "node", peers).max_concurrency >= 3 * peers + 1000
+    kind = ActorKind.of(Idle, "node", "demo", "replica-0", peers)
+    assert kind.max_concurrency >= 3 * peers + 1000

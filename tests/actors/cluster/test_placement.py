@@ -140,6 +140,22 @@ def test_client_actors_use_nodes_without_hosts_that_have_free_cpus(
     assert set(_client_actors_of(place, 2)) == used
 
 
+@pytest.mark.parametrize(
+    ("selectors", "expected"), [("", ["n2", "n0", "n1"]), ("; ; is=any", ["n1", "n0", "n2"])]
+)
+def test_hosts_with_equal_selectors_return_to_the_nodes_of_their_idle_actors(
+    monkeypatch: pytest.MonkeyPatch, selectors: str, expected: list[str]
+) -> None:
+    scheduler = Scheduler(monkeypatch, [FakeNode(8)] * 5, ["n0", "n1", "n2"])
+    place = _placed(scheduler, PlacementConfig(host_selectors=parse_for_hosts(selectors)))
+    clients = _client_actors_of(place, 2)
+    hosts = [NodeId("replica", number) for number in range(3)]
+    wanted = dict(zip(hosts, ["n2", "n0", "n1"], strict=True))
+    place.prefer(wanted | {NodeId("client_actor", 0): clients[1]})
+    assert list(map(place.node_of_actor, hosts)) == expected
+    assert _client_actors_of(place, 2) == clients[::-1]
+
+
 def test_client_actors_share_nodes_with_hosts_if_all_others_are_busy(
     monkeypatch: pytest.MonkeyPatch, short_timeouts: None
 ) -> None:
