@@ -1,7 +1,8 @@
 """Asks Ray's autoscaler for the nodes of a `Demand`, waits for them, and holds them.
 
-`ray up` returns as soon as the head runs, and workers may join minutes later. Without waiting, the
-first runs of a sweep would have fewer nodes than the others.
+The cluster may be shared. Only free CPUs count towards a demand, and a demand that is met waits for
+no other job's nodes. It does wait for the workers of `ray up`, which returns as soon as the head
+runs. Otherwise the first runs of a sweep would have fewer nodes than the others.
 
 Requests and holds are placement groups. Unlike `request_resources`, they can ask for distinct
 nodes, leave other jobs' requests alone, and end with the driver even if it is killed.
@@ -10,17 +11,16 @@ nodes, leave other jobs' requests alone, and end with the driver even if it is k
 import logging
 import math
 import time
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
-from functools import partial
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import closing, suppress
 from typing import NamedTuple
 
 from ray.util.placement_group import PlacementGroup, placement_group, remove_placement_group
 
 from actors.cluster import cluster_status, node_survey, ray_nodes
-from actors.cluster.demand import Demand, Fit, Nodes, distinct_nodes
+from actors.cluster.cluster_status import AutoscalerReport
+from actors.cluster.demand import BusyCpus, Demand, Fit, Nodes, Request, free_part
 from actors.cluster.errors import ClusterError
-from actors.cluster.node_selector import NodeSelector
 from actors.cluster.ray_names import ray_name
 from actors.notation.formatting import counted
 
@@ -30,19 +30,19 @@ PENDING_S_MAX = 600.0
 SILENCE_S_MAX = 60.0
 """The autoscaler counts as dead after this long without a new report."""
 
-QUIET_ROUNDS = 3
-"""How many reports of the autoscaler in a row must be *quiet*, that is, show no pending node.
+QUIET_ROUNDS = 5
+"""A request counts as refused after this many reports in a row that show no pending node.
 
-A node that was just requested may be missing from two reports.
+Two reports may not reflect the request yet, and a node that was just ordered may miss two more.
 """
 
-QUIET_ROUNDS_AFTER_REQUEST = QUIET_ROUNDS + 2
-"""Quiet reports that are needed after our own request, which the first two may not reflect yet."""
+RELEASE_S = 2.0
+"""How long Ray may still report the CPUs of our last run as busy."""
 
 POLL_S = 0.5
 
-BUNDLE = {"CPU": 0.01}
-"""What is requested on each node: almost nothing, so that a busy node counts, too."""
+BUNDLE = {"CPU": 0.0001}
+"""What is requested on each node: Ray's smallest share, so that requests can overlap."""
 
 HOLD_BUNDLE = {"memory": 1.0}
 """Keeps a node from counting as idle. A CPU share would crowd a host out of a 1-CPU node."""
@@ -50,13 +50,7 @@ HOLD_BUNDLE = {"memory": 1.0}
 BACKOFF_FACTOR = 10
 """A refused request is retried after this multiple of its wait, which bounds the overhead."""
 
-Request = tuple[NodeSelector, ...]
-"""A distinct node for each selector."""
-
 _log = logging.getLogger(__name__)
-
-_settled_nodes: set[str] = set()
-"""The nodes that earlier waits ended with. A command connects once per suite, but waits once."""
 
 
 class _Refusal(NamedTuple):
@@ -65,58 +59,108 @@ class _Refusal(NamedTuple):
 
 
 class NodeLease:
-    """The nodes that a sweep has acquired. The autoscaler keeps them until `release`."""
+    """The nodes that a sweep has acquired. The autoscaler keeps them until `release`.
 
-    def __init__(self, sweep: str = "") -> None:
+    `workers_min` is how many workers the cluster starts without being asked.
+    """
+
+    has_awaited_workers = False
+    """Whether any lease has. A command connects once per suite, but waits for them once."""
+
+    def __init__(self, sweep: str = "", workers_min: int = 0) -> None:
+        self.busy_cpus: BusyCpus = {}
+        """What other jobs used when the nodes were last seen. Empty without an autoscaler."""
+        self.ignores_labels = False
+        """Whether the autoscaler chooses worker groups without regard to their labels."""
         self._sweep = sweep
+        self._workers_min = workers_min
+        self._was_met = False
         self._holds: dict[str, PlacementGroup] = {}
         self._refusals: dict[Request, _Refusal] = {}
 
     def acquire(self, demand: Demand, fit_min: Fit = Fit.NONE) -> Nodes:
-        """Request and hold the nodes of a demand. Return all nodes once none is pending.
+        """Request and hold the nodes of a demand. Return all nodes once it is met or refused.
 
         The cluster may still be too small. Refused requests back off, unless the fit is below
         `fit_min`. Without an autoscaler, return at once.
         """
-        if cluster_status.autoscaler_report() is None:
+        if (report := cluster_status.autoscaler_report()) is None:
             return _nodes_for(demand)
-        nodes = self._hold(demand)
-        fit = demand.fit(nodes)
-        asked = self._backing_off(fit) if fit >= fit_min else set()
-        # The size of a client node is known only once it has joined, so this may take more rounds.
-        while not asked.issuperset(requests := _unmet_requests(demand, nodes)):
-            asked.update(requests)
-            began_s = time.monotonic()
-            with _pending(requests, self._sweep):
-                nodes = self._wait(demand, QUIET_ROUNDS_AFTER_REQUEST)
-            retry_at_s = began_s + BACKOFF_FACTOR * (time.monotonic() - began_s)
-            for request in set(requests) & set(_unmet_requests(demand, nodes)):
-                self._refusals[request] = _Refusal(retry_at_s, request in self._refusals)
-        return nodes if _settled_nodes.issuperset(nodes) else self._wait(demand, QUIET_ROUNDS)
+        self.ignores_labels = report.version == 1
+        nodes = self._hold_after_release(demand)
+        paused: set[Request] = set()
+        if demand.fit(nodes) >= fit_min:
+            paused = self._backing_off(demand.fit(free_part(nodes, self.busy_cpus)))
+        if self._unmet(demand, nodes) - paused or self._lacks_workers():
+            nodes = self._wait(demand, nodes, paused)
+        NodeLease.has_awaited_workers = True
+        self._was_met = not self._unmet(demand, nodes)
+        return nodes
+
+    def is_crowded_out(self, demand: Demand) -> bool:
+        """Return whether the last `acquire` met a demand that is no longer met."""
+        return self._was_met and bool(self._unmet(demand, self._hold_after_release(demand)))
 
     def release(self) -> None:
         """Let the autoscaler remove the nodes once they are idle."""
         holds, self._holds = self._holds, {}
         _remove(list(holds.values()))
 
-    def _wait(self, demand: Demand, rounds: int) -> Nodes:
-        _wait_until_quiet(rounds, on_report=partial(self._hold, demand))
-        nodes = self._hold(demand)
-        _settled_nodes.update(nodes)
+    def _wait(self, demand: Demand, nodes: Nodes, paused: set[Request]) -> Nodes:
+        """Request what a demand lacks, which changes as nodes join, until it is met or refused."""
+        is_busy = self._unmet(demand, nodes) != demand.unmet_requests(nodes, {})
+        cause = ", because other jobs use the CPUs" if is_busy else ""
+        _log.warning("Waiting for nodes from Ray's autoscaler%s.", cause)
+        began_s = time.monotonic()
+        asked: set[Request] = set()
+        quiet_rounds = 0
+        with closing(_ShownRequests(self._sweep)) as shown:
+            for report in _reports():
+                nodes = self._hold(demand, shown.cpus_per_node)
+                requests = self._unmet(demand, nodes) - paused
+                is_quiet = not report.pending_nodes and requests <= asked
+                quiet_rounds = quiet_rounds + 1 if is_quiet else 0
+                if not (requests or self._lacks_workers()) or quiet_rounds == QUIET_ROUNDS:
+                    break
+                asked |= requests
+                shown.update(requests, nodes.keys() - free_part(nodes, self.busy_cpus).keys())
+        retry_at_s = began_s + BACKOFF_FACTOR * (time.monotonic() - began_s)
+        for request in self._unmet(demand, nodes) - paused:
+            self._refusals[request] = _Refusal(retry_at_s, request in self._refusals)
         return nodes
 
-    def _hold(self, demand: Demand) -> Nodes:
+    def _hold_after_release(self, demand: Demand) -> Nodes:
+        """Return `_hold`, once it is clear that newly busy CPUs are not those of our last run."""
+        before = self.busy_cpus
+        deadline_s = time.monotonic() + RELEASE_S
+        nodes = _nodes_for(demand)
+        while time.monotonic() < deadline_s and any(
+            cpus > before.get(name, 0) for name, cpus in _busy_cpus(nodes).items()
+        ):
+            time.sleep(POLL_S)
+        return self._hold(demand)
+
+    def _hold(self, demand: Demand, own_cpus: float = 0.0) -> Nodes:
         """Add a demand's nodes to the held ones, let draining nodes go, and return all nodes."""
         nodes = _nodes_for(demand)
+        self.busy_cpus = _busy_cpus(nodes, own_cpus)
         _remove([self._holds.pop(name) for name in self._holds.keys() - nodes.keys()])
         held_first = {name: nodes[name] for name in self._holds} | nodes
-        for_hosts, for_clients = demand.assign(held_first)
+        for_hosts, for_clients = demand.assign(free_part(held_first, self.busy_cpus))
         for name in (for_hosts | for_clients).keys() - self._holds.keys():
-            on_node = [{"ray.io/node-id": name}]
             self._holds[name] = placement_group(
-                [HOLD_BUNDLE], name=ray_name(self._sweep, "hold"), bundle_label_selector=on_node
+                [HOLD_BUNDLE],
+                name=ray_name(self._sweep, "hold"),
+                bundle_label_selector=[{"ray.io/node-id": name}],
             )
         return nodes
+
+    def _unmet(self, demand: Demand, nodes: Nodes) -> set[Request]:
+        return demand.unmet_requests(nodes, self.busy_cpus)
+
+    def _lacks_workers(self) -> bool:
+        is_due = self._workers_min > 0 and not NodeLease.has_awaited_workers
+        return is_due and ray_nodes.worker_count() < self._workers_min
 
     def _backing_off(self, fit: Fit) -> set[Request]:
         """Return the requests not to retry yet. A run that would fail gets a second try."""
@@ -127,17 +171,34 @@ class NodeLease:
         }
 
 
-def _unmet_requests(demand: Demand, nodes: Nodes) -> list[Request]:
-    """Return the requests for a demand that these nodes do not satisfy, the largest first.
+class _ShownRequests:
+    """The requests that the autoscaler sees, until `close`."""
 
-    The autoscaler ignores a request that exceeds a `max_workers`, so there is one of each size.
-    The first client node comes early, because no run can start without it.
-    """
-    hosts = demand.hosts
-    clients = (demand.clients,) * demand.client_node_count(nodes)
-    everyone = hosts[:1] + clients[:1] + hosts[1:] + clients[1:]
-    requests = [whole[:size] for whole in (everyone, clients) for size in range(len(whole), 0, -1)]
-    return [request for request in requests if len(distinct_nodes(request, nodes)) < len(request)]
+    def __init__(self, sweep: str) -> None:
+        self._sweep = sweep
+        self._groups: dict[Request, PlacementGroup] = {}
+
+    @property
+    def cpus_per_node(self) -> float:
+        """The most CPU that they can have reserved on a node."""
+        return len(self._groups) * BUNDLE["CPU"]
+
+    def update(self, requests: Iterable[Request], busy_nodes: Collection[str]) -> None:
+        """Show exactly these requests. The busy nodes must not satisfy them."""
+        busy = sorted(busy_nodes)
+        wanted = {tuple(selector.excluding(busy) for selector in request) for request in requests}
+        _remove([self._groups.pop(request) for request in self._groups.keys() - wanted])
+        for request in wanted - self._groups.keys():
+            self._groups[request] = placement_group(
+                [BUNDLE] * len(request),
+                "STRICT_SPREAD",
+                name=ray_name(self._sweep, "request"),
+                bundle_label_selector=[selector.for_ray() for selector in request],
+            )
+
+    def close(self) -> None:
+        """Withdraw all requests."""
+        self.update((), ())
 
 
 def _nodes_for(demand: Demand) -> Nodes:
@@ -153,25 +214,14 @@ def _nodes_for(demand: Demand) -> Nodes:
     return nodes
 
 
-@contextmanager
-def _pending(requests: Iterable[Request], sweep: str) -> Iterator[None]:
-    """Show requests to the autoscaler during a `with` block."""
-    groups = []
-    try:
-        for request in requests:
-            labels = [selector.for_ray() for selector in request]
-            bundles = [BUNDLE] * len(request)
-            groups.append(
-                placement_group(
-                    bundles,
-                    "STRICT_SPREAD",
-                    name=ray_name(sweep, "request"),
-                    bundle_label_selector=labels,
-                )
-            )
-        yield
-    finally:
-        _remove(groups)
+def _busy_cpus(nodes: Nodes, own_cpus: float = 0.0) -> BusyCpus:
+    """Return the CPUs of which others use any part. We use up to `own_cpus` on each node."""
+    free = cluster_status.free_cpus()
+    busy = {
+        name: nodes[name].cpus - math.floor(round(free[name] + own_cpus, 6))
+        for name in nodes.keys() & free.keys()
+    }
+    return {name: cpus for name, cpus in busy.items() if cpus > 0}
 
 
 def _remove(groups: list[PlacementGroup]) -> None:
@@ -180,24 +230,22 @@ def _remove(groups: list[PlacementGroup]) -> None:
             remove_placement_group(group)
 
 
-def _wait_until_quiet(rounds: int, on_report: Callable[[], object]) -> None:
-    """Wait until `rounds` reports in a row show no pending node, for a limited time."""
+def _reports() -> Iterator[AutoscalerReport]:
+    """Yield each new report of the autoscaler, for a limited time, and tell the user about them."""
     began_s = reported_s = time.monotonic()
     latest_round = None
-    quiet_rounds = 0
     has_announced = False
     while report := cluster_status.autoscaler_report():
         now_s = time.monotonic()
-        if report.round_id not in (None, latest_round):
-            latest_round = report.round_id
-            reported_s = now_s
-            quiet_rounds = 0 if report.pending_nodes else quiet_rounds + 1
-            on_report()
-        if quiet_rounds >= rounds or now_s - reported_s > SILENCE_S_MAX:
-            return
         pending = counted(report.pending_nodes, "node")
         if now_s - began_s > PENDING_S_MAX:
             _log.warning("Continuing without %s that did not join. See `ray status`.", pending)
+            return
+        if report.round_id not in (None, latest_round):
+            latest_round, reported_s = report.round_id, now_s
+            yield report
+        elif now_s - reported_s > SILENCE_S_MAX:
+            _log.warning("Continuing without the autoscaler, which is silent. See `ray status`.")
             return
         if report.pending_nodes and not has_announced:
             has_announced = True

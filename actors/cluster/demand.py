@@ -24,6 +24,12 @@ class RayNode(NamedTuple):
 Nodes = dict[str, RayNode]
 """Ray nodes by their ids."""
 
+BusyCpus = Mapping[str, int]
+"""How many CPUs other jobs use, by the id of each node that has such CPUs."""
+
+Request = tuple[NodeSelector, ...]
+"""A distinct node for each selector."""
+
 
 class Fit(IntEnum):
     """How well a run can be placed, from worst to best."""
@@ -80,17 +86,37 @@ class Demand(NamedTuple):
                 for_clients[name] = nodes[name]
         return for_hosts, for_clients
 
-    def client_node_count(self, nodes: Nodes) -> int:
+    def unmet_requests(self, nodes: Nodes, busy: BusyCpus) -> set[Request]:
+        """Return what to ask of an autoscaler, given the nodes that it has started so far."""
+        free = free_part(nodes, busy)
+        return {
+            request
+            for request in self._requests(nodes, free)
+            if len(distinct_nodes(request, free)) < len(request)
+        }
+
+    def _requests(self, nodes: Nodes, free: Nodes) -> list[Request]:
+        hosts = self.hosts
+        if self.is_modelled and not self.is_pinned:  # One node will do, if the selectors allow.
+            singles: list[Request] = [(selector,) for selector in self.actors]
+            return [*singles, hosts] if self.is_strict else singles
+        clients = (self.clients,) * self._client_node_count(nodes, free)
+        # The autoscaler ignores a request that exceeds a `max_workers`, so there is one of each
+        # size. The first client node comes early, because no run can start without it.
+        everyone = hosts[:1] + clients[:1] + hosts[1:] + clients[1:]
+        return [whole[: last + 1] for whole in (everyone, clients) for last in range(len(whole))]
+
+    def _client_node_count(self, nodes: Nodes, free: Nodes) -> int:
         """Return how many nodes the clients need, if new ones equal their largest so far."""
-        _, for_clients = self.assign(nodes)
+        _, for_clients = self.assign(free)
         unplaced = self._unplaced_clients(for_clients)
         if not for_clients:
             return min(1, unplaced)
-        cpus_max = max(map(self._client_room, for_clients.values()))
+        cpus_max = max(self._client_room(nodes[name]) for name in for_clients)
         return len(for_clients) + math.ceil(unplaced / cpus_max)
 
     def _client_room(self, node: RayNode) -> int:
-        return node.cores if self.is_pinned and node.cores else node.cpus
+        return min(node.cores, node.cpus) if self.is_pinned and node.cores else node.cpus
 
     def _unplaced_clients(self, for_clients: Nodes) -> int:
         return max(0, self.client_actors - sum(map(self._client_room, for_clients.values())))
@@ -99,6 +125,15 @@ class Demand(NamedTuple):
         if self.is_modelled:
             return all(matching_nodes(nodes, selector) for selector in set(self.actors))
         return not describe_shortage(self.actors, nodes, "CPUs")
+
+
+def free_part(nodes: Nodes, busy: BusyCpus) -> Nodes:
+    """Return the nodes that have a free CPU, each with only its free CPUs."""
+    return {
+        name: node._replace(cpus=free_cpus)
+        for name, node in nodes.items()
+        if (free_cpus := node.cpus - busy.get(name, 0)) > 0
+    }
 
 
 def distinct_nodes(selectors: Sequence[NodeSelector], nodes: Nodes) -> Nodes:

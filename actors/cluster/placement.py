@@ -19,7 +19,15 @@ import ray
 from ray.util.placement_group import PlacementGroup, placement_group, remove_placement_group
 
 from actors.cluster import node_survey, ray_nodes
-from actors.cluster.demand import Demand, Fit, Nodes, describe_shortage, matching_nodes
+from actors.cluster.demand import (
+    BusyCpus,
+    Demand,
+    Fit,
+    Nodes,
+    describe_shortage,
+    free_part,
+    matching_nodes,
+)
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import client_nodes
 from actors.cluster.node_selector import NodeSelector
@@ -60,6 +68,8 @@ class PlacementConfig(NamedTuple):
     client_selector: NodeSelector = NodeSelector()
     fit_min: Fit = Fit.NONE
     """The run fails rather than start with a worse placement."""
+    busy_cpus: BusyCpus = {}
+    """The run is placed around these CPUs. It waits for any others that turn out to be busy."""
     sweep: str = ""
     """The name under which Ray lists the run's actors and placement groups."""
 
@@ -89,6 +99,7 @@ class PlacementGroups:
         self._config = config
         self._demand = placement.demand(config)
         self._fit_min = placement.fit_min
+        self._busy_cpus = placement.busy_cpus
         self._sweep = placement.sweep
         self._bundle: dict[str, float] = BUNDLE
         self._groups: dict[Group, PlacementGroup] = {}
@@ -157,7 +168,7 @@ class PlacementGroups:
 
     async def _try_reserve(self) -> bool:
         """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
-        nodes = await ray_nodes.reachable_nodes()
+        nodes = free_part(await ray_nodes.reachable_nodes(), self._busy_cpus)
         if self._demand.fit(nodes) < self._fit_min:
             raise ClusterError("a node was lost before the run started")
         nodes = self._choose_bundle(nodes)

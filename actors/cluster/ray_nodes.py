@@ -37,6 +37,11 @@ def usable_nodes() -> dict[str, RayNode]:
     return _nodes_by_id(_usable_records())
 
 
+def worker_count() -> int:
+    """Return how many nodes have joined the head and are alive, whether usable or not."""
+    return sum(node["Alive"] for node in ray.nodes()) - 1
+
+
 def ip_addresses(selectors: Sequence[NodeSelector]) -> list[str]:
     """Return the addresses of the usable nodes that match any selector, in order and each once."""
     addresses = {

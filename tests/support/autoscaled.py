@@ -19,13 +19,13 @@ import psutil
 from ray.autoscaler._private.fake_multi_node.node_provider import (
     FAKE_HEAD_NODE_ID,
     FAKE_HEAD_NODE_TYPE,
-    FakeMultiNodeProvider,
 )
 
 from experiments.testbed import network, ray_start, testbed
 from experiments.testbed.testbed import HEAD, Testbed
 from tests.support.command import Command
 from tests.support.guardian import if_abandoned
+from tests.support.stuck_provider import StuckProvider
 
 IDLE_TIMEOUT_S = 3
 TIMEOUT_S = 120.0
@@ -43,6 +43,7 @@ _ENVIRONMENT = {
 }
 
 _HEAD_ENVIRONMENT = {
+    "PYTHONPATH": str(Path(__file__).parents[2]),  # The autoscaler imports its provider.
     "RAY_FAKE_CLUSTER": "1",
     "RAY_enable_autoscaler_v2": "1",
     "RAY_CLOUD_INSTANCE_ID": FAKE_HEAD_NODE_ID,
@@ -110,7 +111,10 @@ class Autoscaled:
 
 @contextmanager
 def autoscaled(*roles: str, has_jobs: bool = False) -> Iterator[Autoscaled]:
-    """Start a cluster with a group of 1-CPU workers for each value of the label `paxoscope`."""
+    """Start a cluster with a group of 1-CPU workers for each value of the label `paxoscope`.
+
+    A further group has a GPU and no CPUs. Its nodes never join.
+    """
     bed = testbed.allocate()
     with if_abandoned(sys.executable, "-m", "experiments", "testbed", "down", str(bed.number)):
         try:
@@ -155,7 +159,7 @@ def _config(roles: tuple[str, ...]) -> dict[str, object]:
         "idle_timeout_minutes": IDLE_TIMEOUT_S / 60,
         "provider": {
             "type": "external",  # Ray's wheel lacks the defaults of the type `fake_multinode`.
-            "module": f"{FakeMultiNodeProvider.__module__}.{FakeMultiNodeProvider.__name__}",
+            "module": f"{StuckProvider.__module__}.{StuckProvider.__name__}",
             "gcs_address": GCS,
             "use_node_id_as_ip": True,
             "disable_node_updaters": True,
@@ -165,6 +169,7 @@ def _config(roles: tuple[str, ...]) -> dict[str, object]:
         "head_node_type": FAKE_HEAD_NODE_TYPE,
         "available_node_types": {
             FAKE_HEAD_NODE_TYPE: {"resources": {"CPU": 0}, "node_config": {}, "max_workers": 0},
+            "gpu": worker | {"resources": {"GPU": 1}},
             **{role: worker | {"labels": {"paxoscope": role}} for role in roles},
         },
     }

@@ -1,16 +1,17 @@
 """A mock cluster in virtual time, whose launches are decided by Ray's real demand scheduler."""
 
-from collections import Counter
 from itertools import count
 from types import SimpleNamespace
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import pytest
 from ray.autoscaler.v2.instance_manager.config import NodeTypeConfig
 from ray.autoscaler.v2.scheduler import ResourceDemandScheduler, SchedulingRequest
+from ray.autoscaler.v2.schema import AutoscalerInstance
 from ray.autoscaler.v2.utils import ResourceRequestUtil
-from ray.core.generated.autoscaler_pb2 import GangResourceRequest
+from ray.core.generated.autoscaler_pb2 import GangResourceRequest, NodeState
 from ray.core.generated.common_pb2 import LabelSelectorOperator
+from ray.core.generated.instance_manager_pb2 import Instance, NodeKind
 
 from actors.cluster import autoscaler, cluster_status, ray_nodes
 from actors.cluster.cluster_status import AutoscalerReport
@@ -41,7 +42,11 @@ class Cloud:
         self.now_s = 0.0
         self.groups = {"any": Group(4)}
         self.has_autoscaler = True
+        self.version: Literal[1, 2] = 2
+        """The version that the autoscaler reports. It always decides as version 2 does."""
         self.is_reporting = True
+        self.busy_cpus: dict[str, float] = {}
+        """What other jobs use, by node."""
         self.placement_groups: list[_PlacementGroup] = []
         self._launched: dict[str, tuple[str, float]] = {}
         """The group of each node, and when it joins."""
@@ -50,11 +55,13 @@ class Cloud:
         clock = SimpleNamespace(monotonic=lambda: self.now_s, sleep=self.sleep)
         monkeypatch.setattr(autoscaler, "time", clock)
         monkeypatch.setattr(sweep_nodes, "time", clock)
-        monkeypatch.setattr(autoscaler, "_settled_nodes", set())
+        monkeypatch.setattr(autoscaler.NodeLease, "has_awaited_workers", False)
         monkeypatch.setattr(autoscaler, "placement_group", self._create)
         monkeypatch.setattr(autoscaler, "remove_placement_group", self.placement_groups.remove)
         monkeypatch.setattr(ray_nodes, "answering_nodes", self.nodes)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: True)
+        monkeypatch.setattr(ray_nodes, "worker_count", lambda: len(self.nodes()))
+        monkeypatch.setattr(cluster_status, "free_cpus", self._free_cpus)
         monkeypatch.setattr(cluster_status, "draining_nodes", set)
         monkeypatch.setattr(cluster_status, "autoscaler_report", self._report)
 
@@ -72,13 +79,22 @@ class Cloud:
 
     def nodes(self) -> Nodes:
         return {
-            name: RayNode({"paxoscope": group, "ray.io/node-id": name}, self.groups[group].cpus)
-            for name, (group, joins_at_s) in self._launched.items()
+            name: self._node(name)
+            for name, (_, joins_at_s) in self._launched.items()
             if joins_at_s <= self.now_s
         }
 
     def held(self) -> set[str]:
         return {group.selectors[0]["ray.io/node-id"] for group in self.placement_groups}
+
+    def _node(self, name: str) -> RayNode:
+        group, _ = self._launched[name]
+        return RayNode({"paxoscope": group, "ray.io/node-id": name}, self.groups[group].cpus)
+
+    def _free_cpus(self) -> dict[str, float]:
+        return {
+            name: self._node(name).cpus - self.busy_cpus.get(name, 0) for name in self._launched
+        }
 
     def _create(self, bundles, strategy="PACK", *, name, bundle_label_selector) -> _PlacementGroup:
         self._has_new_demand |= strategy == "STRICT_SPREAD"
@@ -89,10 +105,10 @@ class Cloud:
         if not self.has_autoscaler:
             return None
         round_id = self.now_s // ROUND_S if self.is_reporting else None
-        return AutoscalerReport(round_id, len(self._launched) - len(self.nodes()))
+        return AutoscalerReport(round_id, len(self._launched) - len(self.nodes()), self.version)
 
     def _scale_up(self) -> None:
-        """Ask the scheduler what an empty cluster would need, and launch the difference."""
+        """Launch the nodes that the scheduler asks for."""
         types = {
             name: NodeTypeConfig(name, 0, most, resources={"CPU": cpus}, labels={"paxoscope": name})
             for name, (cpus, most) in self.groups.items()
@@ -102,11 +118,30 @@ class Cloud:
             for number, group in enumerate(self.placement_groups)
             if group.strategy == "STRICT_SPREAD"
         ]
-        request = SchedulingRequest(True, types, max_num_nodes=99, gang_resource_requests=gangs)
-        present = Counter(group for group, _ in self._launched.values())
+        present = [self._instance(name, free) for name, free in self._free_cpus().items()]
+        request = SchedulingRequest(
+            True, types, max_num_nodes=99, gang_resource_requests=gangs, current_instances=present
+        )
         for launch in ResourceDemandScheduler().schedule(request).to_launch:
-            for _ in range(launch.count - present[launch.instance_type]):
+            for _ in range(launch.count):
                 self.launch(launch.instance_type, START_S)
+
+    def _instance(self, name: str, free_cpus: float) -> AutoscalerInstance:
+        node = self._node(name)
+        instance = Instance(
+            instance_id=name,
+            instance_type=node.labels["paxoscope"],
+            status=Instance.RAY_RUNNING,
+            node_id=name,
+            node_kind=NodeKind.WORKER,
+        )
+        state = NodeState(
+            node_id=name.encode(),
+            total_resources={"CPU": node.cpus},
+            available_resources={"CPU": free_cpus},
+            labels=node.labels,
+        )
+        return AutoscalerInstance(im_instance=instance, ray_node=state, cloud_instance_id=name)
 
 
 def _gang(name: str, group: _PlacementGroup) -> GangResourceRequest:

@@ -17,6 +17,7 @@ import sys
 from functools import cache
 from pathlib import Path
 
+import msgspec
 import psutil
 
 from actors.operating_system import skipping_unreadable_process
@@ -29,6 +30,14 @@ LAUNCHER_FILE = "~/ray_bootstrap_config.yaml"
 """The copy of the cluster file that `ray up` puts on the head. It stays after `ray down`."""
 
 _log = logging.getLogger(__name__)
+
+
+class _NodeType(msgspec.Struct):
+    min_workers: int = 0
+
+
+class _ClusterFile(msgspec.Struct):
+    available_node_types: dict[str, _NodeType]
 
 
 def find_cluster(address: str | None) -> str | None:
@@ -58,6 +67,18 @@ def describe_place(address: str | None) -> str:
     if cluster == AUTO:
         return "on the Ray cluster of this machine"
     return f"on the Ray cluster at {cluster}"
+
+
+def launched_workers() -> int:
+    """Return how many workers `ray up` starts for the head that runs here; 0 if there is none."""
+    if _launched_cluster() is None:
+        return 0
+    try:  # Despite its name, the head's copy is JSON.
+        text = Path(LAUNCHER_FILE).expanduser().read_bytes()
+        node_types = msgspec.json.decode(text, type=_ClusterFile).available_node_types
+    except (OSError, msgspec.DecodeError):
+        return 0
+    return sum(node_type.min_workers for node_type in node_types.values())
 
 
 def warn_of_idle_nodes(address: str | None) -> None:

@@ -58,7 +58,7 @@ DOUBLINGS_MAX = 5
 """How often a run is retried because of the machine's speed, usually with twice the dilation."""
 
 NODE_LOSSES_MAX = 3
-"""How often a run is retried because it lost a node. The run itself may be the cause."""
+"""How often a run is retried because it lost a node or its CPUs. The run itself may be the cause."""
 
 _log = logging.getLogger(__name__)
 
@@ -108,7 +108,7 @@ class RayBackend:
         """Execute runs one at a time, since each needs the machines for itself.
 
         Only the runs of a duet run together. A run or duet that loses a node is retried once the
-        node is replaced. A single run is also retried:
+        node is replaced, and likewise if another job takes its CPUs. A single run is also retried:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
         - with twice the dilation, once, if the machine kept the hosts from their peak;
@@ -141,13 +141,13 @@ class RayBackend:
             results = execute_together(partial(self._run_together, configs), len(runs))
             has_verdict = any(result.safety for result in results)
             is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
-            if is_final or not self._nodes.should_retry([*configs.values()]):
+            if is_final or not (reason := self._nodes.retry_reason([*configs.values()])):
                 clients_apart = self._nodes.clients_apart([*configs.values()])
                 results = [result._replace(clients_apart=clients_apart) for result in results]
                 return list(map(Ended, runs, results))
             losses += 1
             for run in runs:
-                yield Retrying(run, "a Ray node was lost; repeating the run")
+                yield Retrying(run, f"{reason}; repeating the run")
 
     def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
         """Execute a run, retry it as `run_all` describes, and yield its events."""
@@ -236,8 +236,8 @@ class RayBackend:
         try:
             with noticing_lost_head():
                 return run_async(self._measure_all(configs))
-        except (ClusterError, ConnectionFailed, FaultError) as error:
-            raise RunFailed(str(error)) from error
+        except (ClusterError, ConnectionFailed, FaultError, RunFailed) as error:
+            raise RunFailed(f"{error}{self._nodes.advice([*configs.values()])}") from error
 
     def _warn_of_shared_nodes(self, hosts: int, nodes: int) -> None:
         """Warn once if hosts share nodes of a cluster, whose user expects a machine for each."""

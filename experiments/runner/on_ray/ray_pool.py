@@ -20,6 +20,7 @@ from actors.cluster.node_selector import NodeSelector
 from actors.operating_system import allowed_cores, machine_id
 from actors.runtime.cores import CpuQuota, cpu_quota
 from experiments.errors import ConnectionFailed, RunFailed, WorkerLost
+from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 
 T = TypeVar("T")
@@ -46,7 +47,7 @@ class RayWorkerPool:
         with ExitStack() as opening:
             opening.enter_context(self._connection)
             opening.enter_context(noticing_lost_head())  # It also covers `__exit__`.
-            lease = NodeLease(self._sweep)
+            lease = NodeLease(self._sweep, launched_workers())
             opening.callback(lease.release)
             lease.acquire(Demand(hosts=(NodeSelector(),)))  # Tasks need one node, and use all.
             self.count = _count_cores()

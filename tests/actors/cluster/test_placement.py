@@ -189,6 +189,17 @@ def test_modelled_hosts_share_the_cpus_of_a_small_cluster(monkeypatch: pytest.Mo
     assert 15 * place._bundle["CPU"] <= 2
 
 
+def test_modelled_hosts_share_the_only_free_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    scheduler = Scheduler(monkeypatch, [FakeNode(4)] * 4, ["n3"] * 3)
+    placement = PlacementConfig(busy_cpus={"n0": 4, "n1": 4, "n2": 4, "n3": 2})
+    place = PlacementGroups(WorkloadConfig(client_actors=2, egress_mbit_s=100.0), placement)
+    run_in_virtual_time(place.reserve_bundles())
+    hosts, _ = scheduler.requests
+    assert hosts["strategy"] == "SPREAD"
+    assert hosts["bundle_label_selector"] == [{"ray.io/node-id": "in(n3)"}] * 3
+    assert 5 * place._bundle["CPU"] <= 2
+
+
 @pytest.mark.parametrize("full", ["n0", "n1"], ids=["hosts", "client_actors"])
 def test_a_busy_cluster_is_refused_after_a_timeout(
     monkeypatch: pytest.MonkeyPatch, short_timeouts: None, full: str

@@ -88,6 +88,84 @@ def test_a_drained_node_is_replaced_while_the_others_are_held(tmp_path: Path) ->
     assert_hosts_were_apart(tmp_path)
 
 
+BUSY_JOB = """
+import time, ray
+
+@ray.remote(num_cpus=1)
+class Trial:
+    def node(self):
+        return ray.get_runtime_context().get_node_id()
+
+ray.init(log_to_driver=False)
+trials = [Trial.remote() for _ in range(2)]
+print("ready", *ray.get([trial.node.remote() for trial in trials]))
+time.sleep(1000)
+"""
+
+STUCK_JOB = """
+import time, ray
+from actors.cluster.cluster_status import autoscaler_report
+
+ray.init(log_to_driver=False)
+call = ray.remote(num_cpus=0, num_gpus=1)(lambda: None).remote()
+while not autoscaler_report().pending_nodes:
+    time.sleep(0.2)
+print("ready")
+time.sleep(1000)
+"""
+
+PENDING_NODES = """
+import ray
+from actors.cluster.cluster_status import autoscaler_report
+
+ray.init()
+print(autoscaler_report().pending_nodes)
+"""
+
+ONE_HOST = "--no-report", "--set=replicas=1", "--set=duration_s=1"
+
+
+@contextmanager
+def other_job(cluster: Autoscaled, program: str) -> Iterator[list[str]]:
+    """Run a program, and return the words that it prints after "ready"."""
+    command = cluster.python("-c", program)
+    try:
+        yield command.read_until("ready").split()[1:]
+    finally:
+        command.kill()
+
+
+def test_a_cluster_whose_nodes_are_busy_grows_for_a_sweep(tmp_path: Path) -> None:
+    with (
+        autoscaled("any") as cluster,
+        other_job(cluster, BUSY_JOB) as busy,
+        sweep(cluster, tmp_path, "run", *ONE_HOST) as command,
+    ):
+        ended = command.ended()
+        assert ended.code == 0, ended
+        cluster.wait_for_workers(len(busy))
+        assert cluster.workers().keys() == set(busy)
+    runs = store.read_runs(tmp_path / "out")
+    assert_safe(*runs["safety"])
+    assert runs[["outcome", "clients_apart"]].to_numpy().tolist() == [["ok", 1]] * 2
+    assert "repeating" not in ended.out
+    assert ended.err.count("autoscaler") == 1, "the second run does not wait"
+
+
+def test_a_sweep_does_not_wait_for_the_pending_node_of_another_job(tmp_path: Path) -> None:
+    with (
+        autoscaled("any") as cluster,
+        other_job(cluster, STUCK_JOB),
+        sweep(cluster, tmp_path, "run", *ONE_HOST) as command,
+    ):
+        ended = command.ended()  # It times out long before the sweep would give the node up.
+        assert ended.code == 0, ended
+        assert cluster.python("-c", PENDING_NODES).ended().out.split()[-1] == "1"
+    assert_safe(*store.read_runs(tmp_path / "out")["safety"])
+    assert "did not join" not in ended.err
+    assert ended.err.count("autoscaler") == 1, "the second run does not wait"
+
+
 NOTEBOOK = """
 import time, ray
 from experiments.runner.on_ray.ray_backend import RayBackend

@@ -1,5 +1,6 @@
 """The rule that says whether a command runs on this machine or on a cluster."""
 
+import json
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -47,6 +48,16 @@ def autoscaler(*options: str) -> Iterator[None]:
             yield
         finally:
             process.kill()
+
+
+def test_the_workers_of_ray_up_are_known_only_while_its_head_runs(cluster_file: Path) -> None:
+    node_types = {"head": {}, "hosts": {"min_workers": 3}, "clients": {"min_workers": 1}}
+    cluster_file.write_text(json.dumps({"available_node_types": node_types}))
+    assert ray_address.launched_workers() == 0
+    with autoscaler(f"--autoscaling-config={cluster_file}"):
+        assert ray_address.launched_workers() == 4
+        cluster_file.write_text("provider: {type: local}")
+        assert ray_address.launched_workers() == 0
 
 
 def test_files_of_an_earlier_ray_do_not_lead_to_a_cluster(

@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from msgspec.structs import replace
 
-from actors.cluster.demand import matching_nodes
+from actors.cluster.demand import Fit, free_part, matching_nodes
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import download_runs
@@ -197,3 +197,61 @@ def test_hosts_leave_the_only_large_node_to_the_clients(lab: Lab, runs: int) -> 
     for placement in nodes.placements(configs):
         assert "n0" not in matching_nodes(lab.nodes(), *placement.host_selectors)
         assert "n0" in matching_nodes(lab.nodes(), placement.client_selector)
+
+
+@pytest.mark.parametrize("runs", [1, 2])
+def test_runs_are_placed_on_the_nodes_that_a_busy_cluster_adds(lab: Lab, runs: int) -> None:
+    lab.has_autoscaler = True
+    for _ in range(8):
+        lab.launch()
+    lab.busy_cpus = dict.fromkeys(lab.nodes(), 4)
+    configs = [RunConfig(client_actors=1)] * runs
+    nodes = SweepNodes(PlacementFloor())
+    nodes.prepare(configs, can_grow=True)
+    for placement in nodes.placements(configs):
+        free = free_part(lab.nodes(), placement.busy_cpus)
+        assert free.keys().isdisjoint(lab.busy_cpus)
+        assert placement.demand(configs[0]).fit(free) is Fit.ALL_APART
+
+
+def test_a_run_waits_for_busy_cpus_if_the_cluster_cannot_grow(lab: Lab) -> None:
+    lab.has_autoscaler = True
+    lab.groups = {"any": Group(4, nodes_max=4)}
+    for _ in range(4):
+        lab.launch()
+    lab.busy_cpus = {"n0": 4, "n1": 4}
+    nodes = SweepNodes(PlacementFloor())
+    nodes.prepare([RunConfig()], can_grow=True)
+    (placement,) = nodes.placements([RunConfig()])
+    assert (placement.busy_cpus, placement.fit_min) == ({}, Fit.ALL_APART)
+
+
+def test_a_run_whose_cpus_are_taken_is_retried_on_new_nodes(lab: Lab) -> None:
+    def crowd_out() -> None:
+        lab.busy_cpus = dict.fromkeys(lab.nodes(), 4)
+        raise RunFailed("hosts and clients need 4 CPUs")
+
+    lab.has_autoscaler = True
+    lab.during_runs = [crowd_out]
+    assert lab.sweep(replace(SUITE, repeats=1)) == [3]
+    assert len(lab.nodes()) == 8
+
+
+def test_a_modelled_host_whose_node_is_killed_gets_its_own(lab: Lab) -> None:
+    lab.has_autoscaler = True
+    config = RunConfig(client_actors=1, network_delay_ms=1.0, faults="1 kill node 1")
+    SweepNodes(PlacementFloor()).prepare([config], can_grow=True)
+    assert len(lab.nodes()) == 4
+
+
+@pytest.mark.parametrize(
+    ("version", "group", "is_named"), [(1, "host", True), (2, "host", False), (1, "any", False)]
+)
+def test_a_run_that_lacks_labelled_nodes_names_the_version_of_the_autoscaler(
+    monkeypatch: pytest.MonkeyPatch, version: int, group: str, is_named: bool
+) -> None:
+    cloud = Cloud(monkeypatch)
+    cloud.version, cloud.groups = version, {group: Group(1, nodes_max=2)}
+    *_, ended = RayBackend().run_all(expand(replace(SUITE, repeats=1)))
+    assert "CPUs" in ended.result.outcome
+    assert ("RAY_enable_autoscaler_v2=1" in ended.result.outcome) == is_named
