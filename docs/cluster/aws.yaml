@@ -1,4 +1,5 @@
-# A head for clients and three hosts on AWS, for Ray's cluster launcher: `ray up docs/cluster/aws.yaml`.
+# A head for clients and up to three hosts on AWS, for Ray's cluster launcher: `ray up docs/cluster/aws.yaml`.
+# Only the head runs at first. A sweep starts the hosts that it needs, and they end once they are idle.
 # Run the launcher in the checkout: it copies the current folder to every machine.
 # Enter an image with Python 3.11 or newer as ImageId, because Ray's default has 3.6.
 # This command prints the image of Ubuntu 24.04 (Python 3.12) for a region:
@@ -18,8 +19,8 @@ provider:
 auth:
   ssh_user: ubuntu
 
-max_workers: 3
-idle_timeout_minutes: 30
+max_workers: 3 # For more hosts, raise it here and below.
+idle_timeout_minutes: 10
 
 available_node_types:
   head:
@@ -30,14 +31,14 @@ available_node_types:
     resources: {}
     labels: {paxoscope: client_actor} # Runs the clients and no hosts.
   host:
-    min_workers: 3
+    min_workers: 0
     max_workers: 3
     node_config:
       InstanceType: c7i.xlarge
       ImageId: *image
       BlockDeviceMappings: *disk
     resources: {}
-    labels: {paxoscope: host}
+    labels: {paxoscope: host} # Needs version 2 of the autoscaler, which `ray up` uses by default.
 head_node_type: head
 
 file_mounts:

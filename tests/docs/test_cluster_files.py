@@ -14,6 +14,7 @@ from packaging.version import Version
 from ray.autoscaler._private.local.config import get_state_path
 from ray.autoscaler._private.util import prepare_config, validate_config
 
+from tests.support.cloud import assert_scales_from_zero
 from tests.support.command_parser import parse
 
 ROOT = Path(__file__).parents[2]
@@ -92,6 +93,15 @@ def test_the_script_reproduces_into_the_folder_that_it_names(
     with pytest.raises(SystemExit, match="1"):
         runpy.run_path(str(ROOT / "docs/cluster/reproduce.py"))
     assert f"cluster-results/{name}/report.html" in capsys.readouterr().out
+
+
+def test_the_hosts_on_aws_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:
+    config = _config(ROOT / "docs/cluster/aws.yaml")
+    vcpus = {"c7i.xlarge": 4, "c7i.2xlarge": 8}  # `ray up` gets them from AWS.
+    for node_type in config["available_node_types"].values():
+        node_type["resources"] = {"CPU": vcpus[node_type["node_config"]["InstanceType"]]}
+    assert "autoscaler_v2=0" not in str(config)
+    assert_scales_from_zero(config, monkeypatch)
 
 
 def test_aws_nodes_do_not_use_the_default_image_of_ray() -> None:

@@ -17,10 +17,14 @@ from typing import Any
 import jsonschema
 import pytest
 import yaml
+from ray.autoscaler._private.kuberay.autoscaling_config import (
+    _derive_autoscaling_config_from_ray_cr,
+)
 
 from experiments import __version__
 from experiments.suite import load_suite
 from tests.docs.pages import read
+from tests.support.cloud import assert_scales_from_zero
 
 FOLDER = Path(__file__).parents[2] / "docs" / "cluster" / "kubernetes"
 MANIFEST: dict[str, Any] = yaml.safe_load((FOLDER / "rayjob.yaml").read_text())
@@ -59,6 +63,8 @@ FIELDS: Mapping[str, Any] = {
     "rayClusterSpec": {
         "rayVersion": str,
         "authOptions": {"mode": str},
+        "enableInTreeAutoscaling": bool,
+        "autoscalerOptions": {"version": str, "idleTimeoutSeconds": int},
         "headGroupSpec": _GROUP,
         "workerGroupSpecs": [
             {**_GROUP, "groupName": str, "replicas": int, "minReplicas": int, "maxReplicas": int}
@@ -114,8 +120,16 @@ def refuse_unknown(schema: Any) -> Any:
 def test_the_job_runs_a_built_in_suite_on_the_cluster() -> None:
     program, command, suite, *options = shlex.split(MANIFEST["spec"]["entrypoint"])
     assert (program, command, options[:2]) == ("paxoscope", "run", ["--address", "auto"])
-    replicas = MANIFEST["spec"]["rayClusterSpec"]["workerGroupSpecs"][0]["replicas"]
+    replicas = MANIFEST["spec"]["rayClusterSpec"]["workerGroupSpecs"][0]["maxReplicas"]
     assert {config.replicas for config in load_suite(suite).points()} == {replicas}
+
+
+def test_the_hosts_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert _CLUSTER["enableInTreeAutoscaling"]
+    assert _CLUSTER["autoscalerOptions"]["version"] == "v2"
+    assert {group["replicas"] for group in _CLUSTER["workerGroupSpecs"]} == {0}
+    resource = {"metadata": {"name": "paxoscope", "namespace": "default"}, "spec": _CLUSTER}
+    assert_scales_from_zero(_derive_autoscaling_config_from_ray_cr(resource), monkeypatch)
 
 
 def test_the_image_has_the_tested_version_of_ray() -> None:

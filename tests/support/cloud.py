@@ -2,7 +2,7 @@
 
 from itertools import count
 from types import SimpleNamespace
-from typing import Literal, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 import pytest
 from ray.autoscaler.v2.instance_manager.config import NodeTypeConfig
@@ -15,8 +15,9 @@ from ray.core.generated.instance_manager_pb2 import Instance, NodeKind
 
 from actors.cluster import autoscaler, cluster_status, ray_nodes
 from actors.cluster.cluster_status import AutoscalerReport
-from actors.cluster.demand import Nodes, RayNode
+from actors.cluster.demand import Fit, Nodes, RayNode
 from experiments.runner.on_ray import sweep_nodes
+from experiments.suite.run_config import RunConfig
 
 ROUND_S = 5
 START_S = 100
@@ -142,6 +143,24 @@ class Cloud:
             labels=node.labels,
         )
         return AutoscalerInstance(im_instance=instance, ray_node=state, cloud_instance_id=name)
+
+
+def assert_scales_from_zero(config: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    """Assert that the labelled groups of an autoscaler's config grow from a head to fit a run."""
+    cloud = Cloud(monkeypatch)
+    cloud.groups = {}
+    for name, node_type in config["available_node_types"].items():
+        assert node_type.get("min_workers", 0) == 0
+        label, is_head = node_type["labels"]["paxoscope"], name == config["head_node_type"]
+        nodes_max = 1 if is_head else min(node_type["max_workers"], config["max_workers"])
+        cloud.groups[label] = Group(node_type["resources"]["CPU"], nodes_max)
+        if is_head:
+            cloud.launch(label)
+    modelled, real = RunConfig(network_delay_ms=1.0), RunConfig()
+    for run, fit, nodes in ((modelled, Fit.SHARED, 2), (real, Fit.ALL_APART, 4)):
+        demand = sweep_nodes.placement_of(run).demand(run)
+        acquired = autoscaler.NodeLease().acquire(demand)
+        assert (demand.fit(acquired), len(acquired)) == (fit, nodes)
 
 
 def _gang(name: str, group: _PlacementGroup) -> GangResourceRequest:

@@ -1,4 +1,4 @@
-# A head for clients and three hosts, which run the suite `demo`: kubectl apply -f rayjob.yaml
+# A head for clients and up to three hosts, which run the suite `demo`: kubectl apply -f rayjob.yaml
 # Replace REGISTRY in all places. docs/guides/kubernetes.md explains the rest.
 apiVersion: ray.io/v1
 kind: RayJob
@@ -11,6 +11,10 @@ spec:
   rayClusterSpec:
     rayVersion: 2.61.0 # The version in the image.
     authOptions: {mode: token} # Anyone who can connect to Ray can run code on it.
+    enableInTreeAutoscaling: true # A sweep starts the hosts that it needs.
+    autoscalerOptions:
+      version: v2 # Version 1 ignores the labels of the groups.
+      idleTimeoutSeconds: 300
     headGroupSpec:
       labels: {paxoscope: client_actor} # Clients run here, and no hosts.
       # Otherwise a pod with several interfaces takes the address of its default route.
@@ -40,8 +44,8 @@ spec:
                 limits: {cpu: "8", memory: 16Gi}
     workerGroupSpecs:
       - groupName: hosts
-        replicas: 3
-        minReplicas: 3
+        replicas: 0
+        minReplicas: 0
         maxReplicas: 3
         labels: {paxoscope: host}
         rayStartParams: *start
