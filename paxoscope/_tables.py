@@ -35,7 +35,7 @@ def runs(folder: str | PathLike[str]) -> pd.DataFrame:
 
 def measurements(
     folder: str | PathLike[str],
-    table: Literal["timeline", "latency", "service", "counters", "events", "phases"],
+    table: Literal["timeline", "latency", "service", "counters", "events", "phases", "placement"],
     run_ids: Iterable[str] | None = None,
 ) -> pd.DataFrame:
     """Return what was recorded during the runs of a result folder.
@@ -46,7 +46,8 @@ def measurements(
             of their latencies, and `"counters"` has the counters of each actor, all by time bin.
             `"service"` has the latencies of open-loop clients without the time before a request
             was sent. `"events"` has the faults and their consequences. `"phases"` has the latency
-            breakdown per serving host, for all requests and for the slowest 1%.
+            breakdown per serving host, for all requests and for the slowest 1%. `"placement"` has
+            the Ray node of each actor.
         run_ids: The runs to read, from the `run_id` column of `runs`. By default, all.
 
     Returns:

@@ -22,6 +22,7 @@ from actors.cluster import ray_nodes
 from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.actor_pool import ActorKind, ActorPool
 from actors.cluster.code_version import code_digest
+from actors.cluster.demand import Place
 from actors.cluster.node_actors import ClientActor, CoordinatorActor, ReplicaActor
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.pinning import CorePool
@@ -66,6 +67,8 @@ class ActorLifecycle:
     ) -> None:
         self.group = ActorGroup()
         self.placement = PlacementGroups(config, placement)
+        self.places: dict[NodeId, Place] = {}
+        """Where each actor runs. It is filled in one step, so another thread may copy it."""
         self._config = config
         self._sweep = placement.sweep
         self._run_id = run_id
@@ -84,15 +87,19 @@ class ActorLifecycle:
     async def start_all(self) -> None:
         """Place, create and connect all actors, and start the hosts. Raise ClusterError."""
         everyone = addresses(self._config)
-        await self.placement.reserve_bundles()
-        if self._pool is not None:
-            self.placement.prefer(self._pool.last_nodes)
+        await self._place(everyone)
         await self.create(everyone)
         timeout_s = _start_timeout_s(everyone)
         endpoints = self._endpoints(everyone)
         await self.group.call_all(everyone, "connect", endpoints, timeout_s, work_s=timeout_s)
         hosts = self.group.with_role("replica", "coordinator")
         await self.group.call_all(hosts, "start")
+
+    async def _place(self, everyone: Iterable[NodeId]) -> None:
+        await self.placement.reserve_bundles()
+        if self._pool is not None:
+            self.placement.prefer(self._pool.last_nodes)
+        self.places.update({actor: self.placement.place_of(actor) for actor in everyone})
 
     async def create(self, addresses: Collection[NodeId]) -> None:
         """Create actors, which restore what they have stored, and have them listen."""

@@ -87,6 +87,8 @@ class Cluster:
         self._lifecycle = self._lifecycle_class(
             config, placement, run_id, agents or self._own_agents, classes, pool=pool
         )
+        self.places = self._lifecycle.places
+        """The Ray node of each actor. Entering fills it, before the actors start."""
         self._group = self._lifecycle.group
         """The actors of the run, through which this class calls their methods by name."""
         self._measured: dict[tuple[NodeId, int], tuple[MetricsTable, CpuInterval]] = {}

@@ -19,6 +19,16 @@ class RayNode(NamedTuple):
     cpus: int
     cores: int | None = None
     """Its physical cores. They are surveyed only for pinned runs."""
+    address: str = ""
+    """Its IP address."""
+
+
+class Place(NamedTuple):
+    """The Ray node of an actor, as results record it."""
+
+    node_id: str
+    address: str
+    cpus: int
 
 
 Nodes = dict[str, RayNode]

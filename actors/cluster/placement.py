@@ -13,6 +13,7 @@ import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import permutations
+from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 import ray
@@ -24,6 +25,7 @@ from actors.cluster.demand import (
     Demand,
     Fit,
     Nodes,
+    Place,
     describe_shortage,
     free_part,
     matching_nodes,
@@ -68,7 +70,7 @@ class PlacementConfig(NamedTuple):
     client_selector: NodeSelector = NodeSelector()
     fit_min: Fit = Fit.NONE
     """The run fails rather than start with a worse placement."""
-    busy_cpus: BusyCpus = {}
+    busy_cpus: BusyCpus = MappingProxyType({})
     """The run is placed around these CPUs. It waits for any others that turn out to be busy."""
     sweep: str = ""
     """The name under which Ray lists the run's actors and placement groups."""
@@ -102,6 +104,7 @@ class PlacementGroups:
         self._busy_cpus = placement.busy_cpus
         self._sweep = placement.sweep
         self._bundle: dict[str, float] = BUNDLE
+        self._reachable: Nodes = {}
         self._groups: dict[Group, PlacementGroup] = {}
         self._nodes: dict[Group, dict[int, str]] = {}
 
@@ -129,6 +132,11 @@ class PlacementGroups:
     def node_of_actor(self, address: NodeId) -> str:
         """Return the id of the Ray node of an actor."""
         return self._nodes[_group_of(address)][address.number]
+
+    def place_of(self, address: NodeId) -> Place:
+        """Return the Ray node of an actor, with its address and all its CPUs."""
+        node_id = self.node_of_actor(address)
+        return Place(node_id, self._reachable[node_id].address, self._reachable[node_id].cpus)
 
     @property
     def node_count(self) -> int:
@@ -168,7 +176,8 @@ class PlacementGroups:
 
     async def _try_reserve(self) -> bool:
         """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
-        nodes = free_part(await ray_nodes.reachable_nodes(), self._busy_cpus)
+        self._reachable = await ray_nodes.reachable_nodes()
+        nodes = free_part(self._reachable, self._busy_cpus)
         if self._demand.fit(nodes) < self._fit_min:
             raise ClusterError("a node was lost before the run started")
         nodes = self._choose_bundle(nodes)

@@ -39,7 +39,7 @@ def usable_nodes() -> dict[str, RayNode]:
 
 def worker_count() -> int:
     """Return how many nodes have joined the head and are alive, whether usable or not."""
-    return sum(node["Alive"] for node in ray.nodes()) - 1
+    return len([node for node in ray.nodes() if node["Alive"]]) - 1
 
 
 def ip_addresses(selectors: Sequence[NodeSelector]) -> list[str]:
@@ -142,7 +142,10 @@ def _usable_records() -> list[dict[str, Any]]:
 
 def _nodes_by_id(nodes: list[dict[str, Any]]) -> dict[str, RayNode]:
     return {
-        node["NodeID"]: RayNode(node["Labels"], int(node["Resources"]["CPU"])) for node in nodes
+        node["NodeID"]: RayNode(
+            node["Labels"], int(node["Resources"]["CPU"]), address=node["NodeManagerAddress"]
+        )
+        for node in nodes
     }
 
 

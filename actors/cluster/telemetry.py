@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from actors.cluster.demand import Place
 from actors.protocols.clients.latency_histogram import Counts
 from actors.protocols.types import NodeId, ReplicaId
 from actors.runtime.metrics import EventRow
@@ -30,6 +31,13 @@ COUNTERS = ("completed", "cpu_s", "modelled_cpu_s", "network_bytes_in", "network
 GAUGES = ("view", "open_instances")
 """The gauges, which are reported as their latest values."""
 
+NODE_COUNTERS = (
+    "quota_cpu_s", "quota_exhausted_s", "machine_busy_s", "machine_idle_s", "interface_bytes_out",
+    "interface_bytes_in",
+)  # fmt: skip
+NODE_GAUGES = ("host_cores", "quota_cores", "link_mbit_s")
+"""These and `NODE_COUNTERS` describe a whole Ray node. Only actors with a `HostMeter` have them."""
+
 
 class TelemetryUpdate(NamedTuple):
     """The latest metrics of a run."""
@@ -41,13 +49,15 @@ class TelemetryUpdate(NamedTuple):
     """The histogram of all requests since the clients started; shape (BUCKETS,)."""
     hosts: Mapping[ReplicaId, Mapping[str, float]]
     """By host, in order: `cpu_cores`, counters and gauges, summed over its actors."""
+    nodes: Mapping[NodeId, Mapping[str, float]] = {}
+    """By actor that measures its Ray node: `NODE_COUNTERS` per second, and `NODE_GAUGES`."""
 
 
 class LiveMetrics:
     """The latest sample of each actor of a run. The driver has one for all its runs.
 
-    `events` holds the faults and view changes of the run so far. Another thread may read
-    `events` and call `latest`.
+    `events` holds the faults and view changes of the run so far, and `places` the Ray node of each
+    actor. Another thread may copy both, and call `latest`.
     """
 
     def __init__(self) -> None:
@@ -56,6 +66,7 @@ class LiveMetrics:
     def reset(self) -> None:
         """Remove the metrics of the previous run."""
         self.events: Sequence[EventRow] = ()
+        self.places: Mapping[NodeId, Place] = {}
         self._totals: dict[NodeId, Mapping[str, float]] = {}
         self._rates: dict[NodeId, Mapping[str, float]] = {}
         """Each actor's latest sample: its time, gauges, and the growth of counters per second."""
@@ -76,8 +87,9 @@ class LiveMetrics:
         if not before or totals["time_s"] <= before["time_s"]:
             return
         elapsed_s = totals["time_s"] - before["time_s"]
-        metrics = {name: totals[name] for name in ("time_s", *GAUGES) if name in totals}
-        for name in COUNTERS:
+        gauges = ("time_s", "leads", *GAUGES, *NODE_GAUGES)
+        metrics = {name: totals[name] for name in gauges if name in totals}
+        for name in (*COUNTERS, *NODE_COUNTERS):
             if name in totals:  # A restarted actor counts from 0 again.
                 metrics[name] = max(0.0, totals[name] - before.get(name, 0.0)) / elapsed_s
         # Another thread that sees the rates of a client actor must find its latencies, too.
@@ -105,7 +117,7 @@ class LiveMetrics:
         hosts = defaultdict(lambda: defaultdict(float))
         for actor, metrics in recent:
             if actor.role != "client_actor":
-                for name in metrics.keys() - {"time_s"}:
+                for name in metrics.keys() - {"time_s", *NODE_COUNTERS, *NODE_GAUGES}:
                     hosts[actor.number][name] += metrics[name]
         for host in hosts.values():
             host["cpu_cores"] = host["modelled_cpu_s" if models_cpu else "cpu_s"]
@@ -114,4 +126,5 @@ class LiveMetrics:
             throughput_rps=sum(client["completed"] for client in clients),
             latencies=np.sum(list(self._latencies.values()), axis=0),
             hosts=hosts,
+            nodes={actor: metrics for actor, metrics in recent if "machine_busy_s" in metrics},
         )

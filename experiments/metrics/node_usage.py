@@ -6,13 +6,16 @@ have no node samples.
 """
 
 import math
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
 from actors.faults import schedule
 from experiments.metrics.measurement_window import in_window, sums_in_window
-from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.measures import REAL_LIMITS, quotient
 from experiments.suite.run_config import RunConfig
 
 QUEUE_BYTES_MIN = 1500
@@ -28,7 +31,18 @@ _MEASURED = (
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
     "network_mbit_s_in",
 )  # fmt: skip
-_NO_NODES = pd.DataFrame(index=pd.Index([], int), columns=[*_GAUGES, *_MEASURED], dtype=float)
+_NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
+
+
+class NodeLoad(NamedTuple):
+    """How busy a Ray node is, in the terms of `usage_by_node`; nan where that is not measured."""
+
+    host_cores: float = math.nan
+    cpu_share: float = math.nan
+    """`quota_share` if the node has a CPU quota, and otherwise `machine_share`."""
+    link_share: float = math.nan
+    network_mbit_s_out: float = math.nan
+    network_mbit_s_in: float = math.nan
 
 
 def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
@@ -48,6 +62,50 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `queued_share`: the share of the time in which data was queued, which no slow reader causes.
     - `network_mbit_s_out`, `network_mbit_s_in`: the traffic of the interface.
     """
+    nodes = _usage_by_actor(config, counters)
+    return nodes.set_index(nodes["host"].astype(int))
+
+
+def load_by_actor(config: RunConfig, counters: pd.DataFrame) -> dict[str, NodeLoad]:
+    """Return the load in the measurement window, by each actor that has measured its node."""
+    nodes = _usage_by_actor(config, counters)
+    loads = nodes.assign(cpu_share=nodes["quota_share"].fillna(nodes["machine_share"]))
+    rows = loads[list(NodeLoad._fields)].to_numpy().tolist()
+    return dict(zip(nodes.index, map(NodeLoad._make, rows), strict=True))
+
+
+def live_load(latest: Mapping[str, float], dilation: float) -> NodeLoad:
+    """Return the load of a node now, from its meter's gauges and counts per second of the run."""
+    meter = defaultdict(lambda: math.nan, latest)
+    cpu_share = quotient(meter["machine_busy_s"], meter["machine_busy_s"] + meter["machine_idle_s"])
+    if "quota_cores" in latest:
+        used_share = meter["quota_cpu_s"] / meter["quota_cores"] / dilation
+        cpu_share = float(np.fmax(used_share, min(meter["quota_exhausted_s"] / dilation, 1.0)))
+    out_mbit_s = meter["interface_bytes_out"] * 8e-6 / dilation
+    in_mbit_s = meter["interface_bytes_in"] * 8e-6 / dilation
+    link_share = quotient(max(out_mbit_s, in_mbit_s), meter["link_mbit_s"])
+    return NodeLoad(meter["host_cores"], cpu_share, link_share, out_mbit_s, in_mbit_s)
+
+
+def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
+    """Return the columns of a run about the nodes of its hosts: the weakest, or the busiest."""
+    nodes = usage_by_node(config, counters)
+    hosts = nodes[nodes.index >= 0]
+    # Ray's overhead matters where the quota is tightest.
+    busiest_first = hosts.sort_values("quota_share", ascending=False)
+    # The settings already record a deliberate slowdown, so report the full limits.
+    is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
+    limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
+    return {
+        **{key: float(limits[key]) for key in REAL_LIMITS},
+        "own_node": float(hosts["own_node"].min()),
+        **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
+        "congested_share": float(hosts["congested_share"].max()),
+        "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
+    }
+
+
+def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     if "host_cores" not in counters:
         return _NO_NODES
     span = config.warmup_s, config.duration_s
@@ -82,22 +140,4 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
         queued_share=waits["send_queue_bytes"].groupby(queues["actor"]).mean(),
         network_mbit_s_out=sums["interface_bytes_out"].where(link_bytes > 0) * 8e-6 / real_s,
         network_mbit_s_in=sums["interface_bytes_in"].where(link_bytes > 0) * 8e-6 / real_s,
-    ).set_index(nodes["host"].astype(int))
-
-
-def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
-    """Return the columns of a run about the nodes of its hosts: the weakest, or the busiest."""
-    nodes = usage_by_node(config, counters)
-    hosts = nodes[nodes.index >= 0]
-    # Ray's overhead matters where the quota is tightest.
-    busiest_first = hosts.sort_values("quota_share", ascending=False)
-    # The settings already record a deliberate slowdown, so report the full limits.
-    is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
-    limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
-    return {
-        **{key: float(limits[key]) for key in REAL_LIMITS},
-        "own_node": float(hosts["own_node"].min()),
-        **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
-        "congested_share": float(hosts["congested_share"].max()),
-        "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
-    }
+    )

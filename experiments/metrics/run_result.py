@@ -22,6 +22,7 @@ from actors.runtime.tracing.trace import Trace
 from experiments.metrics.breakdown import phase_rows
 from experiments.metrics.history_file import to_edn
 from experiments.metrics.measurement_window import measured_window
+from experiments.metrics.placement_rows import Places, measured_rows
 from experiments.metrics.stopping_rule import StoppingRule
 from experiments.schema.phases import ALL, mean_phases
 from experiments.schema.rows import as_run
@@ -45,7 +46,7 @@ class RunResult(NamedTuple):
     safety: str
     """"ok", or the guarantee that was broken."""
     tables: Mapping[str, pd.DataFrame]
-    """A table for each of `TABLES`, and `operations`, which is not stored."""
+    """The `TABLES`, and `operations`, which is not stored. Simulations have no `placement`."""
     linearizability_checked: float = 0.0
     """The share of the requests whose replies were checked."""
     nodes: int = 0
@@ -91,6 +92,11 @@ class RunResult(NamedTuple):
         longer_leg_ms = max(means_ms["phase_ms_to_host"], means_ms["phase_ms_to_client"])
         error_ms = min(1e3 * clock_error_s(traces), float(longer_leg_ms)) if rows else math.nan
         return self._replace(tables={**self.tables, "phases": phases}, clock_error_ms=error_ms)
+
+    def with_placement(self, config: RunConfig, places: Places) -> "RunResult":
+        """Return this result of a run on Ray with the table `placement`."""
+        rows = measured_rows(self.measured_config(config), places, self.tables["counters"])
+        return self._replace(tables={**self.tables, "placement": pd.DataFrame(rows)})
 
     @classmethod
     def failed(cls, reason: str) -> "RunResult":

@@ -31,6 +31,20 @@ PHASES_COLUMNS: Columns = {
     "samples": int,
     **dict.fromkeys(PHASE_COLUMNS, float),
 }
+PLACEMENT_COLUMNS: Columns = {
+    "actor": str,
+    "role": str,
+    "number": int,
+    "leads": bool,
+    "node_id": str,
+    "address": str,
+    "cpus": int,
+    "host_cores": float,
+    "cpu_share": float,
+    "link_share": float,
+    "network_mbit_s_out": float,
+    "network_mbit_s_in": float,
+}
 
 TABLES: Mapping[str, Columns] = {
     "timeline": TIMELINE_COLUMNS,
@@ -39,4 +53,5 @@ TABLES: Mapping[str, Columns] = {
     "counters": COUNTERS_COLUMNS,
     "events": EVENTS_COLUMNS,
     "phases": PHASES_COLUMNS,
+    "placement": PLACEMENT_COLUMNS,
 }

@@ -16,6 +16,7 @@ from msgspec import Struct
 
 from actors.runtime.metrics import EventRow
 from experiments.storage.atomic_files import replace_file
+from experiments.storage.run_placement import Placement
 from experiments.suite.run_config import RunConfig
 
 PROGRESS_FILE = "progress.json"
@@ -62,6 +63,8 @@ class CurrentRun(Struct, frozen=True, kw_only=True):
     """The latest faults and their consequences, in order, as in the table of events."""
     repeat_reason: str = ""
     """Why the run was retried, or was added to the repeats that the suite asks for."""
+    placement: Placement | None = None
+    """Its Ray nodes, once its actors are placed. Their load follows with the first sample."""
 
     @property
     def is_live(self) -> bool:

@@ -10,6 +10,7 @@
     counters/<run_id>.parquet    counters by actor and bin
     events/<run_id>.parquet      faults that took effect, and their consequences
     phases/<run_id>.parquet      latency breakdown by serving host; older runs have no such file
+    placement/<run_id>.parquet   each actor's Ray node; simulated and older runs have no such file
     unsafe/<run_id>/             an unsafe run's history and the logs of real hosts
     replaced/<run_id>/           the row and tables of a misplaced run that was repeated
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
@@ -324,7 +325,7 @@ def measurements(
     tables = []
     for run_id in run_ids:
         digests = digests_of(checksums_by_run.get(run_id))
-        if run_id in checksums_by_run and name not in digests:  # The run is older than the table.
+        if run_id in checksums_by_run and name not in digests:  # The table is optional.
             continue
         path = table_path(folder, name, run_id)
         table = read_table(path, folder, digests.get(name, ""))
@@ -352,6 +353,8 @@ events = partial(measurements, "events")
 """Faults and their consequences."""
 phases = partial(measurements, "phases")
 """The latency breakdown by serving host. Runs without a breakdown have no rows."""
+placement = partial(measurements, "placement")
+"""The Ray node of each actor. Simulations and older runs have no rows."""
 
 
 def _check_columns(table: pd.DataFrame, columns: Iterable[str], where: Path) -> None:

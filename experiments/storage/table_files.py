@@ -30,7 +30,7 @@ _CHECKSUM_BLOCK_BYTES = len(_MARK) + _CRC_BYTES
 
 
 _TABLES_OF_ALL_RELEASES = ("timeline", "latency", "service", "counters", "events")
-_ADDED_TABLES = ("phases",)
+_ADDED_TABLES = ("phases", "placement")
 
 
 class ResultsError(InputError):

@@ -44,7 +44,7 @@ class SystemLifecycle(ActorLifecycle):
             raise ClusterError(str(error)) from error
         group = self.group
         everyone = addresses(self._config)
-        await self.placement.reserve_bundles()
+        await self._place(everyone)
         await self._launch(everyone)
         replicas = group.with_role("replica")
         clients = group.with_role("client_actor")

@@ -58,7 +58,7 @@ DOUBLINGS_MAX = 5
 """How often a run is retried because of the machine's speed, usually with twice the dilation."""
 
 NODE_LOSSES_MAX = 3
-"""How often a run is retried because it lost a node or its CPUs. The run itself may be the cause."""
+"""How often a run is retried after losing a node or its CPUs. The run itself may be the cause."""
 
 _log = logging.getLogger(__name__)
 
@@ -254,12 +254,16 @@ class RayBackend:
     async def _measure_all(self, configs: Mapping[str, RunConfig]) -> list[RunResult]:
         start = asyncio.Barrier(len(configs))
         windows = [StoppingRule.of(config, config.load_s) for config in configs.values()]
-        runs = zip(
-            configs.items(), self._nodes.placements([*configs.values()]), windows, strict=True
-        )
+        placements = self._nodes.placements([*configs.values()])
+        clusters = list(map(self._cluster, configs.values(), configs, placements))
+        if self._telemetry is not None:
+            self._telemetry.places = clusters[0].places
+        lives = [self._telemetry, *[None] * (len(configs) - 1)]  # It describes only the first run.
         measuring = [
-            asyncio.ensure_future(self._measure(config, run_id, placement, window, start))
-            for (run_id, config), placement, window in runs
+            asyncio.ensure_future(_measure(cluster, config, window, live, start))
+            for cluster, config, window, live in zip(
+                clusters, configs.values(), windows, lives, strict=True
+            )
         ]
         try:
             measured = await asyncio.gather(*measuring)
@@ -267,47 +271,45 @@ class RayBackend:
             for task in measuring:
                 task.cancel()
             await asyncio.wait(measuring)
-        return list(map(self._result, configs.values(), measured, windows))
+        return list(map(self._result, configs.values(), clusters, measured, windows))
+
+    def _cluster(self, config: RunConfig, run_id: str, placement: PlacementConfig) -> Cluster:
+        workload = config.workload_config()
+        arguments = workload, placement, run_id, self._agents
+        if is_system(workload.protocol):
+            return SystemCluster(*arguments, SYSTEM_ACTORS, set_node_speeds=set_node_speeds)
+        actor_classes = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
+        return Cluster(*arguments, actor_classes, pool=self._pool, set_node_speeds=set_node_speeds)
 
     def _result(
-        self, config: RunConfig, measured: RunMetrics, steady: StoppingRule | None
+        self, config: RunConfig, cluster: Cluster, measured: RunMetrics, steady: StoppingRule | None
     ) -> RunResult:
         self._warn_of_shared_nodes(config.replicas, measured.nodes)
         result = to_tables(measured, steady).with_breakdown(config, measured.traces)
+        result = result.with_placement(config, cluster.places)
         return invalidate_if_late(result.measured_config(config), result)
 
-    async def _measure(
-        self,
-        config: RunConfig,
-        run_id: str,
-        placement: PlacementConfig,
-        steady: StoppingRule | None,
-        start: asyncio.Barrier,
-    ) -> RunMetrics:
-        """Start the hosts and the clients, apply the load and the faults, and collect the metrics.
 
-        The load begins once all runs at `start` are ready. With `steady`, the run ends as soon as
-        its results have converged.
-        """
-        workload = config.workload_config()
-        actor_classes = NULL_ACTORS if config.backend == "null_actor" else ACTOR_CLASSES
-        arguments = workload, placement, run_id, self._agents
-        if is_system(workload.protocol):
-            cluster: Cluster = SystemCluster(
-                *arguments, SYSTEM_ACTORS, set_node_speeds=set_node_speeds
-            )
-        else:
-            cluster = Cluster(
-                *arguments, actor_classes, pool=self._pool, set_node_speeds=set_node_speeds
-            )
-        async with cluster:
-            is_shown = await start.wait() == 0  # Live metrics describe a single run.
-            await cluster.run(
-                config.load_s,
-                config.fault_schedule(),
-                config.warmup_s,
-                self._telemetry if is_shown else None,
-                steady.is_enough if steady else None,
-                load_store_first=True,
-            )
-            return await cluster.measurements()
+async def _measure(
+    cluster: Cluster,
+    config: RunConfig,
+    steady: StoppingRule | None,
+    live: LiveMetrics | None,
+    start: asyncio.Barrier,
+) -> RunMetrics:
+    """Start the hosts and the clients, apply the load and the faults, and collect the metrics.
+
+    The load begins once all runs at `start` are ready. With `steady`, the run ends as soon as its
+    results have converged.
+    """
+    async with cluster:
+        await start.wait()
+        await cluster.run(
+            config.load_s,
+            config.fault_schedule(),
+            config.warmup_s,
+            live,
+            steady.is_enough if steady else None,
+            load_store_first=True,
+        )
+        return await cluster.measurements()

@@ -30,9 +30,11 @@ from actors.protocols.clients.latency_histogram import (
     bucket_value_s,
     percentile_s,
 )
+from experiments.metrics.placement_rows import live_rows
 from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.state import CommandProgress
 from experiments.storage import progress_file
+from experiments.storage.run_placement import to_placement
 from experiments.suite import RunSpec, describe_run
 
 if TYPE_CHECKING:  # Ray is slow to import, and not needed until a run on it is exported.
@@ -101,6 +103,7 @@ class ProgressWriter(SweepObserver):
         self._retry_reasons: dict[str, str] = {}  # By run_id.
         self._last_with_lines: progress_file.CurrentRun | None = None
         self._samples: deque[progress_file.ProgressSample] = deque()
+        self._update: TelemetryUpdate | None = None  # The one behind the last sample.
         self._latencies: Counts  # The histogram of the current run at its last sample.
         self._lock = Lock()  # Keeps a late sample of one run out of the samples of the next run.
         self._is_stopping = Event()
@@ -121,6 +124,7 @@ class ProgressWriter(SweepObserver):
             self.telemetry.reset()
             samples_max = min(MAX_SAMPLES, HOST_SAMPLES_MAX // run.config.replicas)
             self._samples = deque(maxlen=samples_max)
+            self._update = None
             self._latencies = np.zeros(BUCKETS, np.int64)
 
     def retried(self, run: RunSpec, reason: str) -> None:
@@ -143,6 +147,7 @@ class ProgressWriter(SweepObserver):
         update = self.telemetry.latest(models_cpu=run.config.models_cpu)
         if update is None or (self._samples and update.time_s <= self._samples[-1].time_s):
             return
+        self._update = update
         new_latencies = update.latencies - self._latencies
         self._latencies = update.latencies
         hosts = {
@@ -182,6 +187,7 @@ class ProgressWriter(SweepObserver):
         )
 
     def _describe_current_run(self, run: RunSpec) -> progress_file.CurrentRun:
+        places = dict(self.telemetry.places)
         return progress_file.CurrentRun(
             run_id=run.run_id,
             name=describe_run(self._state.plan.suite, run),
@@ -189,6 +195,7 @@ class ProgressWriter(SweepObserver):
             moments=tuple(self._samples),
             events=tuple(self.telemetry.events[-EVENTS_MAX:]),
             repeat_reason=self._repeat_reason(run),
+            placement=to_placement(live_rows(run.config, places, self._update)),
         )
 
     def _repeat_reason(self, run: RunSpec) -> str:

@@ -15,7 +15,8 @@ from actors.cluster.node_selector import parse_for_hosts
 
 def _fake_node(monkeypatch: pytest.MonkeyPatch, **fields: Any) -> None:
     """Make `ray.nodes` return one node, with these fields."""
-    known = {"NodeID": "n1", "Alive": True, "Labels": {}, "Resources": {}, **fields}
+    known = {"NodeID": "n1", "Alive": True, "Labels": {}, "Resources": {}}
+    known |= {"NodeManagerAddress": "127.0.0.1", **fields}
     monkeypatch.setattr(ray_nodes.ray, "nodes", lambda: [known])
     monkeypatch.setattr(cluster_status, "draining_nodes", set)
 
@@ -41,7 +42,7 @@ def test_silent_nodes_are_left_out_unless_all_are_silent(monkeypatch: pytest.Mon
             ray_nodes, "_is_reachable", lambda node, it=answering: node["NodeID"] == it
         )
         assert asyncio.run(ray_nodes.reachable_nodes()) == dict.fromkeys(
-            found, RayNode({"a": "b"}, 2)
+            found, RayNode({"a": "b"}, 2, address="127.0.0.1")
         )
 
 

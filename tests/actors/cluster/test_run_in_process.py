@@ -8,6 +8,7 @@ import pytest
 from actors.cluster import actor_group, node_actors, placement, ray_nodes, run_actors
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.cluster import Cluster
+from actors.cluster.demand import Place
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector
 from actors.cluster.telemetry import LiveMetrics
@@ -65,6 +66,9 @@ class Placement:
     def node_of_actor(self, address: NodeId) -> str:
         return 56 * "1"
 
+    def place_of(self, address: NodeId) -> Place:
+        return Place(self.node_of_actor(address), LOOPBACK, 8)
+
     def release(self) -> None:
         pass
 
@@ -119,6 +123,8 @@ def test_a_run_returns_metrics_of_all_actors_and_updates_live_metrics() -> None:
     assert update is not None
     assert update.throughput_rps > 0
     assert list(update.hosts) == [0, 1, 2]
+    assert [host["leads"] for host in update.hosts.values()] == [1, 0, 0]
+    assert list(update.nodes) == [NodeId("replica", host) for host in range(3)]
 
 
 @pytest.mark.system

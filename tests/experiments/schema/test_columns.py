@@ -49,7 +49,7 @@ def test_every_column_of_the_table_of_runs_is_described() -> None:
     assert sorted(described("runs")) == sorted({*columns, "checksums"})
 
 
-@pytest.mark.parametrize("table", ["timeline", "latency", "events"])
+@pytest.mark.parametrize("table", ["timeline", "latency", "events", "placement"])
 def test_every_column_of_a_table_over_time_is_described(table: str) -> None:
     assert described(table) == ["run_id", *TABLES[table]]
 

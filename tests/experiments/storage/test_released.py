@@ -22,7 +22,15 @@ THROUGHPUT_RPS = {
     ("open loop", "jpaxos"): 1_990.0,
     ("open loop", "spaxos"): 1_991.7,
 }
-ROWS = {"timeline": 54, "latency": 513, "service": 441, "counters": 279, "events": 4, "phases": 0}
+ROWS = {
+    "timeline": 54,
+    "latency": 513,
+    "service": 441,
+    "counters": 279,
+    "events": 4,
+    "phases": 0,
+    "placement": 0,
+}
 
 
 @pytest.fixture

@@ -27,6 +27,7 @@ READERS = {
     "counters": store.counters,
     "events": store.events,
     "phases": store.phases,
+    "placement": store.placement,
 }
 EMPTY_TABLES = {name: pd.DataFrame(columns=list(columns)) for name, columns in TABLES.items()}
 """The tables of a run that failed."""

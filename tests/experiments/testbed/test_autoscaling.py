@@ -148,6 +148,7 @@ def test_a_cluster_whose_nodes_are_busy_grows_for_a_sweep(tmp_path: Path) -> Non
     runs = store.read_runs(tmp_path / "out")
     assert_safe(*runs["safety"])
     assert runs[["outcome", "clients_apart"]].to_numpy().tolist() == [["ok", 1]] * 2
+    assert set(store.placement(tmp_path / "out")["node_id"]).isdisjoint(busy)
     assert "repeating" not in ended.out
     assert ended.err.count("autoscaler") == 1, "the second run does not wait"
 

@@ -1,5 +1,6 @@
 """Runs, jobs and faults on a Ray cluster of several hosts on one machine."""
 
+import json
 import subprocess
 import sys
 import time
@@ -12,7 +13,7 @@ import pytest
 
 from actors.runtime.host_meter import host_cores
 from experiments.errors import InputError, RunFailed
-from experiments.storage import store
+from experiments.storage import Placement, progress_file, read_placement, store
 from experiments.testbed import cgroups
 from experiments.testbed import testbed as beds
 from experiments.testbed.testbed import Testbed
@@ -248,6 +249,48 @@ def test_a_job_runs_on_several_hosts_and_its_results_are_fetched(
     assert ended.code == 0, ended
     (outcome,) = store.read_runs(home)["outcome"]
     assert outcome == "ok"
+
+
+def _ray_list(bed: Testbed, kind: str) -> list[dict[str, str]]:
+    words = ["-m", "ray.scripts.scripts", "list", kind, "--limit=10000", "--format=json"]
+    command = bed.command([sys.executable, *words])
+    return json.loads(subprocess.check_output(command, env=bed.environment()))
+
+
+def _live_placement(out: Path) -> Placement:
+    """Wait until the progress file has the traffic of every node, and return its placement."""
+    wait_for_replies(out)
+    while (progress := progress_file.load(out)) and progress.run:
+        if all(node.network_mbit_s_out for node in progress.run.placement.nodes):
+            return progress.run.placement
+        time.sleep(0.1)  # The file is written twice a second.
+    raise AssertionError("the run has ended")
+
+
+@pytest.mark.long
+def test_the_placement_is_shown_live_and_in_ray_and_then_stored(
+    bed: Testbed, tmp_path: Path
+) -> None:
+    settings = "protocol=spaxos", "client_actors=1", "duration_s=5", LIGHT
+    with _sweep(bed, tmp_path, *settings) as sweep:
+        live = _live_placement(sweep.out)
+        (run_id,) = sweep.rows()["run_id"]
+    stored = read_placement(sweep.out, run_id)
+    actors = {
+        (each["name"].rpartition("/")[0], each["node_id"]) for each in _ray_list(bed, "actors")
+    }
+    groups = {each["name"].rpartition("/")[0] for each in _ray_list(bed, "placement-groups")}
+    assert groups >= {"paxoscope/big/hosts", "paxoscope/big/client_actors"}
+    for placement in (live, stored):
+        *hosts, clients = placement.nodes
+        assert (placement.leader, clients.client_actors, clients.replicas) == (0, (0,), ())
+        assert {node.name for node in hosts} == set(map(bed.ip, bed.hosts))
+        for host, node in enumerate(hosts):
+            assert node.replicas == node.coordinators == (host,)
+            assert (f"paxoscope/big/replica-{host}", node.node_id) in actors
+            assert node.cpu_share > 0
+            busier_mbit_s = max(node.network_mbit_s_out, node.network_mbit_s_in)
+            assert node.link_share == pytest.approx(busier_mbit_s / LIMITS.rate_mbit_s)
 
 
 @pytest.mark.long

@@ -31,5 +31,8 @@ def row_of(run_id: str, **values: object) -> Row:
 def tables() -> dict[str, pd.DataFrame]:
     """Return tables none of which is empty."""
     tables = measured(CONFIG).tables
-    phases = pd.DataFrame([{column: kind(1) for column, kind in TABLES["phases"].items()}])
-    return tables | {"service": tables["latency"], "phases": phases}
+    added = {
+        name: pd.DataFrame([{column: kind(1) for column, kind in TABLES[name].items()}])
+        for name in ("phases", "placement")
+    }
+    return tables | {"service": tables["latency"], **added}

@@ -11,7 +11,7 @@ import paxoscope
 from actors.cluster.external_systems.process import FOLDER_PREFIX
 from experiments.errors import RunFailed
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.storage import store
+from experiments.storage import store, to_placement
 from experiments.suite.run_config import RunConfig
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
@@ -47,6 +47,11 @@ def test_etcd_is_linearizable_if_its_leaders_are_killed_and_paused(live: RayBack
     before = counters[(counters["time_s"] < killed["time_s"]) & (counters["leads"] == 1)]
     assert killed["target"] == f"host-{before.sort_values('time_s')['host'].iloc[-1]}"
     assert counters["unknown"].sum() > 0
+    placement = to_placement(result.tables["placement"].to_dict("records"))
+    (node,) = placement.nodes
+    assert (node.replicas, len(node.client_actors)) == ((0, 1, 2), config.client_actors)
+    assert placement.leader in node.replicas
+    assert node.cpu_share > 0
     assert_nothing_is_left()
 
 

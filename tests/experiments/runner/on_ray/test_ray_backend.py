@@ -78,13 +78,15 @@ def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> 
     for name, columns in TABLES.items():
         table = measured.tables[name]
         assert list(table.columns[: len(columns)]) == list(columns)
-        assert table[list(columns)].notna().all(axis=None)
+        always_known = [key for key in columns if not key.startswith(("link_", "network_"))]
+        assert table[always_known].notna().all(axis=None)
     timeline, counters = measured.tables["timeline"], measured.tables["counters"]
     assert timeline["completed"].sum() == measured.tables["latency"]["count"].sum() > 0
     actors = counters.drop_duplicates("actor").groupby("role")["host"].agg(sorted).to_dict()
     hosts = list(range(config.replicas))
     coordinators = {"coordinator": hosts} if PROTOCOLS.find(config.protocol).coordinator else {}
     assert actors == {"replica": hosts, "client_actor": [-1] * config.client_actors} | coordinators
+    assert sorted(measured.tables["placement"]["actor"]) == sorted(set(counters["actor"]))
     answered = timeline.groupby("client_actor")["completed"].sum()
     assert (answered > 0).sum() == len(actors["client_actor"])
     assert not counters.duplicated(["actor", "bin"]).any()

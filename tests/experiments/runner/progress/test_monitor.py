@@ -10,8 +10,10 @@ import numpy as np
 import pytest
 import ray.util.metrics
 
+from actors.cluster.demand import Place
 from actors.cluster.telemetry import LiveMetrics, TelemetryUpdate
 from actors.protocols.clients import latency_histogram
+from actors.protocols.types import NodeId
 from experiments.runner.progress import monitor as monitor_module
 from experiments.runner.progress.monitor import (
     BOUNDS,
@@ -24,6 +26,7 @@ from experiments.runner.progress.monitor import (
 )
 from experiments.storage import progress_file
 from experiments.storage.progress_file import HostUsage, Progress
+from experiments.storage.run_placement import PlacedNode, Placement
 from experiments.suite import RunSpec, Suite, expand
 from tests.support.progress_views import Broadcast, progress_of
 
@@ -121,6 +124,30 @@ def test_the_first_of_several_current_runs_is_shown_and_others_are_counted(
         alone = watched.wait_for(lambda progress: progress.other_running == 0)
     shown = [each.run.run_id for each in (all_three, without_another, alone) if each.run]
     assert shown == [runs[0].run_id, runs[0].run_id, runs[2].run_id]
+
+
+def test_the_placement_is_shown_before_the_first_sample_and_then_gets_its_load(
+    tmp_path: Path, watched: Watched
+) -> None:
+    replica = NodeId("replica", 0)
+    monitor, sweep = monitored(tmp_path, SUITE)
+    with monitor:
+        sweep.started(RUNS[0])
+        assert watched.wait_for(lambda progress: bool(progress.run)).run.placement is None
+        monitor.telemetry.places = {replica: Place("n0", "192.0.2.1", 4)}
+        placed = watched.wait_for(lambda progress: bool(progress.run.placement)).run.placement
+        node = PlacedNode(name="192.0.2.1", node_id="n0", cpus=4, replicas=(0,))
+        assert placed == Placement(nodes=(node,))
+        meters = {replica: {"machine_busy_s": 1.0, "machine_idle_s": 3.0}}
+        watched.latest = update(1, [1e-3], {0: HOST | {"leads": 1}})._replace(nodes=meters)
+        watched.wait_for(lambda progress: bool(progress.run.moments))
+        loaded = progress_file.load(tmp_path).run.placement
+        assert (loaded.leader, loaded.nodes[0].cpu_share) == (0, 0.25)
+        watched.latest = None
+        sweep.finished(RUNS[0], ROW)
+        sweep.started(RUNS[1])
+        later = watched.wait_for(lambda progress: progress.ended == 1 and bool(progress.run))
+        assert later.run.placement is None
 
 
 def test_each_sample_has_the_latencies_since_the_previous_one(

@@ -27,8 +27,9 @@ CONFIG = RunConfig(protocol="spaxos", **BASE)
 def test_a_run_makes_all_tables() -> None:
     measured = simulate(CONFIG)
     assert (measured.outcome, measured.safety) == ("ok", "ok")
-    for name, columns in TABLES.items():
-        assert set(columns) <= set(measured.tables[name].columns), name
+    assert "placement" not in measured.tables
+    for name in TABLES.keys() - {"placement"}:
+        assert set(TABLES[name]) <= set(measured.tables[name].columns), name
     timeline = measured.tables["timeline"]
     assert timeline["completed"].sum() == measured.tables["latency"]["count"].sum() > 0
     assert set(measured.tables["counters"]["role"]) == {"replica", "coordinator", "client_actor"}
@@ -138,7 +139,7 @@ def test_a_run_fails_early_if_loading_would_take_hours() -> None:
 def test_other_processes_make_the_same_tables_in_the_order_of_the_requested_runs() -> None:
     configs = [RunConfig(**BASE | {"duration_s": 0.8}), CONFIG]
     for here, there in zip(map(simulate, configs), run_parallel(configs), strict=True):
-        for name in TABLES:
+        for name in TABLES.keys() - {"placement"}:
             assert here.tables[name].equals(there.tables[name]), name
 
 

@@ -1,0 +1,94 @@
+"""The placement of one run on Ray: its nodes with their actors, stored or in progress."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from msgspec import Struct
+
+from experiments.storage import store
+
+Row = Mapping[Any, Any]
+"""A row of the table `placement`. pandas types its keys as Hashable."""
+
+_ID_DIGITS = 6
+
+
+class PlacedNode(Struct, frozen=True, kw_only=True):
+    """A Ray node with actors of a run. A measure is None where it is unknown."""
+
+    name: str
+    """Its IP address, followed by the end of its id if another node has the same address."""
+    node_id: str
+    cpus: int
+    """Its logical CPUs in Ray. A local Ray and a test bed declare far more than they have."""
+    host_cores: float | None = None
+    """The cores that an actor there can really use, within its CPU quota and pinning."""
+    replicas: tuple[int, ...] = ()
+    """The hosts whose replicas, or servers of an external system, run there."""
+    coordinators: tuple[int, ...] = ()
+    client_actors: tuple[int, ...] = ()
+    cpu_share: float | None = None
+    """The utilization of its CPU quota, or else of its whole machine, where 1 is full."""
+    link_share: float | None = None
+    """The utilization of its link in the busier direction, if the link's rate is known."""
+    network_mbit_s_out: float | None = None
+    network_mbit_s_in: float | None = None
+
+
+class Placement(Struct, frozen=True, kw_only=True):
+    """The nodes of a run: those with hosts in the order of their hosts, then those of clients."""
+
+    nodes: tuple[PlacedNode, ...]
+    leader: int | None = None
+    """The host that led longest, or that leads now. None without a single leader."""
+
+
+def read_placement(folder: str | Path, run_id: str) -> Placement | None:
+    """Return the placement of a stored run. Raise ResultsError.
+
+    Simulations, failed runs and runs of earlier releases have none.
+    """
+    return to_placement(store.placement(folder, [run_id]).to_dict("records"))
+
+
+def to_placement(rows: Iterable[Row]) -> Placement | None:
+    """Return the placement in one run's rows of the table `placement`; None if there are none."""
+    in_order = sorted(rows, key=lambda row: (row["role"] == "client_actor", row["number"]))
+    if not in_order:
+        return None
+    by_node: defaultdict[str, list[Row]] = defaultdict(list)
+    for row in in_order:
+        by_node[row["node_id"]].append(row)
+    nodes_at = Counter(actors[0]["address"] for actors in by_node.values())
+    return Placement(
+        nodes=tuple(_node(actors, nodes_at) for actors in by_node.values()),
+        leader=next((row["number"] for row in in_order if row["leads"]), None),
+    )
+
+
+def _node(actors: Sequence[Row], nodes_at: Mapping[str, int]) -> PlacedNode:
+    """Return the node of some rows, given the number of nodes at each address."""
+
+    def numbers(role: str) -> tuple[int, ...]:
+        return tuple(row["number"] for row in actors if row["role"] == role)
+
+    def measure(column: str) -> float | None:
+        return float(actors[0][column]) if math.isfinite(actors[0][column]) else None
+
+    address, node_id = actors[0]["address"], actors[0]["node_id"]
+    return PlacedNode(
+        name=address if nodes_at[address] == 1 else f"{address} ({node_id[-_ID_DIGITS:]})",
+        node_id=node_id,
+        cpus=actors[0]["cpus"],
+        host_cores=measure("host_cores"),
+        replicas=numbers("replica"),
+        coordinators=numbers("coordinator"),
+        client_actors=numbers("client_actor"),
+        cpu_share=measure("cpu_share"),
+        link_share=measure("link_share"),
+        network_mbit_s_out=measure("network_mbit_s_out"),
+        network_mbit_s_in=measure("network_mbit_s_in"),
+    )
