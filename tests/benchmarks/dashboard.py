@@ -124,7 +124,7 @@ def make(root: Path, runs: int) -> None:
             run_all(SUITE, suite_runs, backend=backend, results=writer)
         shutil.copytree(folder, root / FOLDER, ignore=shutil.ignore_patterns("*.parquet"))
         rows = list(itertools.islice(rows_like(store.read_runs(folder)), runs))
-        for name in TABLES:
+        for name in TABLES.keys() - {"placement"}:  # Simulations have none.
             seed_tables = {
                 run_id: pq.ParquetFile(folder / name / f"{run_id}.parquet").read()
                 for run_id in {row["told"] for row in rows}

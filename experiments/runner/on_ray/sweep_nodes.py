@@ -4,6 +4,7 @@ import logging
 import math
 import time
 from collections.abc import Sequence
+from functools import cached_property
 
 from actors.cluster import cluster_status, ray_nodes
 from actors.cluster.autoscaler import NodeLease
@@ -43,7 +44,6 @@ class SweepNodes:
     def __init__(self, floor: PlacementFloor, sweep: str = "") -> None:
         self._floor = floor
         self._sweep = sweep
-        self._lease = NodeLease(sweep, launched_workers())
         self._nodes: Nodes = {}
         """The nodes at the end of the last `prepare`."""
 
@@ -129,6 +129,10 @@ class SweepNodes:
     def release(self) -> None:
         """Let an autoscaled cluster shrink again."""
         self._lease.release()
+
+    @cached_property
+    def _lease(self) -> NodeLease:
+        return NodeLease(self._sweep, launched_workers())
 
     def _acquire(self, configs: Sequence[RunConfig], fit_min: Fit) -> Fit:
         demand = _demand_of(configs)
