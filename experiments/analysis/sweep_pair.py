@@ -26,7 +26,7 @@ from experiments.storage.joined_runs import BASELINE_PATH, with_baseline_ids
 
 
 class Side(NamedTuple):
-    """One of two compared sweeps, and the name that figures and tables give it."""
+    """One of two compared sweeps, and its value in the column `folder`."""
 
     name: str
     sweep: Sweep
@@ -49,6 +49,13 @@ class SweepPair:
         if names[0] == names[1]:
             names = [path.relative_to(os.path.commonpath(paths)).as_posix() for path in paths]
         return cls(Side(names[0], baseline), Side(names[1], current))
+
+    @property
+    def titles(self) -> dict[str, str]:
+        """What readers see for each name, the baseline first: its title, if the titles differ."""
+        titles = {name: sweep.description[0] for name, sweep in (self.baseline, self.current)}
+        before, after = titles.values()
+        return titles if before != after else {name: name for name in titles}
 
     @property
     def is_comparable(self) -> bool:
@@ -102,7 +109,7 @@ class SweepPair:
         if shares_protocol:
             axes = dict.fromkeys([*named.axes, *suite_order.named_by_suite(before).axes, FOLDER])
             named = named._replace(axes=tuple(axes), subject=FOLDER)
-        suite_order.remember_baseline(runs, baseline.name, named)
+        suite_order.remember_baseline(runs, self.titles, named)
         return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))
 
     @property

@@ -18,6 +18,7 @@ from experiments.suite.run_config import RunConfig
 
 _ORDER = "suite_order"
 _NAMED = "suite_names"
+_TITLES = "sweep_titles"
 
 SortKey = Callable[[Any], tuple[Any, ...]]
 
@@ -76,15 +77,22 @@ def _first_rate_rps(listed: _Listed) -> float:
     return next((rate for rate in rates if isinstance(rate, int | float) and rate), 0.0)
 
 
-def remember_baseline(table: pd.DataFrame, folder: str, asked: Named) -> None:
-    """Mark one folder of a two-sweep table as the baseline, which sorts first."""
-    table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={folder}")
+def remember_baseline(table: pd.DataFrame, titles: Mapping[str, str], asked: Named) -> None:
+    """Give a two-sweep table the title of each folder. The first folder is the baseline."""
+    baseline, _ = titles
+    table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={baseline}")
+    table.attrs[_TITLES] = tuple(titles.items())
     _attach(table, asked)
 
 
 def baseline_name(table: pd.DataFrame) -> str:
     """Return the baseline's value of `FOLDER`, or "" unless the table compares two sweeps."""
     return next(iter(positions(table, FOLDER)), "")
+
+
+def sweep_titles(table: pd.DataFrame) -> dict[str, str]:
+    """Return the title of each value of `FOLDER`, if the table compares two sweeps."""
+    return dict(table.attrs.get(_TITLES, ()))
 
 
 def _protocols(listed: _Listed) -> list[Any]:

@@ -14,12 +14,14 @@ from actors.notation.formatting import format_value
 from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
-from experiments.schema.points import CHOSEN
+from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import RunOrPoint
+from experiments.schema.suite_order import sweep_titles
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
 from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
 from experiments.text.fault_names import schedule_names
+from experiments.text.markup import shorten_apart
 from experiments.text.places import place_name
 
 READS = {
@@ -54,6 +56,8 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("workload", "none"): "no named workload",
 }
 """These values have the same text with and without a heading."""
+
+_TITLE_LENGTH_MAX = 48
 
 _UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
 _UNITS |= {"rps": "requests/s"}
@@ -99,6 +103,10 @@ def value_texts(
     if key == "faults":
         return schedule_names(values)
     texts = {value: _value_text(key, value) for value in values}
+    if key == FOLDER and points is not None:
+        titles = sweep_titles(points)
+        short = shorten_apart(map(format_value, titles.values()), _TITLE_LENGTH_MAX)
+        texts |= {name: text for name, text in zip(titles, short, strict=True) if name in texts}
     if key == "disk" and "none" in texts and points is not None:
         texts["none"] = _storage_without_preset(points) or texts["none"]
     if points is not None:
@@ -156,7 +164,7 @@ def _label(key: str) -> Label:
     """Return the label of a setting, or of another column such as the folder or the region."""
     if key in DECLARED:
         return DECLARED[key].label
-    return Label(key.replace("_", " ").capitalize(), "{value}")
+    return Label("Sweep" if key == FOLDER else key.replace("_", " ").capitalize(), "{value}")
 
 
 def _storage_without_preset(points: pd.DataFrame) -> str:
