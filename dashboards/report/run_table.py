@@ -12,10 +12,12 @@ import pandas as pd
 from experiments.analysis import SETTINGS, are_external, medians, swept_settings
 from experiments.schema import (
     AT,
+    FOLDER,
     MEAN_LATENCY,
     MEASURES,
     THROUGHPUT,
     Bottleneck,
+    baseline_name,
     cell,
     in_order,
     in_tables,
@@ -34,6 +36,7 @@ from experiments.text import (
     measure_text,
     setting_phrase,
     unused_lengths,
+    value_texts,
 )
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
@@ -64,7 +67,8 @@ def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] =
     """
     runs = with_variants(runs)
     varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
-    settings = ["protocol", *(key for key in varied if key not in shown), *shown]
+    sweeps = [FOLDER] if baseline_name(runs) else []
+    settings = ["protocol", *sweeps, *(key for key in varied if key not in shown), *shown]
     measures = in_tables(runs, PERCENTILE_COLUMNS[named_by_suite(runs).percentile])
     headings = {measure.column: measure.heading for measure in measures}
     if runs[MEAN_LATENCY].notna().any():
@@ -97,7 +101,7 @@ def _summarise_points(
     It has the medians of `measures`, and the names of its warnings in the column `rule`.
     """
     results = medians(runs[is_valid(runs)], settings, measures)
-    warned = runs[["run_id", *settings]].merge(warnings, on="run_id")
+    warned = runs[["run_id", *settings]].merge(warnings[["run_id", "rule"]])
     rules = warned.groupby(settings)["rule"].agg(lambda names: ", ".join(names.unique()))
     combinations = runs[settings].drop_duplicates()
     points = combinations.merge(results, "left").join(rules, on=settings)
@@ -130,8 +134,8 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
 
 
 def _setting_texts(key: str, values: Iterable[Any], runs: pd.DataFrame) -> list[str]:
-    unused = unused_lengths(key, runs)
-    return [unused.get(value) or _format_cell(key, value) for value in values]
+    texts = value_texts(key, set(runs[key]), runs) if key == FOLDER else unused_lengths(key, runs)
+    return [texts.get(value) or _format_cell(key, value) for value in values]
 
 
 def _is_default(runs: pd.DataFrame, key: str) -> bool:

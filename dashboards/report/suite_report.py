@@ -97,9 +97,13 @@ def render_pair(pair: SweepPair) -> str:
         rerun_command(sweep.runs, ["run", f"{name}/{SUITE_FILE}", "--out", f"again/{name}"])
         for name, sweep in (pair.baseline, pair.current)
     ]
+    baseline_title, title = pair.titles.values()
+    baseline_folder = pair.baseline.sweep.folder
+    assert baseline_folder is not None
     values = sweep_page(pair.sweep) | {
         "commands": commands,
-        "compared": pair,
+        "title": f"Paxoscope: {title} vs. {baseline_title}",
+        "compared": {"title": baseline_title, "note": read_notes(baseline_folder).note},
         "changes": pair_text(pair),
     }
     return html.render("suite.html", **values)

@@ -81,6 +81,8 @@ def changed_between_folders(table: pd.DataFrame) -> list[str]:
         return []
     variation = Variation(table, KEYS)
     settings = [key for key in variation.keys if key not in (FOLDER, PROTOCOL, "case")]
+    if "tuned" in settings and table["tuned"].all():  # The tuned settings themselves say more.
+        settings.remove("tuned")
     return without_implied(table, [key for key in settings if variation.follows(key, FOLDER)])
 
 

@@ -31,7 +31,8 @@ from experiments.schema.measures import MEASURES
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
 from experiments.terminal import Terminal
-from experiments.text.headline import headline_of
+from experiments.text.differences import NO_DIFFERENCE, unknown_code_remark
+from experiments.text.headline import pair_answer
 
 _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
@@ -55,7 +56,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     console = Terminal(width=_WIDTH)
     for section in (
         _render_header({"A": (a, runs_a), "B": (b, runs_b)}),
-        _changes_table(compared.changes),
+        *_render_changes(compared.changes, unknown_code_remark(runs_a, runs_b)),
         *_render_answer(pair),
         *_render_points(compared.points.to_dict("records")),
         *_render_warnings({"A": runs_a, "B": runs_b}),
@@ -69,16 +70,24 @@ def _render_header(sides: Mapping[str, tuple[Sweep, pd.DataFrame]]) -> Renderabl
     table = Table.grid(padding=(0, 2, 0, 0))
     for name, (sweep, runs) in sides.items():
         suites = ", ".join(map(format_value, runs["suite"].unique()))
-        about = f"{format_value(sweep.folder)}: suite {suites}, {len(runs):,} runs"
+        about = f"{format_value(sweep.folder)}: suite {suites}, {counted(len(runs), 'run')}"
         if earlier := len(sweep.all_runs) - len(runs):
             about += f", without {counted(earlier, 'earlier run')}"
-        table.add_row(Text(name, "bold"), Text(about, overflow="fold"))
+        title, _ = sweep.description
+        lines = [about] if title in set(runs["suite"]) else [format_value(title), about]
+        table.add_row(Text(name, "bold"), Text("\n".join(lines), overflow="fold"))
     return table
 
 
+def _render_changes(changes: pd.DataFrame, remark: str) -> Iterator[RenderableType]:
+    changed = changes[changes["a"] != changes["b"]]
+    if len(changed):
+        yield _changes_table(changed)
+    if remark or changed.empty:
+        yield Text(f"\n{remark or NO_DIFFERENCE}")
+
+
 def _changes_table(changed: pd.DataFrame) -> RenderableType:
-    if changed.empty:
-        return Text("\nSettings, code, versions and machine are the same.")
     table = Table.grid(padding=(0, 2, 0, 0))
     for width in (13, 20, None, None):  # The kind of a change, its name, and the values in A and B.
         table.add_column(width=width, overflow="fold")
@@ -91,8 +100,7 @@ def _changes_table(changed: pd.DataFrame) -> RenderableType:
 
 def _render_answer(pair: SweepPair) -> Iterator[RenderableType]:
     """Yield the answer line that the dashboard shows for the two sweeps, if there is one."""
-    has_table = pair.is_comparable and not pair.sweep.points.empty
-    if has_table and (answer := headline_of(pair.sweep, pair.sweep.table()).answer):
+    if answer := pair_answer(pair):
         yield Text(f"\n{answer}\n", "bold")
 
 

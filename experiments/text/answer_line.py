@@ -15,8 +15,10 @@ from experiments.analysis.comparison_table.answer_form import (
 )
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
-from experiments.analysis.estimates.ratio import TIE, Ratio
+from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio
+from experiments.schema import suite_order
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
+from experiments.schema.points import FOLDER
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
 from experiments.text.setting_names import load_phrase
@@ -24,9 +26,9 @@ from experiments.text.setting_names import load_phrase
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
 
-def answer_line(table: ComparisonTable, answer: Answer) -> str:
-    """Return an answer as one sentence."""
-    writer = _Writer(table)
+def answer_line(table: ComparisonTable, answer: Answer, change: str = "") -> str:
+    """Return an answer as one sentence. With a baseline, its `change_phrase` names the sweeps."""
+    writer = _Writer(table, change)
     form = answer.form
     match form:
         case Speedup():
@@ -49,8 +51,9 @@ def answer_line(table: ComparisonTable, answer: Answer) -> str:
 
 
 class _Writer:
-    def __init__(self, table: ComparisonTable) -> None:
+    def __init__(self, table: ComparisonTable, change: str) -> None:
         self._table = table
+        self._change = change
         self._names = Names(table)
         self._marking = Marking(table)
         self._subject = table.question.subject
@@ -66,6 +69,8 @@ class _Writer:
             text += f" {self._at(row)}"
         for end, last in others:
             place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
+            if self._is_change(self._subject):
+                place = self._side(end.settings[FOLDER])
             text += f", and {self._ratio(last)} {place}"
         if self._measure == DOWNTIME and not others:
             text += _downtime_parts(row, self._marking)
@@ -101,16 +106,22 @@ class _Writer:
         row, ratio = form.changes[0]
         assert row.origin is not None
         name = measure_name(ratio.cell.measure)
-        step = f"from {self._value(row.origin)} to {self._again(row)}"
+        step = f"going from {self._value(row.origin)} to {self._again(row)}"
+        if self._is_change(self._subject):
+            step = self._change
+        if form.is_tie:
+            return f"{step} keeps the {name} within {TIE_SHARE:.0%}"
         if ratio.cell.measure == THROUGHPUT:
             first, *others = (self._ratio(each.ratio) for each in form.changes)
-            return f"going {step} gives {self._by_protocol(form, [f'{first} the {name}', *others])}"
+            return f"{step} gives {self._by_protocol(form, [f'{first} the {name}', *others])}"
         has_sign = any(each.ratio.difference < 0 for each in form.changes)
         changes = [self._difference(each.ratio, has_sign=has_sign) for each in form.changes]
         verb = "changes" if has_sign else "raises"
-        return f"going {step} {verb} the {name} by {self._by_protocol(form, changes)}"
+        return f"{step} {verb} the {name} by {self._by_protocol(form, changes)}"
 
     def where(self, key: str, value: Any) -> str:
+        if self._is_change(key):
+            return f"{self._side(value)} {self._change}"
         return f"{_preposition(key)} {self._names.phrase(key, value)}".lstrip()
 
     def load(self, form: Form) -> list[str]:
@@ -128,6 +139,12 @@ class _Writer:
             return []
         first, *others = {load_phrase(row.cell(MEDIAN).point) for row in rows}
         return [otherwise if others else f"{_preposition(self._table.question.load)} {first}"]
+
+    def _is_change(self, key: str) -> bool:
+        return key == FOLDER and bool(self._change)
+
+    def _side(self, folder: str) -> str:
+        return "before" if folder == suite_order.baseline_name(self._table.points) else "after"
 
     def _ratio(self, ratio: Ratio) -> str:
         return ratio_text(ratio, self._marking.in_sentence(ratio))

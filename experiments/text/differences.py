@@ -6,16 +6,20 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, joined
 from experiments.analysis import regressions
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.analysis.variation import without_implied
+from experiments.analysis.variation import has_derived_default, without_implied
 from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT
 from experiments.text import setting_names
 
+NO_DIFFERENCE = "Settings, code, versions and machine are the same."
+
 _VALUES_MAX = 6
+
+_SETTING = "configuration"
 
 _ENVIRONMENT_NAMES = {
     "own_digests": "your files",
@@ -32,10 +36,17 @@ _FULL_COMMIT = re.compile(r"\b([0-9a-f]{8})[0-9a-f]{32}\b")
 class Difference(NamedTuple):
     """One change from the baseline, as plain text."""
 
+    kind: str
+    key: str
+    """Both are as in `regressions.changes`."""
     name: str
     before: str
     after: str
-    is_setting: bool
+
+    @property
+    def is_setting(self) -> bool:
+        """Whether a setting has changed, rather than the code, a version or the machine."""
+        return self.kind == _SETTING
 
     @property
     def text(self) -> str:
@@ -54,30 +65,48 @@ class PairText(NamedTuple):
 
 def pair_text(pair: SweepPair) -> PairText:
     """Describe how a sweep differs from its baseline."""
-    found = differences(pair.baseline.sweep.runs, pair.current.sweep.runs)
+    sides = pair.baseline.sweep.runs, pair.current.sweep.runs
+    found, unknown_code = differences(*sides), unknown_code_remark(*sides)
     matched, total = pair.point_counts
     if pair.obstacle:
         remark = pair.obstacle
     elif matched < total:
         remark = f"The sweeps share {matched:,} of {counted(total, 'point')}."
     elif not found:
-        remark = "Settings, code, versions and machine are the same."
+        remark = "" if unknown_code else NO_DIFFERENCE
     else:
         remark = "" if found[0].is_setting else "The settings are the same."
-    return PairText(found, remark)
+    return PairText(found, joined(remark, unknown_code))
+
+
+def unknown_code_remark(baseline: pd.DataFrame, current: pd.DataFrame) -> str:
+    """Return a remark if equal commits may stand for different code, or else ""."""
+    commits = {*baseline["commit"]} & {*current["commit"]}
+    is_unknown = any(str(commit).endswith("-dirty") for commit in commits)
+    return "Both sweeps ran uncommitted code, which may differ." if is_unknown else ""
 
 
 def differences(baseline: pd.DataFrame, current: pd.DataFrame) -> list[Difference]:
-    """Describe the `regressions.changes` between two run tables, and any changed axes."""
+    """Describe the `regressions.changes` between two run tables, and any changed axes.
+
+    A change that reads the same on both sides is left out. Two searches that have tuned different
+    settings are an example: those settings are listed.
+    """
     changes = regressions.changes(baseline, current)
-    is_setting = changes["kind"] == "configuration"
+    is_setting = changes["kind"] == _SETTING
     keys = [*changes.loc[is_setting, "what"], *regressions.varying_settings(baseline, current)]
     found = list(_of_settings(list(dict.fromkeys(keys)), baseline, current))
-    for key, *texts in changes.loc[~is_setting, ["what", "a", "b"]].itertuples(index=False):
+    for kind, key, *texts in changes[~is_setting].itertuples(index=False):
         name = _ENVIRONMENT_NAMES.get(key, key.replace("_", " "))
         before, after = (_FULL_COMMIT.sub(r"\1", text) for text in texts)
-        found.append(Difference(name, before, after, is_setting=False))
-    return found
+        found.append(Difference(kind, key, name, before, after))
+    return [each for each in found if each.before != each.after]
+
+
+def shared_unit(key: str, texts: Sequence[str]) -> str:
+    """Return the unit that ends all texts of a setting's values, with its space, or ""."""
+    unit, *others = {text.partition(" ")[2] for text in texts}
+    return f" {unit}" if unit and not others and setting_names.unit_label(key) else ""
 
 
 def _of_settings(
@@ -93,22 +122,18 @@ def _of_settings(
         if key in (*POINT, "seed", "run_length")
         and key != "suite"
         and set(sides[0][key]) != set(sides[1][key])
+        and not has_derived_default(both, key).all()
     ]
     for key in without_implied(both, changed):
         texts = setting_names.value_texts(key, both[key].unique().tolist(), both)
         order = suite_order.sort_key(both, key)
         before, after = (
-            [texts[value] for value in sorted(set(runs[key]), key=order)] for runs in sides
+            list(dict.fromkeys(texts[value] for value in sorted(set(runs[key]), key=order)))
+            for runs in sides
         )
-        unit = _shared_unit([*before, *after]) if setting_names.unit_label(key) else ""
+        unit = shared_unit(key, [*before, *after]) if before != after else ""
         name = setting_names.setting_noun(key, both["service"])
-        yield Difference(name, _listed(before, unit), _listed(after, unit) + unit, is_setting=True)
-
-
-def _shared_unit(texts: Sequence[str]) -> str:
-    """Return the unit that ends all texts, with its space, or ""."""
-    unit, *others = {text.partition(" ")[2] for text in texts}
-    return f" {unit}" if unit and not others else ""
+        yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
 
 
 def _listed(texts: Sequence[str], unit: str) -> str:

@@ -6,9 +6,11 @@ from typing import NamedTuple
 from experiments.analysis.comparison_table.answer_form import answer
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.text import tags
 from experiments.text.answer_line import answer_line
 from experiments.text.caveats import sweep_caveats
+from experiments.text.change_phrase import change_phrase
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
@@ -42,13 +44,19 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     ]
     about_runs += tags.without_effect(table)
     found = answer(table)
-    line = answer_line(table, found) if found else ""
+    line = answer_line(table, found, change_phrase(sweep.runs)) if found else ""
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)
     while shown and count_words(" ".join([*needed, *conditions[:shown]])) > WORDS_MAX:
         shown -= 1
     return Headline(title, [*map(Tag, conditions[:shown]), *about_runs], conditions[shown:], line)
+
+
+def pair_answer(pair: SweepPair) -> str:
+    """Return the answer line of a sweep with its baseline, or "" if there is none."""
+    has_table = pair.is_comparable and not pair.sweep.points.empty
+    return headline_of(pair.sweep, pair.sweep.table()).answer if has_table else ""
 
 
 def count_words(text: str) -> int:

@@ -25,6 +25,7 @@ from experiments.analysis.variation import is_quantity
 from experiments.schema.bottleneck import is_queueing, is_unsustainable
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import RATE
+from experiments.schema.points import FOLDER
 
 _PROTOCOLS_IN_COST_MAX = 3
 
@@ -77,6 +78,11 @@ class Cost(NamedTuple):
     """The effect of one subject value relative to the first, for each sustainable protocol."""
 
     changes: Sequence[Compared]
+
+    @property
+    def is_tie(self) -> bool:
+        """Whether the value has no effect on any protocol."""
+        return all(each.ratio.verdict is Verdict.TIE for each in self.changes)
 
     @property
     def gist(self) -> Hashable:
@@ -148,6 +154,8 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     subject = table.question.subject
     if subject == table.question.load:  # More load is expected to change the measure.
         return _speedup, _lead, _enough, _tie
+    if subject == FOLDER:  # That a change has no effect answers a comparison with a baseline.
+        return _cost, _no_cost, _speedup, _tie
     if subject and all(is_quantity(subject, value) for value in table.values(subject)):
         return _lead, _speedup, _enough, _cost, _tie
     return _cost, _speedup, _tie
@@ -263,6 +271,14 @@ def _cost(section: _Section) -> Cost | None:
             largest = max(clear, key=lambda each: sum(abs(c.ratio.difference) for c in each))
             return None if _may_be_outdone(largest, section) else Cost(largest)
     return None
+
+
+def _no_cost(section: _Section) -> Cost | None:
+    """State that the last value ties with the first, for every protocol."""
+    ratios = ((row, row.ratio(row.origin, section.measure)) for *_, row in section.curves)
+    changes = [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
+    is_complete = len(changes) == len(section.curves)
+    return Cost(changes) if is_complete and Cost(changes).is_tie else None
 
 
 def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared]]:

@@ -39,6 +39,13 @@ def test_a_changed_setting_is_named_with_one_unit_and_has_a_column() -> None:
     assert as_frame(pair.sweep.table())["network_delay_ms"].tolist() == [0.1, 0.1, 5, 5]
 
 
+def test_no_difference_reads_the_same_on_both_sides() -> None:
+    old = sweep().assign(tuned="clients", peak_role="at", commit="0123-dirty")
+    differences, remark = pair_text(pair_of(old, old.assign(tuned="clients window")))
+    assert [each.key for each in differences] == ["window"]
+    assert "uncommitted" in remark
+
+
 def test_a_changed_profile_hides_its_own_settings_but_not_an_override() -> None:
     old, new = (
         sweep().assign(profile=name, **IMPLIED["profile"][name])

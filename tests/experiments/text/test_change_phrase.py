@@ -1,0 +1,58 @@
+"""The answer of a comparison names what has changed, and never a folder."""
+
+import re
+from typing import Any
+
+import pytest
+
+from experiments.text.change_phrase import change_phrase
+from experiments.text.headline import headline_of, pair_answer
+from tests.support.results.sweep_pairs import halved, pair_of, sweep
+
+CODE = {"commit": "f" * 40}
+
+
+@pytest.mark.parametrize(
+    ("change", "phrase"),
+    [
+        ({}, "rerunning the sweep"),
+        ({"modelled_cores": 8}, "going from 1 to 8 cores"),
+        ({"window": 8}, "going from ordering window 2 to 8"),
+        ({"request_bytes": 1000}, "going from 20 B to 1 kB requests"),
+        (
+            {"jitter_ms": 2.0, "modelled_cores": 8},
+            "going from 1 to 8 cores and from 0 to 2 ms jitter",
+        ),
+        ({"jitter_ms": 2.0, "modelled_cores": 8, "window": 8}, "changing 3 settings"),
+        (CODE, "changing the code"),
+        ({"modelled_cores": 8, **CODE}, "going from 1 to 8 cores and changing the code"),
+    ],
+    ids=str,
+)
+def test_the_phrase_names_every_difference(change: dict[str, Any], phrase: str) -> None:
+    old = sweep()
+    named = change_phrase(pair_of(old, old.assign(**change)).sweep.runs)
+    assert named == phrase
+
+
+def test_further_values_on_an_axis_are_no_change() -> None:
+    pair = pair_of(sweep(replicas=[3, 5]), sweep(replicas=[3, 5, 7], modelled_cores=[8]))
+    assert change_phrase(pair.sweep.runs) == "going from 1 to 8 cores"
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("subject", ["folder", "replicas"])
+@pytest.mark.parametrize("has_effect", [True, False])
+def test_the_answer_has_the_phrase(subject: str, has_effect: bool) -> None:
+    old = sweep(replicas=[3, 5])
+    both = pair_of(old, (halved(old) if has_effect else old).assign(modelled_cores=8)).sweep
+    answer = headline_of(both, both.table(subject)).answer
+    assert "from 1 to 8 cores" in answer
+    assert not re.search(r"\b(old|new)\b", answer)
+
+
+@pytest.mark.system
+def test_a_change_without_an_effect_is_not_answered_by_the_ratio_of_the_protocols() -> None:
+    answer = pair_answer(pair_of(sweep(), sweep().assign(**CODE)))
+    assert "10%" in answer
+    assert "JPaxos" not in answer
