@@ -18,7 +18,7 @@ from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
 from experiments.analysis import sustained_load
 from experiments.schema import Point, cell
-from experiments.text import format_si, format_significant
+from experiments.text import format_significant, format_three_digits
 
 
 def open_loop_points(points: pd.DataFrame) -> pd.DataFrame:
@@ -95,7 +95,7 @@ def _load_hover_text(name: str, row: Point) -> str:
     # By chance, more requests can arrive than on average.
     share = min(1.0, row["throughput_rps"] / row["arrival_rate_rps"])
     facts = {
-        "Offered": format_si(row["arrival_rate_rps"], "requests/s"),
+        "Offered": f"{format_three_digits(row['arrival_rate_rps'])} requests/s",
         "Served": f"{share:.0%}",
         "Service time p99": f"{format_significant(row['service_ms_p99'])} ms",
         "In flight": f"{row['in_flight']:,.0f} requests",

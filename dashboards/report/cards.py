@@ -15,7 +15,7 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
 from dashboards.figures.selection.choices import CARDS, FigureChoice
 from dashboards.figures.style import theme
-from dashboards.report import first_screen
+from dashboards.report.page_style import restyle
 from experiments.analysis import Sweep
 
 _TRIMMED_PIXELS = 70
@@ -81,14 +81,10 @@ def draw(choice: FigureChoice, sweep: Sweep) -> Card | Failure:
 
 
 def _restyle(figure: go.Figure, plot: theme.FigureType[...]) -> None:
-    if plot not in (*CARDS, latency_cdf):  # Other figures arrange their own legends and margins.
-        first_screen.restyle_texts(figure)
-        return
-    first_screen.restyle(figure)
-    figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # See stacked_panels.js.
-    figure.update_yaxes(showline=False, ticks="", ticklabelstandoff=6)
+    restyle(figure)
+    if plot in (*CARDS, latency_cdf):
+        figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # stacked_panels.js
     if plot is latency_cdf:
-        figure.update_xaxes(showgrid=False)
         rows, _ = facts_of(figure)["shape"]
         if rows == 1:
             figure.layout.height -= _TRIMMED_PIXELS

@@ -6,11 +6,12 @@ from typing import NamedTuple
 import plotly.graph_objects as go
 
 from dashboards.figures import headline
-from dashboards.figures.drawing.grid import NOTES, facts_of
+from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
+from dashboards.report.page_style import restyle
 from experiments.analysis import REGION, Question, Sweep
 from experiments.suite import PERCENTILE_COLUMNS
 from experiments.text import figure_text
@@ -20,15 +21,6 @@ PERCENTILES = ("p95", "p99", "p99.9")
 
 ROWS_MAX = 60
 """The maximum number of table rows on a page."""
-
-_LEGEND = {
-    **theme.LEGEND_BELOW,
-    "font": {"size": 12},
-    "tracegroupgap": 0,
-    "traceorder": "normal",
-}
-_SPARED_ABOVE_PIXELS = 12
-_MARGINS_PIXELS = {"l": 8, "r": 12, "b": 76}
 
 
 class FigureSlot(NamedTuple):
@@ -74,21 +66,3 @@ def draw(choice: FigureChoice, sweep: Sweep) -> go.Figure | Failure:
         figure.layout.title.text += f'  <span style="font-size: 13px">{unit}</span>'
         figure.update_yaxes(title_text="")
     return figure
-
-
-def restyle(figure: go.Figure) -> None:
-    """Give a grid of panels the page's style: small type, tight margins and the legend below."""
-    restyle_texts(figure)
-    margins = _MARGINS_PIXELS | {"t": figure.layout.margin.t - _SPARED_ABOVE_PIXELS}
-    figure.update_layout(legend=_LEGEND, margin=margins)
-    figure.update_xaxes(title_standoff=6, ticklen=3, linecolor=theme.MUTED)
-    figure.update_yaxes(title_standoff=6)
-    figure.update_annotations(selector={"name": NOTES}, xshift=-8)
-
-
-def restyle_texts(figure: go.Figure) -> None:
-    """Give any figure the page's title style and font sizes."""
-    title = {"text": f"<b>{figure.layout.title.text}</b>", "font": {"size": 15}, "pad": {"l": 0}}
-    figure.update_layout(title=title, font_size=12)
-    figure.update_xaxes(title_font_size=12)
-    figure.update_yaxes(title_font_size=12)

@@ -65,6 +65,7 @@ if TYPE_CHECKING:
         measure_heading,
         measure_text,
         measure_with_unit,
+        number_text,
         relative_text,
         safely_rounded,
         with_bound,
@@ -85,6 +86,6 @@ if TYPE_CHECKING:
         value_texts,
     )
     from experiments.text.summary import save_summary, stamp_of, summarize
-    from experiments.text.text_table import TextTable, group_headings, text_table_of
+    from experiments.text.text_table import Column, TextTable, group_headings, text_table_of
 else:
     __getattr__, __dir__ = exports_of(__name__)

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable, Mapping
+from functools import partial
 
 from actors.notation.formatting import (
     MISSING_VALUE,
@@ -12,14 +13,13 @@ from actors.notation.formatting import (
     joined,
     round_decimals,
     round_significant,
-    si_prefix,
 )
 from experiments.analysis.comparison_table.marks import most_serious
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, BOUND_MARKS, Estimate
 from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, compare
 from experiments.schema.bottleneck import Bound
-from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.measures import MEASURES
 from experiments.schema.rows import RunOrPoint
 
 TIMES = "\N{MULTIPLICATION SIGN}"
@@ -64,7 +64,7 @@ def measure_heading(measure: str) -> str:
     return name if name[1].isdigit() else name[0].upper() + name[1:]
 
 
-# --- In sentences, hover labels and the table of runs -------------------------------------------
+# --- In sentences, hover labels and papers ------------------------------------------------------
 
 
 def format_ends(
@@ -75,25 +75,23 @@ def format_ends(
     return joint.join(texts) if low < high and texts[0] != texts[1] else ""
 
 
-def ends_text(estimate: Estimate) -> str:
+def ends_text(estimate: Estimate, digits: Callable[[float], str] = format_significant) -> str:
     """Return the interval in parentheses. A lower bound has none."""
-    ends = format_ends(estimate.low, estimate.high, _format_end, _DASH)
+    ends = format_ends(estimate.low, estimate.high, partial(_format_end, digits=digits), _DASH)
     return f"({ends})" if ends and not estimate.may_be_higher else ""
 
 
-def estimate_text(estimate: Estimate, unit: str = "", *, has_prefix: bool = False) -> str:
-    """Return the mark, the median, its unit and its interval, optionally with an SI prefix."""
+def estimate_text(estimate: Estimate, unit: str = "") -> str:
+    """Return the `number_text` with its unit and its interval."""
     if unit == "s" and 0 < estimate.value < _SECONDS_MIN:
         return estimate_text(estimate.per(1e-3), "ms")
-    scale, prefix = si_prefix(estimate.value) if has_prefix else (1.0, "")
-    scaled = estimate.per(scale)
     unit = "" if estimate.is_overloaded else unit
-    return joined(scaled.mark, format_significant(scaled.value), prefix, unit, ends_text(scaled))
+    return joined(number_text(estimate), unit, ends_text(estimate, format_three_digits))
 
 
 def measure_text(point: RunOrPoint, measure: str, unit: str = "") -> str:
     """Return the `estimate_text` of a measure of a run or a point."""
-    return estimate_text(Estimate.of(point, measure), unit, has_prefix=measure == THROUGHPUT)
+    return estimate_text(Estimate.of(point, measure), unit)
 
 
 def measure_with_unit(point: RunOrPoint, measure: str) -> str:
@@ -148,8 +146,8 @@ def relative_text(point: RunOrPoint, baseline: RunOrPoint, measure: str) -> str:
     return cautious_times(ratio.times) if is_known and ratio.has_number else MISSING_VALUE
 
 
-def _format_end(value: float) -> str:
-    return "\N{INFINITY}" if value == math.inf else format_significant(value)
+def _format_end(value: float, digits: Callable[[float], str] = format_significant) -> str:
+    return "\N{INFINITY}" if value == math.inf else digits(value)
 
 
 # --- In the comparison table --------------------------------------------------------------------
@@ -178,12 +176,20 @@ def marked_heading(heading: str, marks: str) -> str:
     return heading + "".join(spaced)
 
 
+def number_text(estimate: Estimate, mark: str | None = None) -> str:
+    """Return a median as all pages show it, such as "6,140". The default mark is its bound."""
+    return marked(format_three_digits(estimate.value), estimate.mark if mark is None else mark)
+
+
 def cell_text(cell: Cell, mark: str | None = None) -> str:
     """Return a number without its unit and interval. The default mark is its most serious one."""
-    number = OVERLOADED if cell.estimate.is_overloaded else format_three_digits(cell.estimate.value)
     if mark is None:
         mark = most_serious(cell.marks) if cell.has_number else ""
-    return marked(number, mark)
+    return (
+        marked(OVERLOADED, mark)
+        if cell.estimate.is_overloaded
+        else number_text(cell.estimate, mark)
+    )
 
 
 def interval_text(cell: Cell) -> str:
@@ -199,3 +205,11 @@ def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
         return MISSING_VALUE
     number = times_text(ratio.times.value, ratio.times.bound) + TIMES
     return marked(number, most_serious(ratio.marks) if mark is None else mark)
+
+
+def ratio_with_interval(ratio: Ratio) -> str:
+    """Return the `ratio_text`, and its interval if it is no bound."""
+    times = ratio.times
+    is_exact = ratio.has_number and times.bound == "exact" and math.isfinite(times.high)
+    ends = format_ends(times.low, times.high, times_text, _DASH) if is_exact else ""
+    return joined(ratio_text(ratio), ends and f"({ends})")

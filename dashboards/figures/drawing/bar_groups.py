@@ -14,8 +14,8 @@ from dashboards.figures.drawing.curves import number_duplicates
 from dashboards.figures.drawing.hover import hover_text, marker_attributes
 from dashboards.figures.style import theme
 from experiments.analysis import Estimate
-from experiments.schema import THROUGHPUT, Point, cell, points_in, with_variants
-from experiments.text import figure_text, format_si, shorten_apart
+from experiments.schema import Point, cell, points_in, with_variants
+from experiments.text import figure_text, number_text, shorten_apart
 
 ROOM_FOR_LABELS = 1.15
 """The axis height relative to the highest error bar."""
@@ -76,10 +76,7 @@ def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:
 
 def bar_number(point: Point, measure: str) -> str:
     """Return the label of a bar: its median, with the mark of a bound."""
-    estimate = Estimate.of(point, measure)
-    if measure == THROUGHPUT:
-        return estimate.mark + format_si(estimate.value)
-    return estimate.number
+    return number_text(Estimate.of(point, measure))
 
 
 def groups_layout(bars: pd.DataFrame) -> dict[str, Any]:

@@ -28,8 +28,13 @@ _LOG_STEPS = ((1,), (1, 3), (1, 2, 5), (1, 1.5, 2, 3, 4, 5, 7))
 _TICK_CHARACTERS = 70
 """How many characters of tick labels fit across all panels."""
 
-_GRID_ONLY = {"tickformat": ",~r", "showline": False, "ticks": "", "ticklabelstandoff": 4}
-_TICKS_ONLY = {"tickformat": ",~r", "showgrid": False}
+_GRID_ONLY = {
+    "tickformat": theme.FULL_TICKS,
+    "showline": False,
+    "ticks": "",
+    "ticklabelstandoff": 4,
+}
+_TICKS_ONLY = {"tickformat": theme.FULL_TICKS, "showgrid": False}
 
 
 class SettingAxis:

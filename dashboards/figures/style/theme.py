@@ -120,6 +120,9 @@ LEGEND_BELOW = {"orientation": "h", "x": 0, "y": 0, "yref": "container", "yancho
 SI_TICKS = "~s"
 """The tick format for large numbers, such as 5k and 1.2M."""
 
+FULL_TICKS = ",~r"
+"""The tick format that writes out large numbers, as tables do. Pages have room for it."""
+
 PLAIN_TICKS = ",~g"
 """The tick format without SI prefixes, which would give "500m cores" or "5k ms"."""
 

@@ -55,7 +55,7 @@ def legend_above(figure: go.Figure, row: int, column: int) -> dict[str, Any]:
 
 def line_over_time(x: Any, y: Any, name: str, look: Mapping[str, Any]) -> go.Scatter:
     """Return a line whose hover label has its name, the time and the value."""
-    hover = f"{name}, %{{x:.2f}} s: %{{y:.3~s}}<extra></extra>"
+    hover = f"{name}, %{{x:.2f}} s: %{{y:,.3~r}}<extra></extra>"
     return go.Scatter(x=x, y=y, name=name, line=look, hovertemplate=hover, **line_with_gaps(y))
 
 

@@ -35,7 +35,7 @@ from experiments.analysis import (
 )
 from experiments.schema import THROUGHPUT, as_run
 from experiments.suite import BIN_S
-from experiments.text import format_si
+from experiments.text import format_three_digits
 
 PERCENTILES = {"p50": 50.0, "p99": 99.0, "p99.9": 99.9}
 
@@ -290,7 +290,7 @@ def _add_panel(figure: go.Figure, panel: TimePanel, row: int, column: int, end_s
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
     highest = float(np.nanmax(values))
     if highest >= _NEAR_SHARE * panel.capacity:
-        name = f"limit: {format_si(panel.capacity)}"
+        name = f"limit: {format_three_digits(panel.capacity)}"
         limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
         highest = max(highest, panel.capacity)

@@ -142,7 +142,7 @@ def test_tick_labels_do_not_overprint_on_a_phone(browser: Browser, tmp_path: Pat
             show()
             site.page.wait_for_function(f"() => ({SHOWN_TICKS})().length == 3")
             ticks = site.page.evaluate(SHOWN_TICKS)
-            assert [text for text, _ in ticks] == ["10", "100", "1k"]
+            assert [text.replace("k", ",000") for text, _ in ticks] == ["10", "100", "1,000"]
             assert all(one["right"] < other["left"] for (_, one), (_, other) in pairwise(ticks))
             site.page.set_viewport_size(VIEWPORT)
             site.page.wait_for_function(f"() => ({SHOWN_TICKS})().length > 8")

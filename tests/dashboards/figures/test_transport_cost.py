@@ -76,7 +76,7 @@ def test_the_summary_gives_ratios_and_the_cost_of_an_empty_call(costs: pd.DataFr
     jpaxos, spaxos, null = summary_sentences(costs)
     assert [*map(float, re.findall(r"([\d.]+) times", jpaxos))] == [0.1, 8.0, 15.0]
     assert spaxos.startswith("<b>S-Paxos</b>")
-    assert re.findall(r"[\d.]+ (?:ms|k)", null) == ["1.25 ms", "2.50 k"]
+    assert re.findall(r"[\d.,]+ (?:ms|calls)", null) == ["1.25 ms", "2,500 calls"]
 
 
 def test_a_single_transport_has_no_summary(costs: pd.DataFrame) -> None:

@@ -24,9 +24,12 @@ def test_a_number_has_its_interval_over_the_repeats() -> None:
     runs = runs_of(("jpaxos",), clients=(1_000,))
     runs["throughput_rps"], runs["latency_ms_p50"] = [1.2e6, 1.3e6, 1.4e6], 0.5432
     (row,) = rows_of(runs)
-    assert (row["Requests/s"], row["p50 (ms)"]) == ("1.30 M (1.20\N{EN DASH}1.40)", "0.543")
+    assert (row["Requests/s"], row["p50 (ms)"]) == (
+        "1,300,000 (1,200,000\N{EN DASH}1,400,000)",
+        "0.543",
+    )
     (single,) = rows_of(runs[:1])
-    assert (single["Requests/s"], single["repeats"]) == ("1.20 M", "1")
+    assert (single["Requests/s"], single["repeats"]) == ("1,200,000", "1")
 
 
 @pytest.mark.long

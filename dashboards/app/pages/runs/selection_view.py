@@ -18,6 +18,7 @@ from dashboards.export.captions import with_printed_values
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
+from dashboards.report.page_style import restyle
 from experiments.analysis import KEYS, swept_settings
 from experiments.analysis.warnings.result_checks import PERCENTILE
 from experiments.errors import InputError
@@ -78,7 +79,7 @@ def parts(chosen: Selection) -> dict[str, Any]:
     drawn = drawing(chosen)
     if isinstance(drawn, str):
         return _without_figure(chosen, drawn)
-    figure = drawn.figure
+    figure = restyle(drawn.figure)
     # A figure that has set its own height, as for several rows of panels, keeps it.
     if figure.layout.height == theme.HEIGHT_PIXELS:
         figure.update_layout(height=_COMPACT_HEIGHT_PIXELS)

@@ -23,13 +23,15 @@ from dashboards.app.pages.runs_state import PROTOCOL, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex
-from experiments.analysis import ENDS, KEYS, swept_settings
+from experiments.analysis import ENDS, KEYS, Cell, swept_settings
+from experiments.analysis.estimates import ratio
 from experiments.analysis.variation import changed_between_folders
 from experiments.metrics.health import failure_reason
 from experiments.schema import (
     MEASURES,
     THROUGHPUT,
     Bottleneck,
+    Point,
     RunOrPoint,
     as_run,
     cell,
@@ -42,7 +44,8 @@ from experiments.schema import (
 from experiments.schema.bottleneck import is_unsustainable
 from experiments.storage import protocol_name
 from experiments.suite import PERCENTILE_COLUMNS
-from experiments.text import measure_text, relative_text
+from experiments.text import format_three_digits, measure_text
+from experiments.text.numbers import cell_text, interval_text, ratio_with_interval
 
 _SHOWN_MEASURES = [column for column, measure in MEASURES.items() if measure.heading]
 """The measures in a row: those that declare a heading for tables.
@@ -156,8 +159,10 @@ def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:
     # `moments` are the samples of the run's throughput and latency so far.
     latest_sample = msgspec.structs.asdict(run.moments[-1]) if run.moments else {}
     settings = msgspec.structs.asdict(run.config)
+    numbers = {key: latest_sample[key] for key in _SHOWN_MEASURES if key in latest_sample}
     return {
-        **{key: latest_sample[key] for key in _SHOWN_MEASURES if key in latest_sample},
+        **numbers,
+        **{f"{key}_text": format_three_digits(value) for key, value in numbers.items() if value},
         **_setting_fields(as_run({**settings, "folder": folder}), list(settings)),
         **sweep_fields,
     }
@@ -175,6 +180,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             "headerTooltip": f"{measure.label}: {measure.meaning}",
             "filter": "agNumberColumnFilter",
             "minWidth": 120,
+            "headerClass": "measure",
             "cellClass": "measure",  # It shows the interval in a second line.
             # `measured` is a function of the dashboard's JavaScript, which formats a cell.
             "valueFormatter": {
@@ -210,14 +216,16 @@ def _setting_fields(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
     }
 
 
-def _measure_fields(point: RunOrPoint) -> dict[str, float | str | None]:
+def _measure_fields(point: Point) -> dict[str, float | str | None]:
     """Return each measure, the ends of its interval, and all three as text."""
     fields: dict[str, float | str | None] = {}
     for key in _number_fields(_SHOWN_MEASURES):
         value = cell(point, key)
         fields[key] = value if math.isfinite(value) else None  # JSON has no nan.
     for key in _SHOWN_MEASURES:
-        fields[f"{key}_text"] = measure_text(point, key).replace(" (", "\n(")
+        number = Cell.of(point, key)
+        interval = interval_text(number)
+        fields[f"{key}_text"] = cell_text(number) + (f"\n({interval})" if interval else "")
     return fields
 
 
@@ -304,7 +312,7 @@ def compare(one: RunOrPoint, other: RunOrPoint) -> list[tuple[str, str, str, str
             measure.heading,
             measure_text(one, measure.column),
             measure_text(other, measure.column),
-            relative_text(other, one, measure.column),
+            ratio_with_interval(ratio.compare(other, one, measure.column)),
         )
         for measure in in_tables(pd.DataFrame([one, other]))
     ]

@@ -79,14 +79,14 @@ def test_the_first_run_of_a_sweep_is_shown_before_there_are_results(
     expect(page.get_by_text("paxoscope run intro")).to_be_visible()
     progress_file.write(folder, progress())
     expect(page.get_by_text("1 of 4 runs, about 3 min 20 s left")).to_be_visible()
-    expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
+    expect(page.get_by_text("1,000 requests/s")).to_be_visible()
     expect(page.locator(TRACES)).to_have_count(12)
     wait_until(page, "it.data?.every(line => line.x.length == 3)")
     more = (*RUN_WITH_SAMPLES.moments, moment(1.5, throughput_rps=2000.0))
     progress_file.write(
         folder, progress(run=msgspec.structs.replace(RUN_WITH_SAMPLES, moments=more))
     )
-    expect(page.get_by_text("2.00 k requests/s")).to_be_visible()
+    expect(page.get_by_text("2,000 requests/s")).to_be_visible()
     wait_until(page, "it.data?.every(line => line.x.length == 4)")
     runs_of(("jpaxos",), clients=(10,), repeats=1).to_parquet(folder / "runs.parquet")
     expect(page.locator(".ag-floating-top").get_by_text("1 of 4 runs")).to_be_visible()
@@ -184,7 +184,7 @@ def test_the_figure_starts_again_when_a_run_restarts(page: Page, folder: Path) -
 @pytest.mark.long
 def test_faults_are_listed_and_marked_as_they_happen(page: Page, folder: Path) -> None:
     progress_file.write(folder, progress())
-    expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
+    expect(page.get_by_text("1,000 requests/s")).to_be_visible()
     events = ((1.2, "kill", "host-0", ""),)
     progress_file.write(
         folder, progress(run=msgspec.structs.replace(RUN_WITH_SAMPLES, events=events))
@@ -206,7 +206,7 @@ def test_a_slow_server_still_shows_the_current_run(
 
     monkeypatch.setattr(progress_file, "load", read_late)
     progress_file.write(folder, progress())
-    expect(page.get_by_text("1.00 k requests/s")).to_be_visible()
+    expect(page.get_by_text("1,000 requests/s")).to_be_visible()
 
 
 @pytest.mark.long

@@ -56,7 +56,7 @@ def test_a_hover_label_has_four_lines() -> None:
     point = aggregate_repeats(runs_of(("jpaxos",), clients=(4_000,)))
     point["throughput_rps"] = 1_234_567.0
     text = hover_text("JPaxos", point.iloc[0].to_dict())
-    for fact in ("4,000 clients", "1.23 M requests/s", "p99"):
+    for fact in ("4,000 clients", "1,230,000 requests/s", "p99"):
         assert fact in text
     assert len(text.split("<br>")) == 4
 

@@ -65,10 +65,10 @@ def test_a_median_has_its_interval_if_it_is_visible(
     assert shown == text.replace("-", "\N{EN DASH}")
 
 
-def test_the_ends_of_an_interval_have_the_prefix_of_its_median() -> None:
-    point = {"throughput_rps": 1.2e6, "throughput_rps_low": 9e5, "throughput_rps_high": 1.3e6}
+def test_the_ends_of_an_interval_have_three_digits_like_its_median() -> None:
+    point = {"throughput_rps": 1.2e6, "throughput_rps_low": 900_123, "throughput_rps_high": 1.3e6}
     shown = measure_text(point, "throughput_rps", "requests/s")
-    assert shown == "1.20 M requests/s (0.900\N{EN DASH}1.30)"
+    assert shown == "1,200,000 requests/s (900,000\N{EN DASH}1,300,000)"
 
 
 def test_each_protocol_has_its_own_colour() -> None:

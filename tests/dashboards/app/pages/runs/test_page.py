@@ -43,7 +43,7 @@ def test_only_ticked_rows_are_drawn_and_two_are_compared(site: Site) -> None:
     tick(page, 2)
     expect(page.locator(POINTS)).to_have_count(2)
     expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
-    expect(page.get_by_text(re.compile(r"^[\d.]+ times")).first).to_be_visible()
+    expect(page.get_by_text(re.compile(r"[\d.]+\N{MULTIPLICATION SIGN}")).first).to_be_visible()
     page.wait_for_url(lambda url: url.count("ticked=") == 2)
     page.reload()
     expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
@@ -193,7 +193,7 @@ def test_two_compared_points_are_named_by_what_distinguishes_them(tmp_path: Path
     state = RunsState(folders=("one",), ticked=(first, second))
     text = texts(selection_view._comparison(Selection.of(results, state, state.ticked)))
     assert "JPaxos | S-Paxos" in text
-    assert " times (" in text
+    assert re.search(r"\d\N{MULTIPLICATION SIGN}\?? \(\d", text)
 
 
 def test_without_results_the_page_shows_how_to_create_some(tmp_path: Path) -> None:
