@@ -11,9 +11,9 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.style import look, theme
 from dashboards.report import plotly_script
 from experiments.analysis import INCONCLUSIVE, WARNED, Change
-from experiments.schema import Point
+from experiments.schema import THROUGHPUT, Point
 from experiments.storage import protocol_name
-from experiments.text import TextTable
+from experiments.text import Column, TextTable
 
 PLOTLY_CONFIG = {
     "responsive": True,
@@ -49,6 +49,13 @@ def figure_markup(figure: go.Figure) -> Markup:
     return Markup(html)  # noqa: S704 - Plotly escapes texts.
 
 
+def _phone_share(column: Column) -> int:
+    """Return a column's relative width on a phone, in the line of a row's numbers."""
+    if column.role == "main" or column.measure == THROUGHPUT:
+        return 3
+    return 2 if column.role in ("ratio", "number") else 0
+
+
 _ENVIRONMENT = Environment(
     loader=PackageLoader("dashboards.report"),
     autoescape=True,
@@ -57,7 +64,7 @@ _ENVIRONMENT = Environment(
     lstrip_blocks=True,
 )
 _ENVIRONMENT.filters |= {"label": protocol_name, "by_protocol": theme.split_by_protocol}
-_ENVIRONMENT.filters["colour"] = theme.colour
+_ENVIRONMENT.filters |= {"colour": theme.colour, "phone_share": _phone_share}
 _ENVIRONMENT.tests["failure"] = lambda drawn: isinstance(drawn, Failure)
 _ENVIRONMENT.globals |= {
     "embed": embed_figure,

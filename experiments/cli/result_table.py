@@ -14,12 +14,13 @@ from rich.style import Style
 from rich.table import Table
 from rich.text import Text
 
-from actors.notation.formatting import counted
+from actors.notation.formatting import counted, format_value
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.fixes import Fix
 from experiments.schema.bottleneck_names import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
-from experiments.text.headline import Headline, headline_of
+from experiments.text.headline import Headline, headline_of, pair_answer
 from experiments.text.tags import Tone
 from experiments.text.text_table import TextRow, TextTable, text_table_of
 
@@ -76,6 +77,13 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
         _print_caveats(console, paragraphs, note.fix, "dim")
     if head.answer:
         console.print(Text(head.answer, "bold"), soft_wrap=True)
+
+
+def print_change(console: Terminal, pair: SweepPair) -> None:
+    """Print what a rerun's change has done, if an answer line says so."""
+    if answer := pair_answer(pair):
+        console.print(Text(f"\nBaseline: {format_value(pair.titles[pair.baseline.name])}"))
+        console.print(Text(answer, "bold"), soft_wrap=True)
 
 
 def _print_head(console: Terminal, head: Headline) -> None:
@@ -230,15 +238,22 @@ def _columns(texts: TextTable) -> Iterator[_Column]:
         if column.role == "ratio":
             heading = heading.replace(" ", "\n", 1)  # Keeps the baseline on one line if it fits.
         has_notes = column.role != "limit"  # With notes, the bottleneck column would rarely fit.
-        own = (row.cells[index] for row in texts.rows)
-        cells = [_with_note(each.text, each.note if has_notes else "") for each in own]
+        own = [row.cells[index] for row in texts.rows]
+        notes = [f" ({each.note})" if has_notes and each.note else "" for each in own]
+        cells = [Text.assemble(c.text, (note, "dim")) for c, note in zip(own, notes, strict=True)]
+        if column.marks and any(notes):
+            _align_numbers(cells, [each.text for each in own])
         yield _Column(column.role, heading, cells, column.group)
         if column.role == "main":
             yield _Column("bar", "", [_bar(row) for row in texts.rows], column.group)
 
 
-def _with_note(text: str, note: str) -> Text:
-    return Text.assemble(text, (f" ({note})" if note else "", "dim"))
+def _align_numbers(cells: Sequence[Text], numbers: Sequence[str]) -> None:
+    """Make the numbers that begin some cells end in one place, whatever follows them."""
+    width = max(map(cell_len, numbers))
+    for cell, number in zip(cells, numbers, strict=True):
+        cell.pad_left(width - cell_len(number))
+        cell.justify = "left"
 
 
 def _bar(row: TextRow) -> Text:

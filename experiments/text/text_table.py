@@ -98,6 +98,16 @@ class TextTable(NamedTuple):
         """The heading and the columns of each group. Settings form a group without a heading."""
         return [(name, [*columns]) for name, columns in groupby(self.columns, attrgetter("group"))]
 
+    @property
+    def with_notes(self) -> list[Column]:
+        """The columns of numbers in which some row has a note, such as an interval."""
+        rows = [each for row in self.rows for each in (row, *row.loads)]
+        return [
+            column
+            for index, column in enumerate(self.columns)
+            if column.marks and any(row.cells[index].note for row in rows)
+        ]
+
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Return the warnings that neither a tag nor a footnote states."""
         stated = [rule for each in self.caveats for rule in each.rules]

@@ -70,3 +70,12 @@ def test_a_failover_separates_the_election_from_the_retry_on_80_columns() -> Non
     runs = sweep_of(faults=["1 kill host leader", "1 pause host leader"]).assign(**WAITS)
     text = printed(runs.assign(leaderless_s=0.543, retry_wait_s=0.123), 80)
     assert len(re.findall(r"0\.543 +0\.123", text)) == len(runs)
+
+
+def test_an_interval_does_not_shift_its_number() -> None:
+    runs = sweep_of().assign(
+        run_length="until_steady", latency_ms_p99=[77.7, 88.8], p99_interval_share=[0.5, 0.01]
+    )
+    lines = printed(runs, 140).splitlines()
+    assert "77.7 (" in "".join(lines)
+    assert len({x.index(p99) for x in lines for p99 in ("77.7", "88.8") if p99 in x}) == 1
