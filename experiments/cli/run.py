@@ -5,6 +5,7 @@ The output has the warnings about doubtful results, and ends with the comparison
 
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import pandas as pd
@@ -13,12 +14,13 @@ from rich.text import Text
 
 from actors.notation.formatting import joined
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.analysis.warnings.rule import Severity
 from experiments.cli import options
 from experiments.cli.dry_run import print_plan
-from experiments.cli.result_table import print_result, unstated_warnings
-from experiments.errors import EXIT_FAILED
+from experiments.cli.result_table import print_change, print_result, unstated_warnings
+from experiments.errors import EXIT_FAILED, InputError
 from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.progress.progress_display import peak_settings
@@ -58,8 +60,11 @@ def run(
     if introduction:
         console.print(Text(f"{introduction}\n"))
     finished = run_suite(suite, out, console, address=address, parallel=parallel)
-    record_parent(path_or_name, finished.folder)
+    parent = record_parent(path_or_name, finished.folder)
     sweep = print_outcome(console, finished) if len(finished.stored) else None
+    if sweep and parent:
+        with suppress(InputError):  # A damaged baseline must not cost the report.
+            print_change(console, SweepPair.of(Sweep(store.read_runs(parent), parent), sweep))
     if report:
         _write_report(finished.folder, sweep)
     return 0 if finished.has_succeeded else EXIT_FAILED

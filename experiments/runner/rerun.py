@@ -107,14 +107,16 @@ def warn_of_other_hardware(
             return
 
 
-def record_parent(source: str, folder: Path) -> None:
-    """Make a sibling result folder the default baseline, if the suite's `source` lies in it."""
+def record_parent(source: str, folder: Path) -> Path | None:
+    """Make the sibling folder that holds the suite's `source` the baseline, and return it."""
     suite_file, folder = Path(source).resolve(), folder.resolve()
     parent = suite_file.parent
     is_sibling = parent != folder and parent.parent == folder.parent
     if suite_file.name == store.SUITE_FILE and is_sibling and (parent / store.RUNS_FILE).is_file():
         with suppress(InputError, OSError):  # The results matter more.
             update_notes(folder, parent=parent.name)
+        return parent
+    return None
 
 
 def with_rate_of_parent(

@@ -91,6 +91,8 @@ def test_a_comparison_names_a_dropped_test_bed() -> None:
 def test_a_rerun_gets_a_parent_but_a_continued_sweep_does_not(on_test_bed: Path) -> None:
     again = on_test_bed.with_name("again")
     again.mkdir()
-    for folder in (again, on_test_bed):
-        record_parent(str(on_test_bed / "suite.toml"), folder)
+    parents = [
+        record_parent(str(on_test_bed / "suite.toml"), each) for each in (again, on_test_bed)
+    ]
+    assert parents == [on_test_bed.resolve(), None]
     assert (read_notes(again).parent, read_notes(on_test_bed).parent) == ("bed", "")
