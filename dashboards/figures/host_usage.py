@@ -1,6 +1,7 @@
 """Plots each host's CPU load and network traffic, as utilization or as cost per request.
 
-A bar stacks the host's two *roles*: its replica and, in some protocols, its coordinator.
+A few hosts get a bar each, which stacks the host's two *roles*: its replica and, in some protocols,
+its coordinator. More hosts become dots in one row per point, so the figure does not grow with them.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,6 +12,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.bar_groups import measured_bars
 from dashboards.figures.drawing.curves import Curve, varies
+from dashboards.figures.drawing.dot_rows import DIAMOND, DOT, dot_row
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
 from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.highest_load import (
@@ -28,7 +30,6 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
 from experiments.analysis import (
-    TIE_SHARE,
     capacities_by_host,
     has_real_hosts,
     lead_shares_by_run,
@@ -37,7 +38,7 @@ from experiments.analysis import (
     usage_by_run,
 )
 from experiments.errors import InputError
-from experiments.schema import THROUGHPUT, cell, points_in, runs_in
+from experiments.schema import THROUGHPUT, Point, cell, points_in, runs_in
 from experiments.suite import one_of
 from experiments.text import MISSING_VALUE, format_three_digits, measure_text
 
@@ -60,15 +61,20 @@ _RESOURCES = {
 _PERCENT = "% of capacity"
 _OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.6}
 
-_SEPARATE_HOSTS_MAX = 10
-"""In a panel with more hosts, equally loaded followers share a bar."""
+_BARS_MAX = 10
+"""A figure with more hosts, in all its points together, draws them as dots."""
+
+_DOTS_MEANING = "Each dot is a host, and the numbers give the lowest and the highest load."
+_CLEAR_OF_DOT = 2 * "\N{NO-BREAK SPACE}"
+_ROOM_FOR_RANGES = 1.1
+"""A range needs a longer axis than one number does."""
 
 
 @theme.plot(
     "Load per host",
-    "Equal bars mean a balanced load. Utilization is relative to the host's capacity, or absolute "
-    "if the resource has no limit. The cost per request is the host's load divided by the "
-    "cluster's throughput.",
+    "The load is balanced if all hosts have similar values. Utilization is relative to the host's "
+    "capacity, or absolute if the resource has no limit. The cost per request is the host's load "
+    "divided by the cluster's throughput.",
     caption="Load per host. {unmodelled_cpu}",
     applies_to=has_points,
 )
@@ -88,15 +94,19 @@ def usage_of_hosts(
         used = _per_request(used, runs)
     else:
         used = _in_percent(used, runs, counters, [key for key in units if units[key] == _PERCENT])
-    subplots = [subplot for panel in layout.panels for subplot in _subplots(panel, used, units)]
+    hosts = sum(each.records[0]["replicas"] for panel in layout.panels for each in panel.curves)
+    has_dots = hosts > _BARS_MAX
+    draw_panel = _dot_panels if has_dots else _bar_panels
+    subplots = [subplot for panel in layout.panels for subplot in draw_panel(panel, used, units)]
     for unit in set(units.values()):
         share_length_axis([each for each in subplots if unit in each.x["title"]["text"]])
     figure = draw_grid(
         usage_of_hosts.title,
         layout,
         subplots,
-        legend=_legend(used),
+        legend=_dot_legend(used) if has_dots else _bar_legend(used),
         notes=load_notes(layout),
+        marks=[_DOTS_MEANING] if has_dots else [],
         panel_height=height_for_bars(subplots),
         barmode="stack",
     )
@@ -150,19 +160,20 @@ def _in_percent(
     return used.assign(**shares)
 
 
-def _bars_of(curve: Curve, used: pd.DataFrame, *, may_pool: bool) -> pd.DataFrame:
-    """Return the `medians` per bar and role, indexed by the first run. `group` names the bar."""
+def _usage_of(curve: Curve, used: pd.DataFrame, parts: Sequence[str] = ()) -> pd.DataFrame:
+    """Return a point's `medians` per host and `parts`, indexed by its first run.
+
+    `group` names the host, and `leads` says whether it has led.
+    """
     rows = used[used["run_id"].isin(curve.rows["run_id"])].sort_values("host", kind="stable")
-    shares = rows.groupby("host")["lead_share"].transform("median")  # Over repeats, like the bars.
+    shares = rows.groupby("host")["lead_share"].transform("median")  # Over repeats, like the usage.
     leads = shares > 0
     names = f"{curve.name}: host " + rows["host"].astype(str)
     names = names.mask(leads, "<b>" + names + shares.map(_leader_note) + "</b>")
-    if may_pool and _are_balanced(rows, rows.loc[~leads, "host"]):
-        names = names.where(leads, f"{curve.name}: {'other hosts' if leads.any() else 'each host'}")
-    keys = ["group", "role"]
-    by_run = rows.assign(group=names).groupby([*keys, "run_id"], sort=False)[list(_RESOURCES)]
-    bars = medians(by_run.mean().reset_index(), keys, _RESOURCES)
-    return bars.assign(protocol=curve.protocol).set_axis(curve.rows.index[:1].repeat(len(bars)))
+    keys = ["group", "leads", *parts]
+    by_run = rows.assign(group=names, leads=leads).groupby([*keys, "run_id"], sort=False)
+    hosts = medians(by_run[list(_RESOURCES)].sum(min_count=1).reset_index(), keys, _RESOURCES)
+    return hosts.assign(protocol=curve.protocol).set_axis(curve.rows.index[:1].repeat(len(hosts)))
 
 
 def _leader_note(share: float) -> str:
@@ -171,39 +182,94 @@ def _leader_note(share: float) -> str:
     return f" (led {min(max(share, 0.01), 0.99):.0%} of the time)"
 
 
-def _are_balanced(rows: pd.DataFrame, hosts: "pd.Series[int]") -> bool:
-    """Return whether `hosts` differ little in every resource, relative to the busiest host."""
-    totals = rows.groupby("host")[list(_RESOURCES)].sum()
-    chosen = totals[totals.index.isin(hosts)]
-    return bool((chosen.max() - chosen.min() <= TIE_SHARE * totals.max()).all())
-
-
 # --- Drawing ------------------------------------------------------------------------------------
 
 
-def _subplots(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
-    curves = [each for each in panel.curves if each.rows["run_id"].isin(used["run_id"]).any()]
-    is_crowded = sum(each.records[0]["replicas"] for each in curves) > _SEPARATE_HOSTS_MAX
-    tables = [_bars_of(each, used, may_pool=is_crowded) for each in curves]
+def _measured_curves(panel: Panel, used: pd.DataFrame) -> list[Curve]:
+    return [each for each in panel.curves if each.rows["run_id"].isin(used["run_id"]).any()]
+
+
+def _subplot(
+    panel: Panel,
+    resource: str,
+    units: Mapping[str, str],
+    traces: Sequence[Json],
+    y: Json,
+    *,
+    room: float = 1,
+) -> Subplot:
+    """Return a resource's subplot. Its axis has `room` times the usual length."""
+    unit = units[resource]
+    title = f"{_RESOURCES[resource].name} ({unit})"
+    ends = (end for each in traces if each.get("mode") == "text" for end in each["x"])
+    longest = max(ends, default=0)
+    if unit == _PERCENT:
+        x = length_axis(title, room * max(longest, 100)) | {"tickvals": [0, 25, 50, 75, 100]}
+    else:
+        x = length_axis(title, room * longest)
+    column = len(units) * panel.column + list(units).index(resource)
+    return Subplot(panel.row, column, panel.labels, traces, x, y, "", f"{panel.row} {panel.column}")
+
+
+def _number(value: float, unit: str) -> str:
+    return f"{value:.0f}%" if unit == _PERCENT else format_three_digits(value)
+
+
+def _hover(title: str, row: Point, units: Mapping[str, str]) -> str:
+    facts = {_RESOURCES[key].name: measure_text(row, key, units[key]) for key in units}
+    return theme.hover(title, facts)
+
+
+# --- Dots ---------------------------------------------------------------------------------------
+
+
+def _dot_panels(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
+    curves = _measured_curves(panel, used)
+    # Leaders come last, so that the other hosts do not cover them.
+    tables = [_usage_of(each, used).sort_values("leads", kind="stable") for each in curves]
+    hovers = [[_hover(cell(row, "group"), row, units) for row in points_in(t)] for t in tables]
+    y = name_axis(each.name for each in curves)
+    for resource, unit in units.items():
+        traces = []
+        for curve, hosts, texts in zip(curves, tables, hovers, strict=True):
+            traces.append(dot_row(curve, hosts, resource, texts, hosts["leads"].tolist()))
+            traces.append(_range(curve.name, hosts[resource].dropna(), unit))
+        subplot = _subplot(panel, resource, units, traces, y, room=_ROOM_FOR_RANGES)
+        yield subplot._replace(x=subplot.x | {"showgrid": True})
+
+
+def _range(name: str, loads: "pd.Series[float]", unit: str) -> Json:
+    """Return the lowest and the highest of the loads as a label, placed beyond their dots."""
+    if loads.empty:
+        return end_labels([name], [0.0], [MISSING_VALUE])
+    ends = dict.fromkeys(_number(each, unit) for each in (loads.min(), loads.max()))
+    text = "\N{EN DASH}".join(ends).replace("%\N{EN DASH}", "\N{EN DASH}")
+    return end_labels([name], [loads.max()], [_CLEAR_OF_DOT + text])
+
+
+def _dot_legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
+    if has_leaders := (used["lead_share"] > 0).any():
+        yield legend_entry("leader's host", marker=DIAMOND)
+    yield legend_entry("other host" if has_leaders else "host", marker=DOT)
+
+
+# --- Bars ---------------------------------------------------------------------------------------
+
+
+def _bar_panels(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
+    tables = [_usage_of(each, used, ["role"]) for each in _measured_curves(panel, used)]
     y = name_axis(name for bars in tables for name in bars["group"])
-    for index, (resource, unit) in enumerate(units.items()):
-        labels = [_totals(bars, resource, unit) for bars in tables]
-        title = f"{_RESOURCES[resource].name} ({unit})"
-        longest = max((end for each in labels for end in each["x"]), default=0)
-        if unit == _PERCENT:
-            x = length_axis(title, max(longest, 100)) | {"tickvals": [0, 25, 50, 75, 100]}
-        else:
-            x = length_axis(title, longest)
+    for resource, unit in units.items():
         traces = [trace for bars in tables for trace in _role_bars(bars, resource, units)]
-        column, y_scale = len(units) * panel.column + index, f"{panel.row} {panel.column}"
-        yield Subplot(panel.row, column, panel.labels, traces + labels, x, y, "", y_scale)
+        labels = [_totals(bars, resource, unit) for bars in tables]
+        yield _subplot(panel, resource, units, traces + labels, y)
 
 
 def _totals(bars: pd.DataFrame, resource: str, unit: str) -> Json:
     """Return each bar's total as a label, placed beyond its error bars."""
     by_bar = bars.groupby("group", sort=False)
     totals = by_bar[resource].sum(min_count=1)
-    texts = totals.map("{:.0f}%".format if unit == _PERCENT else format_three_digits)
+    texts = totals.map(lambda total: _number(total, unit))
     ends = by_bar[f"{resource}_high"].sum()
     return end_labels(totals.index, ends, texts.where(totals.notna(), MISSING_VALUE))
 
@@ -211,13 +277,7 @@ def _totals(bars: pd.DataFrame, resource: str, unit: str) -> Json:
 def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> Iterator[Json]:
     protocol = bars["protocol"].iloc[0]
     for role, rows in bars.groupby("role", sort=False):
-        hovers = [
-            theme.hover(
-                f"{cell(row, 'group')}, {role}",
-                {_RESOURCES[key].name: measure_text(row, key, units[key]) for key in units},
-            )
-            for row in points_in(rows)
-        ]
+        hovers = [_hover(f"{cell(row, 'group')}, {role}", row, units) for row in points_in(rows)]
         colour = theme.with_opacity(protocol, _OPACITY_BY_ROLE[str(role)])
         yield measured_bars(rows, resource, hovers, is_horizontal=True).to_plotly_json() | {
             "name": f"{theme.label(protocol)} {role}",
@@ -227,7 +287,7 @@ def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> I
         }
 
 
-def _legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
+def _bar_legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
     """Yield an entry per role. The bars' names identify the protocols."""
     if len(used) and varies(used["role"]):
         for role, opacity in _OPACITY_BY_ROLE.items():

@@ -148,7 +148,8 @@ def busiest(runs: pd.DataFrame) -> pd.DataFrame:
     for curve in split_into_curves(runs):
         clients = curve.rows["clients"]
         busiest_by_curve.append(curve.rows[clients == clients.max()])
-    return pd.DataFrame(pd.concat(busiest_by_curve))
+    kept: pd.DataFrame = pd.concat(busiest_by_curve)
+    return kept
 
 
 def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:

@@ -6,6 +6,7 @@ from actors.notation.formatting import MISSING_VALUE
 from dashboards.figures.host_usage import PER_REQUEST, usage_of_hosts
 from dashboards.figures.style import theme
 from tests.support.results.result_set import counters_of, legend_of, runs_of, unchanged
+from tests.support.results.sweep_pairs import pair_of, sweep
 
 
 def bars_of(figure: go.Figure) -> list[go.Bar]:
@@ -115,12 +116,31 @@ def test_the_cost_per_request_is_the_load_divided_by_the_throughput() -> None:
     assert [bars.x[0] for bars in bars_of(figure)] == pytest.approx([100, 1_000, 2_000])
 
 
-def test_many_followers_share_a_bar_unless_one_differs() -> None:
-    runs = runs_of(("jpaxos",), replicas=(11,), clients=(1_000,), repeats=1)
-    counters = counters_of(runs).assign(cpu_s=0.01, network_bytes_in=1e3, network_bytes_out=1e3)
-    assert list(usage_of_hosts(runs, counters).data[0].x) == pytest.approx([0.1, 0.1])
+def test_many_hosts_are_dots_in_one_row_per_point() -> None:
+    runs = runs_of(replicas=(11,), clients=(1_000,), repeats=1)
+    counters = counters_of(runs).assign(cpu_s=0.01)  # In 0.1 s.
     counters.loc[counters["host"] == 7, "cpu_s"] = 0.05
-    assert len(usage_of_hosts(runs, counters).data[0].x) == 11
+    figure = usage_of_hosts(runs, counters)
+    assert figure.layout.yaxis.categoryarray == ("JPaxos", "S-Paxos")
+    jpaxos, spaxos = figure.select_traces({"xaxis": "x", "mode": "lines+markers"})
+    assert sorted(jpaxos.x) == pytest.approx([0.1] * 10 + [0.5])
+    assert sorted(spaxos.x) == pytest.approx([0.2] * 10 + [1.0]), "the sum of both roles"
+    assert "host 7" in jpaxos.hovertext[jpaxos.x.index(max(jpaxos.x))]
+    assert ["leader" in text for text in jpaxos.hovertext] == [
+        symbol == "diamond" for symbol in jpaxos.marker.symbol
+    ]
+
+
+def test_the_figure_does_not_grow_with_the_hosts() -> None:
+    few, many = (runs_of(replicas=n, clients=(10,), repeats=1) for n in ((3, 5), (9, 11)))
+    assert len({usage_of_hosts(each, counters_of(each)).layout.height for each in (few, many)}) == 1
+
+
+def test_a_baseline_shares_the_panel_of_its_sweep() -> None:
+    runs = pair_of(sweep(), sweep(modelled_cores=[8])).sweep.runs
+    figure = usage_of_hosts(runs, counters_of(runs))
+    assert figure.layout.meta["shape"][0] == 1
+    assert ["8 cores" in name for name in figure.layout.yaxis.categoryarray] == [False, True] * 2
 
 
 def test_panels_with_equal_ranges_do_not_warn_of_their_scales() -> None:
