@@ -13,7 +13,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures.drawing.curves import Curve, split_into_curves
-from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars
+from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars, wrapped
 from dashboards.figures.drawing.highest_load import load_notes, with_drawn_runs
 from dashboards.figures.drawing.horizontal_bars import (
     end_labels,
@@ -61,6 +61,7 @@ _COLOURS = {
 """Each phase's fill and text colour. The network legs are grey. No protocol has these fills."""
 
 _BAR_PIXELS = 32
+_HOVER_LINE_LENGTH = 44
 _RATE = "arrival_rate_rps"
 
 
@@ -93,7 +94,8 @@ def traced_runs(runs: pd.DataFrame) -> pd.DataFrame:
 @theme.plot(
     "Latency breakdown",
     "Each bar follows a request from left to right. A segment is the mean time in one phase, and "
-    "the number after the bar is the total. Thin bars split a protocol by serving host.",
+    "the number after the bar is the total. Every phase includes queueing: hover over a segment "
+    "to see for what. Thin bars split a protocol by serving host.",
     caption="Mean latency by phase. {pooled}",
     applies_to=has_breakdown,
 )
@@ -279,7 +281,7 @@ def _segments(bars: Sequence[_Bar], phase: Phase) -> Json:
     return {
         "type": "bar",
         "orientation": "h",
-        "name": phase.label,
+        "name": phase.full_label,
         "legendgroup": phase.label,
         "x": lengths_ms,
         "y": [bar.name for bar in bars],
@@ -320,4 +322,5 @@ def _hover_text(bar: _Bar, phase: Phase) -> str:
         "Total": f"{format_three_digits(bar.total_ms)} ms",
         "Sampled requests": f"{bar.samples:,}",
     }
-    return theme.hover(bar.name, facts)
+    meaning = wrapped(f"{phase.label} is the time {phase.meaning}.", _HOVER_LINE_LENGTH)
+    return f"{theme.hover(bar.name, facts)}<br><br>{meaning}"

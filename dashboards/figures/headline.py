@@ -56,7 +56,11 @@ _SHADES_MAX = 4
 _SUBJECT_PANELS_MAX = 12
 
 
-@theme.plot("Throughput", "Higher is better.", caption="Throughput vs. the swept setting.")
+@theme.plot(
+    "Throughput",
+    "The requests that clients completed per second. Higher is better.",
+    caption="Throughput vs. the swept setting.",
+)
 def throughput(
     comparison: ProtocolPair | None,
     points: pd.DataFrame | None = None,
@@ -75,7 +79,11 @@ def throughput(
     return _draw("Peak throughput", layout, question, THROUGHPUT)
 
 
-@theme.plot("Latency", "Lower is better.", caption="Latency vs. the swept setting.")
+@theme.plot(
+    "Latency",
+    "The time that a client waited for its reply, including all queueing. Lower is better.",
+    caption="Latency vs. the swept setting.",
+)
 def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
     """Plot the median latency and a further percentile, for each region if the points have one."""
     percentile = view.percentile or named_by_suite(points).percentile

@@ -11,24 +11,42 @@ class Phase(NamedTuple):
     column: str
     label: str
     meaning: str
+    """Where it begins and ends, and the waits that it includes."""
+    hidden_wait: str = ""
+    """A wait that can dominate the phase, although its label does not suggest it."""
+
+    @property
+    def full_label(self) -> str:
+        """The label with the `hidden_wait`, for a legend."""
+        return f"{self.label} + {self.hidden_wait}" if self.hidden_wait else self.label
 
 
 PHASES = (
     Phase("phase_ms_client", "Client wait",
-          "from when the request is due until the client sends the attempt that succeeds"),
+          "from when the request is due until the client sends the attempt that succeeds, "
+          "including the wait for a free client, timeouts and redirects"),
     Phase("phase_ms_to_host", "To host",
-          "from sending until the serving host reads the request, including its inbound queues"),
+          "from sending until the serving host reads the request, including the wait for its "
+          "downlink and its CPU, and backpressure",
+          "link/CPU queue"),
     Phase("phase_ms_batching", "Batching",
-          "from reading until the request's batch is sent, including the wait for the window"),
+          "from reading until the request's batch is sent, including the wait for more requests "
+          "and for a free slot in the window"),
     Phase("phase_ms_dissemination", "Dissemination",
-          "from sending the batch until the serving host knows that it is stable"),
+          "from sending the batch until the serving host knows that it is stable, including link "
+          "and CPU queues, disk syncs and retransmissions"),
     Phase("phase_ms_ordering", "Ordering",
-          "from when the batch is stable, or else sent, until the host learns the decision"),
+          "from when the batch is stable, or else sent, until the host learns the decision, "
+          "including link and CPU queues, disk syncs, retransmissions and, with dissemination, "
+          "the wait for earlier slots"),
     Phase("phase_ms_execution", "In-order execution",
-          "from the decision until the reply is ready, including the wait for earlier batches "
-          "and missing payloads"),
+          "from the decision until the reply is ready, including the wait for earlier slots and "
+          "missing payloads, as after a lost message, and for the execution thread",
+          "wait for its turn"),
     Phase("phase_ms_to_client", "To client",
-          "from when the reply is ready until the client has it, including the outbound queue"),
+          "from when the reply is ready until the client has it, including the wait for the "
+          "host's CPU, disk and uplink",
+          "link/CPU queue"),
 )  # fmt: skip
 """In the order in which a request passes them."""
 

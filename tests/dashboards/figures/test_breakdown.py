@@ -14,7 +14,7 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.style import theme
 from experiments.errors import InputError
 from experiments.schema.peak_roles import AT, BELOW
-from experiments.schema.phases import ALL, PHASE_COLUMNS, SLOWEST
+from experiments.schema.phases import ALL, PHASE_COLUMNS, PHASES, SLOWEST
 from experiments.text.markup import plain_text
 from tests.support.results.result_set import legend_of, runs_of
 
@@ -76,7 +76,14 @@ def test_the_slowest_requests_keep_the_rows_of_all_requests(runs: pd.DataFrame) 
 
 def test_the_legend_omits_empty_phases(runs: pd.DataFrame) -> None:
     figure = latency_breakdown(runs, phases_of(runs))
-    assert legend_of(figure) == ["To host", "Ordering", "To client"]
+    assert [name.partition(" + ")[0] for name in legend_of(figure)] == [
+        "To host",
+        "Ordering",
+        "To client",
+    ]
+    meanings = {phase.full_label: phase.meaning for phase in PHASES}
+    for segments in figure.select_traces({"type": "bar"}):
+        assert meanings[segments.name] in plain_text(segments.hovertext[0])
 
 
 def test_each_phase_has_its_own_colour_that_no_protocol_has(runs: pd.DataFrame) -> None:
