@@ -18,8 +18,10 @@ from dashboards.app import export, form_links, prefix
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
-from experiments.analysis import Question, group_by_rule
+from experiments.analysis import Cell, Question, group_by_rule
 from experiments.analysis.warnings.rules import RULES
+from experiments.schema import MEASURES
+from experiments.text.numbers import cell_text, interval_text
 
 # The export menu replaces Plotly's own button for images.
 _GRAPH_CONFIG: Any = {**PLOTLY_CONFIG, "modeBarButtonsToRemove": ["select2d", "lasso2d", "toImage"]}
@@ -274,6 +276,14 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
     ]
     item_list = dmc.List(items, size="sm", spacing="xs")
     return dmc.Alert(item_list, title="Warnings", color=severity_colour(warnings))
+
+
+def measure_with_small_unit(number: Cell) -> list[Any]:
+    """Return a number as the comparison table writes it, with its unit and interval."""
+    unit = MEASURES[number.measure].unit if number.has_number else ""
+    if interval := interval_text(number):
+        unit += f" ({interval})"
+    return [cell_text(number), html.Small(f" {unit}", className="unit")]
 
 
 def tile(title: str, text: Any, *badges: Any) -> Any:

@@ -186,7 +186,9 @@ class ResultIndex:
         # The first folder holds the cache, which is dropped when its runs change.
         # The stamps of the other folders are part of the key, so their changes count, too.
         first, *other_folders = map(self._read, names)
-        key = (key, *names, *(folder.stamp for folder in other_folders))
+        # So do the titles, by which a comparison names its sweeps.
+        titles = [read_notes(self.root / name).title for name in names] if other_folders else []
+        key = (key, *names, *titles, *(folder.stamp for folder in other_folders))
         if key not in first.cached:
             first.cached[key] = compute()
         return cast(T, first.cached[key])

@@ -14,7 +14,7 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
 from dashboards.app import form_links
-from dashboards.app.components import link, note, tile, warnings_alert
+from dashboards.app.components import link, measure_with_small_unit, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
@@ -30,7 +30,6 @@ from experiments.analysis import LOADS, Cell, Sweep
 from experiments.analysis.warnings.result_checks import at_percentile
 from experiments.schema import (
     DOWNTIME,
-    MEASURES,
     MEDIAN,
     THROUGHPUT,
     Bottleneck,
@@ -41,8 +40,7 @@ from experiments.schema import (
     short_name,
 )
 from experiments.suite import PERCENTILE_COLUMNS
-from experiments.text import cell_text, format_si, measure_heading, setting_phrase
-from experiments.text.numbers import interval_text
+from experiments.text import format_three_digits, measure_heading, setting_phrase
 from experiments.text.windows import window_sizes, windows
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
@@ -89,7 +87,7 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
     )
     settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
     facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
-    suffix = f", {choices.folder}" if len(sweeps) > 1 else ""
+    suffix = f", {results.pair(*sweeps).titles[choices.folder]}" if len(sweeps) > 1 else ""
     return title_of(sweep, point) + suffix, [
         html.Div(list(_tiles(point, percentile)), className="tiles"),
         html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
@@ -138,19 +136,15 @@ def _tiles(point: Point, percentile: str) -> Iterator[Any]:
     measures = [THROUGHPUT, MEDIAN, percentile, *([DOWNTIME] if point["faults"] else [])]
     measures += [cost for cost in _COSTS if math.isfinite(cell(point, cost))]
     for measure in dict.fromkeys(measures):
-        number = Cell.of(point, measure)
-        unit = "" if number.estimate.is_overloaded else MEASURES[measure].unit
-        if interval := interval_text(number):
-            unit += f" ({interval})"
-        yield tile(measure_heading(measure), [cell_text(number), html.Small(f" {unit}")])
+        yield tile(measure_heading(measure), measure_with_small_unit(Cell.of(point, measure)))
 
 
 def _facts(point: Point) -> Iterator[tuple[str, Any]]:
     if point["limited_by"]:
         yield "Bottleneck", short_name(Bottleneck.of(point))
     if math.isfinite(point["capacity_rps"]):
-        capacity = format_si(point["capacity_rps"], "requests/s")
-        yield "Computed capacity", f"{capacity} ({point['bottleneck']})"
+        capacity = format_three_digits(point["capacity_rps"])
+        yield "Computed capacity", f"{capacity} requests/s ({point['bottleneck']})"
     if sizes := window_sizes(point):
         is_planned = bool(windows(point, point["planned"].split()))
         yield "Pipelining", f"{sizes} (chosen automatically)" if is_planned else sizes

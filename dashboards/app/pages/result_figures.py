@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 import plotly.graph_objects as go
 from dash import html
 
-from dashboards.app.components import bare_graph, error_alert
+from dashboards.app.components import bare_graph, error_alert, figure_help
 from dashboards.app.figure_code import choice_code
 from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
@@ -61,10 +61,12 @@ def card(figures: Sequence[Drawn], choices: Choices) -> Any:
     """Return the card with the figures side by side, and their controls."""
     halves = []
     for each in figures:
-        parts = [percentile_switch(choices)] if each.place.has_percentiles else []
+        tools = [percentile_switch(choices)] if each.place.has_percentiles else []
         if isinstance(each.figure, Failure):
             parts = [error_alert(each.figure.heading, each.figure.reason)]
         else:
+            tools.append(figure_help(each.place.choice.plot, each.figure))
+            parts = [html.Div(tools, className="tools")]
             parts += bare_graph(each.name, each.figure, each.code)
         halves.append(html.Div(parts))
     pair = html.Div(halves, className="pair uneven" if figures[-1].place.is_wide else "pair")

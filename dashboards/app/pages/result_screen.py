@@ -8,6 +8,7 @@ import pandas as pd
 from dash import html
 
 from dashboards.app import form_links
+from dashboards.app.components import help_button
 from dashboards.app.pages import point_panel, result_figures
 from dashboards.app.pages.result_choices import Choices, table_selectors
 from dashboards.app.pages.result_figures import Drawn
@@ -18,6 +19,13 @@ from dashboards.report.html import render_table
 from experiments.analysis import Change
 from experiments.text import Headline, headline_of, text_table_of
 from experiments.text.tags import Tag
+
+_TABLE_HELP = (
+    "Each row is one protocol with one combination of settings. A ratio divides its number by "
+    "the row that the heading names, and is bold if the difference is conclusive.",
+    "Numbers are medians over the repeats, with their interval in small type. A footnote "
+    "explains each mark. Click a row for its details.",
+)
 
 
 class Screen:
@@ -72,6 +80,7 @@ class Screen:
         assert self.table is not None
         assert self._texts is not None
         selectors = table_selectors(self._sweep, self.table)
+        selectors.append(help_button("the table", *_TABLE_HELP))
         name_of = partial(point_panel.title_of, self._sweep)
         table = render_table(self._texts, self._address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.

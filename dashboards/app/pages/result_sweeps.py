@@ -47,7 +47,7 @@ def note(results: ResultIndex, name: str) -> Iterator[Any]:
 def baseline_bar(pair: SweepPair) -> Any:
     """Return the line that names the baseline, and what has changed since."""
     name, baseline = pair.current.name, pair.baseline.name
-    title, _ = pair.baseline.sweep.description
+    title = pair.titles[baseline]
     differences, remark = pair_text(pair)
     label: Any = {"aria-label": "Comparison"}
     links = [
@@ -56,7 +56,7 @@ def baseline_bar(pair: SweepPair) -> Any:
     ]
     parts = [
         html.Span("Baseline", className="role"),
-        prefix.link(baseline, _address(baseline, ""), title=title, className="name"),
+        prefix.link(title, _address(baseline, ""), title=baseline, className="name"),
         *map(_difference, differences[:_DIFFERENCES_MAX]),
         *_folded(differences[_DIFFERENCES_MAX:]),
         html.Span(remark, className="remark" if pair.is_comparable else "tag warning"),

@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app import server
-from dashboards.app.pages import point_panel, results
+from dashboards.app.pages import point_panel, result_sweeps, results
 from dashboards.app.pages.result_cards import below_table
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.result_screen import Screen
@@ -18,6 +18,8 @@ from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
+from dashboards.export.tables import latex_with_notes
+from dashboards.report import suite_report
 from experiments.cli import compare
 from experiments.storage import store, trash
 from experiments.storage.notes import update_notes
@@ -118,6 +120,21 @@ def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultInd
     chosen = Selection.of(index, state, index.points(state.folders).index)
     suites = [Path(line.split()[2]) for line in selection_view._command(chosen).splitlines()]
     assert [suite.parent.name for suite in suites] == ["old", "new"]
+
+
+def test_titles_name_the_sweeps_and_follow_an_edit(index: ResultIndex) -> None:
+    def latex() -> str:
+        sweep = index.sweep("new", "old")
+        return latex_with_notes(sweep, sweep.table())
+
+    assert " old " in latex(), "equal titles would not tell the sweeps apart"
+    update_notes(index.root / "old", title="Before the patch")
+    assert "Before the patch" in latex()
+    assert " old " not in latex()
+    assert "Before the patch" in texts(result_sweeps.baseline_bar(index.pair("new", "old")))
+    report = suite_report.render_pair(index.pair("new", "old"))
+    assert '"name">Before the patch<' in report
+    assert ">old<" not in report
 
 
 def test_compare_judges_all_runs_of_folders_that_were_filled_in_steps(tmp_path: Path) -> None:

@@ -141,10 +141,17 @@ def test_the_warning_rules_covered_by_advice_exist() -> None:
 
 
 @pytest.mark.long
-def test_both_ratios_are_visible_on_a_phone(browser: Browser, tmp_path: Path) -> None:
+def test_ratios_and_latencies_are_visible_on_a_phone(browser: Browser, tmp_path: Path) -> None:
     write_results(tmp_path / "one", sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[10, 100]))
     with open_site(browser, tmp_path) as site:
         site.page.set_viewport_size({"width": 390, "height": 2000})
-        ratios = site.open("/").locator(".comparison th.ratio")
-        expect(ratios).to_have_count(2)
-        expect(ratios.last).to_be_in_viewport(ratio=0.99)
+        page = site.open("/")
+        expect(page.locator(".comparison th.number")).to_contain_text(["Median", "p99"])
+        for heading in page.locator(".comparison th:is(.main, .ratio, .number)").all():
+            expect(heading).to_be_in_viewport(ratio=0.99)
+
+
+@pytest.mark.system
+def test_the_top_figures_and_the_table_have_help(tmp_path: Path) -> None:
+    write_results(tmp_path / "one", sweep_of())
+    assert texts(results.layout(ResultIndex(tmp_path), "")).count("Help on") == 3
