@@ -10,7 +10,8 @@ The functions that this page calls need the run in different forms: as a pandas 
 the type `Run`, which `as_run` makes of the row, or as `one_run`, a table with only that row.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from html import unescape
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ from urllib.parse import parse_qs, urlencode
 import dash_mantine_components as dmc
 import msgspec
 import pandas as pd
+import plotly.graph_objects as go
 from dash import html
 
 from dashboards.app.components import (
@@ -26,6 +28,7 @@ from dashboards.app.components import (
     explained_graph,
     help_button,
     link,
+    measure_with_small_unit,
     table,
     tile,
     warning_badge,
@@ -36,7 +39,7 @@ from dashboards.app.figure_code import figure_code
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.distribution import latency_distribution
-from dashboards.figures.drawing.hover import cpu_per_request
+from dashboards.figures.drawing.hover import has_unmodelled_cpu
 from dashboards.figures.failures import attempt
 from dashboards.figures.host_service import served_by_run, service_by_host
 from dashboards.figures.host_usage import usage_of_hosts
@@ -45,18 +48,28 @@ from dashboards.figures.style import theme
 from dashboards.figures.style.setting_labels import point_name, repeat_name
 from dashboards.figures.time_series.events import events_in_window, has_faults
 from dashboards.figures.time_series.run import run_over_time
+from dashboards.report.page_style import restyle
 from dashboards.reproduction.provenance import backends
-from experiments.analysis import matching, usage_by_run
+from experiments.analysis import Cell, matching, usage_by_run
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
 from experiments.analysis.warnings.rules import RULES
 from experiments.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
-from experiments.schema import DOWNTIME, MEASURES, POINT, THROUGHPUT, Run, as_run, is_valid
+from experiments.schema import (
+    DOWNTIME,
+    MEASURES,
+    POINT,
+    THROUGHPUT,
+    Run,
+    as_point,
+    as_run,
+    is_valid,
+)
 from experiments.schema.measures import DOWNTIME_PARTS
 from experiments.schema.validity import is_undecided
 from experiments.storage import MACHINE_COLUMNS, ResultsError, protocol_name, read_runs, store
 from experiments.suite import DECLARED, RunConfig
-from experiments.text import MISSING_VALUE, bottleneck_explanation, format_value, measure_with_unit
+from experiments.text import MISSING_VALUE, bottleneck_explanation, format_value
 
 _TABLES = ("timeline", "latency", "counters", "events")
 """The tables with the measurements of a run over time. `store` has a function to read each."""
@@ -194,7 +207,9 @@ def _tiles_and_warnings(run: Run, warnings: pd.DataFrame) -> Iterator[Any]:
         measures += DOWNTIME_PARTS
     tiles = []
     for measure in measures:
-        text = cpu_per_request(run) if measure == _CPU else measure_with_unit(run, measure)
+        text = measure_with_small_unit(Cell.of(as_point({**run, "repeats": 1}), measure))
+        if measure == _CPU and has_unmodelled_cpu(run):
+            text = [theme.NOT_MODELLED]
         tiles.append(tile(MEASURES[measure].label, text, *_badge(warnings, measure)))
     tiles.append(tile("Safety", _describe_safety(run)))
     columns_if_wide = len(tiles) if len(tiles) <= _TILES_IN_ONE_ROW_MAX else 4
@@ -236,19 +251,22 @@ def _figures(
     events = tables_over_time["events"]
 
     def graph_of(name: str, plot: theme.FigureType[...], *arguments: object) -> Any:
+        return graph_by(name, plot, lambda: plot(*arguments))
+
+    def graph_by(name: str, plot: theme.FigureType[...], drawn: Callable[[], go.Figure]) -> Any:
         """Return a figure's graph with its Python code, or an alert if drawing fails."""
         label_by_folder = {path: ""}  # Labels tell folders apart, so a single one needs none.
         code = figure_code(label_by_folder, plot.__name__, [run["run_id"]])
-        return explained_graph(name, plot, attempt(plot, lambda: plot(*arguments)), code)
+        return explained_graph(name, plot, attempt(plot, lambda: restyle(drawn())), code)
 
     if len(timeline):
         yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
         if has_faults(one_run).any():
             yield _events_table(run, events)
     if has_breakdown(one_run[is_valid(one_run) & ~(one_run["overloaded"] > 0)]):
-        breakdown = attempt(latency_breakdown, lambda: draw(latency_breakdown, path, one_run))
-        code = figure_code({path: ""}, latency_breakdown.__name__, [run["run_id"]])
-        yield explained_graph("breakdown", latency_breakdown, breakdown, code)
+        yield graph_by(
+            "breakdown", latency_breakdown, partial(draw, latency_breakdown, path, one_run)
+        )
     if len(usage_by_run(one_run, counters)):
         yield graph_of("hosts", usage_of_hosts, one_run, counters)
     if len(served_by_run(one_run, counters)) > 1:

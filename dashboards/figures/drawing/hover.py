@@ -17,7 +17,7 @@ from experiments.schema import (
     RunOrPoint,
     short_name,
 )
-from experiments.text import measure_text, measure_with_unit
+from experiments.text import measure_with_unit
 
 
 def marker_attributes(points: pd.DataFrame, texts: Sequence[str]) -> dict[str, Any]:
@@ -62,8 +62,6 @@ def curve_hovers(curve: Curve, measure: str) -> list[str]:
     return [hover_text(curve.name, point, {}, measure, curve.percentile) for point in curve.records]
 
 
-def cpu_per_request(row: RunOrPoint) -> str:
-    """Return the CPU time per request on all hosts, given the row of a run or point."""
-    if row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"]):
-        return theme.NOT_MODELLED
-    return measure_text(row, "cpu_us_per_request", "µs/request")
+def has_unmodelled_cpu(row: RunOrPoint) -> bool:
+    """Return whether a run or a point has served requests without any CPU time."""
+    return row["throughput_rps"] > 0 and math.isnan(row["cpu_us_per_request"])

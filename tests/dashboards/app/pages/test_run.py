@@ -7,11 +7,14 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from dashboards.app.pages import results
 from dashboards.app.pages.run import layout, run_link
+from dashboards.app.pages.runs import page as runs_page
+from dashboards.app.pages.runs.table import table_rows
 from dashboards.app.result_index import ResultIndex
 from experiments.storage import store
 from experiments.suite.run_config import DECLARED, RunConfig
-from tests.support.page_content import drawn_by_code, graphs, links, texts
+from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import failed, results_with_faults, runs_of
 
@@ -59,7 +62,7 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
     shown = page(root, "before", some_run(root / "before", "spaxos"))
     drawn = graphs(shown)
     assert list(drawn) == ["over-time", "breakdown", "hosts", "service", "distribution"]
-    assert drawn_by_code(shown, monkeypatch) == drawn
+    assert traces(drawn_by_code(shown, monkeypatch)) == traces(drawn)
     text = texts(shown)
     assert "below its peak" in text
     assert re.search(r"This run reached \d+% of that", text)
@@ -72,6 +75,20 @@ def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
     text = texts(page_of(tmp_path, runs_of(clients=(16,)).assign(window=7)))
     assert re.search(r"window \| 7 \| 2 \| [^|]*instances", text)
     assert text.index("window | 7") < text.index("default settings") < text.index("accept_to")
+
+
+@pytest.mark.system
+def test_numbers_and_figures_look_as_on_the_page_results(tmp_path: Path) -> None:
+    shown = page_of(tmp_path, runs_of(clients=(16,), repeats=1).assign(throughput_rps=61_437.0))
+    index = ResultIndex(tmp_path)
+    of_results, of_runs = results.layout(index, ""), runs_page.layout(index, "")
+    assert all("| 61,400 |" in texts(each) for each in (shown, of_results))
+    assert table_rows(index, ["one"])[0]["throughput_rps_text"] == "61,400"
+    figures = [figure for each in (shown, of_results, of_runs) for figure in graphs(each).values()]
+    looks = {
+        (f.layout.font.size, f.layout.title.font.size, f.layout.yaxis.showline) for f in figures
+    }
+    assert len(looks) == 1
 
 
 def test_every_setting_has_a_description() -> None:
