@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import format_si, format_significant, listed
+from actors.notation.formatting import format_significant, format_three_digits, listed
 from experiments.metrics.bottlenecks.detection import doubt_about
 from experiments.metrics.bottlenecks.host_resources import (
     RESOURCE_OF_USAGE,
@@ -95,7 +95,7 @@ def _compare_with_capacity(run: Run) -> str:
     if not is_unsustainable(run):  # A burst can exceed it slightly.
         reached = min(reached, 1.0)
     return (
-        f"The computed capacity is {format_si(run['capacity_rps'], 'requests/s')}. "
+        f"The computed capacity is {format_three_digits(run['capacity_rps'])} requests/s. "
         f"This run reached {_format_share(reached)} of that."
     )
 
