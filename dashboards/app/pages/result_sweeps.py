@@ -12,6 +12,7 @@ from dash import html
 from dashboards.app import activity, prefix
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis import SweepPair
+from experiments.analysis.sweep import suite_description
 from experiments.storage import read_notes
 from experiments.text import pair_text
 from experiments.text.differences import Difference
@@ -65,15 +66,21 @@ def baseline_bar(pair: SweepPair) -> Any:
     return html.Section(parts, className="baseline", **label)
 
 
-def awaited_baseline_bar(name: str, baseline: str) -> Any:
+def awaited_baseline_bar(results: ResultIndex, name: str, baseline: str) -> Any:
     """Return the line that names the baseline of a rerun that is still running."""
     parts = [
         html.Span("Baseline", className="role"),
-        prefix.link(baseline, _address(baseline, ""), className="name"),
+        prefix.link(title_of(results, baseline), _address(baseline, ""), className="name"),
         html.Span("Not shown until this sweep ends.", className="remark"),
         html.Span(prefix.link("Compare now", _address(name, baseline)), className="ends"),
     ]
     return html.Section(parts, className="baseline")
+
+
+def title_of(results: ResultIndex, name: str) -> str:
+    """Return the title of a sweep, which may have no runs yet."""
+    folder = results.root / name
+    return read_notes(folder).title or suite_description(folder)[0] or results.label(name)
 
 
 def _folded(differences: Sequence[Difference]) -> Iterator[Any]:

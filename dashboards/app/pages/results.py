@@ -45,7 +45,6 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.summary import findings_of
-from experiments.analysis.sweep import suite_description
 from experiments.extras.advice.answer import Advice, stored_advice
 from experiments.storage import read_notes
 from experiments.text import Headline
@@ -110,10 +109,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def _without_runs(results: ResultIndex, name: str) -> Any:
-    folder = results.root / name
-    notes = read_notes(folder)
-    title = notes.title or suite_description(folder)[0] or results.label(name)
-    tags = [Tag(f"rerun of {notes.parent}")] if notes.parent else []
+    title, parent = result_sweeps.title_of(results, name), read_notes(results.root / name).parent
+    tags = [Tag(f"rerun of {parent}")] if parent else []
     texts = Headline(title, [*tags, Tag("0 runs")], (), "")
     placeholder = note("No run has finished. The figures and the table appear after the first one.")
     parts = [
@@ -152,7 +149,7 @@ def _of_sweep(
     if pair := wanted.pair(results):
         remarks.append(result_sweeps.baseline_bar(pair))
     elif wanted.awaited_baseline:
-        remarks.append(result_sweeps.awaited_baseline_bar(name, wanted.awaited_baseline))
+        remarks.append(result_sweeps.awaited_baseline_bar(results, name, wanted.awaited_baseline))
     yield screen.layout(actions, remarks)
 
     sweep = results.sweep(name, baseline)
