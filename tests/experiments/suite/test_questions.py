@@ -1,5 +1,6 @@
 """Each question's answer agrees with arithmetic, and needs no warning."""
 
+import numpy as np
 import pytest
 
 import paxoscope
@@ -17,10 +18,10 @@ PREDICTIONS = {
     "gain_and_price": ("throughput_rps", [LINK_RPS / 4], [LINK_RPS]),
     "more_hosts": ("throughput_rps", [LINK_RPS / 2, LINK_RPS / 4, LINK_RPS / 6], [LINK_RPS] * 3),
     "larger_requests": ("throughput_rps", [70e3, 57e3, 6250], [174e3, 124e3, 12_500]),
-    "batch_size": ("throughput_rps", None, None),
+    "batch_size": ("throughput_rps", [5000, 8200, 9700], None),
     "expensive_execution": ("throughput_rps", [135e3, 88e3, 10e3], [315e3, 100e3, 10e3]),
     "wan": ("latency_ms_p50", [4.3, 40, 200], [6.3, 60, 300]),
-    "packet_loss": ("latency_ms_p99", None, None),
+    "packet_loss": ("latency_ms_mean", [20, 21, 22], None),
     "uneven_clients": (
         "throughput_rps",
         [LINK_RPS / 4] * 3,
@@ -28,7 +29,10 @@ PREDICTIONS = {
     ),
     "leader_failure": ("unavailability_s", [0.24, 0.55], [0.24, 0.55]),
 }
-"""The main measure of each question, and its values for JPaxos and S-Paxos along the axis."""
+"""The main measure of each question, and its values for JPaxos and S-Paxos along the axis.
+
+Where S-Paxos has no simple formula, its ratio to JPaxos must rise along the axis.
+"""
 
 
 @pytest.mark.long
@@ -40,8 +44,14 @@ def test_a_question_has_the_predicted_answer_and_no_warning(name, tmp_path):
     headline = headline_of(sweep, table)
     assert headline.answer
     assert not [tag for tag in headline.tags if tag.tone in ("warning", "error")]
-    measure, *predicted = PREDICTIONS[name]
+    measure, of_jpaxos, of_spaxos = PREDICTIONS[name]
     assert table.question.measure == measure
-    for protocol, values in zip(("jpaxos", "spaxos"), predicted, strict=True):
-        points = [row.highest for row in table.rows if row.highest["protocol"] == protocol]
-        assert [point[measure] for point in points] == pytest.approx(values, rel=0.1)
+    jpaxos, spaxos = (
+        np.array([row.highest[measure] for row in table.rows if row.highest["protocol"] == each])
+        for each in ("jpaxos", "spaxos")
+    )
+    assert jpaxos == pytest.approx(of_jpaxos, rel=0.1)
+    if of_spaxos:
+        assert spaxos == pytest.approx(of_spaxos, rel=0.1)
+    else:
+        assert (np.diff(spaxos / jpaxos) > 0).all()
