@@ -275,7 +275,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
         for summary in group_by_rule(warnings, runs)
     ]
     item_list = dmc.List(items, size="sm", spacing="xs")
-    return dmc.Alert(item_list, title="Warnings", color=severity_colour(warnings))
+    return dmc.Alert(item_list, title=warnings_heading(warnings), color=severity_colour(warnings))
 
 
 def measure_with_small_unit(number: Cell) -> list[Any]:
@@ -299,6 +299,11 @@ def warnings_for_column(warnings: pd.DataFrame, column: str) -> pd.DataFrame:
     """Return the warnings about a column of the table of runs."""
     is_about_column = warnings["rule"].map(lambda rule: RULES[rule].is_about(column))
     return warnings[is_about_column.astype(bool)]
+
+
+def warnings_heading(warnings: pd.DataFrame) -> str:
+    """Return the heading of some warnings, which may all be mere notes."""
+    return "Notes" if (warnings["severity"] == "note").all() else "Warnings"
 
 
 def severity_colour(warnings: pd.DataFrame) -> str:

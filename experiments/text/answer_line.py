@@ -80,7 +80,7 @@ class _Writer:
         if not prices:
             return ""
         row, ratio = prices[0]
-        times = " and ".join(self._ratio(each.ratio) for each in prices)
+        times = " and ".join(dict.fromkeys(self._ratio(each.ratio) for each in prices))
         text = f", with {times} its median latency at {load_phrase(ratio.cell.point)}"
         return text if len(prices) == len(form.ends) else f"{text} {self._at(row)}"
 

@@ -26,6 +26,7 @@ from dashboards.app.components import (
     report_address,
     table_address,
     warnings_alert,
+    warnings_heading,
 )
 from dashboards.app.figure_code import figure_code
 from dashboards.app.pages import (
@@ -187,5 +188,7 @@ def _of_advice(
 def _foot(results: ResultIndex, names: list[str], warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield the folded warnings, and a link to the runs."""
     if alert := warnings_alert(warnings, results.sweep(*names).all_runs):
-        yield html.Details([html.Summary("Warnings"), alert], className="card", id="warnings")
+        yield html.Details(
+            [html.Summary(warnings_heading(warnings)), alert], className="card", id="warnings"
+        )
     yield link("See the runs", f"/runs{RunsState(folders=tuple(names)).to_query()}")

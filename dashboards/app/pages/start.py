@@ -63,7 +63,7 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page. The questions come first, unless a link has filled in the form."""
     has_form = activity.can_start_suites(results)
-    is_blank = FormQuery.parse(query) == FormQuery()
+    is_blank = not any(FormQuery.parse(query))
     parts = [
         html.H1("New sweep"),
         *(_questions(has_form=has_form) if is_blank else ()),

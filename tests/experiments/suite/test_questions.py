@@ -27,7 +27,7 @@ PREDICTIONS = {
         [LINK_RPS / 4] * 3,
         [LINK_RPS, LINK_RPS / 2, LINK_RPS / 4],
     ),
-    "leader_failure": ("unavailability_s", [0.24, 0.55], [0.24, 0.55]),
+    "leader_failure": ("unavailability_s", [0.24], [0.24]),
 }
 """The main measure of each question, and its values for JPaxos and S-Paxos along the axis.
 
