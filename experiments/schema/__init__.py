@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 from experiments.on_demand import exports_of
 
 if TYPE_CHECKING:
-    from experiments.schema.bottleneck import Bottleneck, Bound, measures_latency
+    from experiments.schema.bottleneck import SATURATED_SHARE, Bottleneck, Bound, measures_latency
     from experiments.schema.bottleneck_names import short_name
     from experiments.schema.measures import (
         DOWNTIME,

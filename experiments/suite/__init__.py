@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         NAMES,
         SYSTEM_SETTINGS,
         RunConfig,
+        config_of,
         one_of,
     )
 else:

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
         format_duration,
         format_percent,
         format_ratio,
+        format_rounded,
         format_si,
         format_significant,
         format_span,
