@@ -18,8 +18,10 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
     Columns: each setting whose value the figure prints; `panel` if there are several; `trace`,
     the name in the legend; one for each axis, named by its title; `<title>, low` and
     `<title>, high` if there are error bars. Entries of the legend and numbers written on bars are
-    left out.
+    left out. A figure whose coordinates mean nothing records its own `table`.
     """
+    if rows := _facts(figure["layout"]).get("table"):
+        return pd.DataFrame(rows)
     traces = [trace for trace in figure["data"] if not _is_decoration(trace)]
     panels = list(dict.fromkeys(map(_axes_of, traces)))  # A panel is a pair of axes.
     tables = []
