@@ -18,6 +18,8 @@ from dashboards.export.browser import find_browser
 from dashboards.export.fonts import without_font
 from dashboards.export.page_layout import arrange
 from dashboards.export.print_style import SMALL_TEXT, TEXT, style
+from dashboards.figures.drawing.boxes import BOXES, flow
+from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.style import theme
 from experiments.errors import InputError
 from experiments.storage import replace_file
@@ -105,11 +107,15 @@ def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:
     drawn = deepcopy(figure)
     _replace_labels_by_legend(drawn)
     drawn.update_layout(title=None, font={"family": _FONT, "size": TEXT, "color": "black"})
+    width = width_cm * _PIXELS_PER_CM
+    if BOXES in facts_of(drawn):  # They have no axes to arrange, and their texts are small already.
+        top = drawn.layout.margin.t - theme.TITLE_PIXELS
+        return flow(drawn.update_layout(width=width, margin_t=top), width)
     title = {"standoff": 3, "font": {"size": TEXT}}
     axis = {"automargin": False, "title": title, "tickfont": {"size": SMALL_TEXT}, "ticklen": 3}
     drawn.update_xaxes(axis, tickangle=0).update_yaxes(axis)
     style(drawn)
-    arrange(drawn, width_cm * _PIXELS_PER_CM)
+    arrange(drawn, width)
     return drawn
 
 

@@ -27,6 +27,7 @@ from dashboards.figures.host_service import service_by_host
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency_under_load import latency_under_load
 from dashboards.figures.offloading import has_offloading, has_speedups, relief
+from dashboards.figures.placement import placement, read_shown_run, shown_run
 from dashboards.figures.scatter import custom
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import has_faults, select_runs
@@ -410,6 +411,7 @@ _ENTRIES = (
     CatalogueFigure(
         latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS
     ),
+    CatalogueFigure(placement, read=read_shown_run, shown=shown_run),
     # These apply to no points by default. A page or a user asks for them by name.
     CatalogueFigure(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
     CatalogueFigure(

@@ -18,7 +18,7 @@ from plotly.offline import get_plotlyjs
 TRACES = frozenset({"bar", "heatmap"})
 """Trace types of the figures, except scatter, which is part of Plotly's core."""
 
-_ADDITIONS = ("tick_labels.js", "stacked_panels.js", "zoom.js")
+_ADDITIONS = ("tick_labels.js", "stacked_panels.js", "flowing_boxes.js", "zoom.js")
 
 _BRACKETS = {
     'this, () => {\n"use strict";': 'this, (() => {\n"use strict";',

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from experiments.storage.run_placement import (
         PlacedNode,
         Placement,
+        has_placement,
         read_placement,
         to_placement,
     )

@@ -6,9 +6,11 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+import pandas as pd
 from msgspec import Struct
 
 from experiments.storage import store
+from experiments.storage.table_files import digests_of
 
 Row = Mapping[Any, Any]
 """A row of the table `placement`. pandas types its keys as Hashable."""
@@ -44,6 +46,12 @@ class Placement(Struct, frozen=True, kw_only=True):
     nodes: tuple[PlacedNode, ...]
     leader: int | None = None
     """The host that led longest, or that leads now. None without a single leader."""
+
+
+def has_placement(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return for each run whether it has stored a placement, without reading any file."""
+    checksums = runs["checksums"].fillna("") if "checksums" in runs else [""] * len(runs)
+    return pd.Series(["placement" in digests_of(each) for each in checksums], runs.index, bool)
 
 
 def read_placement(folder: str | Path, run_id: str) -> Placement | None:

@@ -1,7 +1,7 @@
 """Shows the current run of a sweep with its metrics. The activity bar has the sweep's progress.
 
-`view` returns empty components: a head with texts, and a figure. A callback fills them whenever the
-sweep reports progress. While the actors of a run start, it shows the previous run's metrics.
+`view` returns empty components: a head with texts, a figure and the placement. A callback fills
+them whenever the sweep reports progress. While a run's actors start, it shows the previous metrics.
 
 The callback sends only new samples, so that it hardly disturbs a run on the same machine. It sends
 a whole figure only for a new run or a new event, such as a crash.
@@ -20,6 +20,7 @@ from dash import Dash, Input, Output, State, dcc, html, no_update
 
 from dashboards.app import activity, following
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
+from dashboards.app.pages import current_placement
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.figures.time_series.progress import fault_events, new_data, run_in_progress
@@ -47,6 +48,8 @@ def view(folder: str) -> Any:
             dcc.Store(id="current-is-narrow"),
             html.Div(id="current-head"),
             html.Div(figure, id="current-run", hidden=True),
+            dcc.Store(id="current-placed"),
+            html.Div(id=current_placement.CONTAINER),
         ]
     )
 
@@ -72,26 +75,37 @@ def connect(app: Dash, results: ResultIndex) -> None:
             "drawn": Output("current-drawn", "data"),
             "figure": Output({"graph": "current"}, "figure"),
             "added": Output({"graph": "current"}, "extendData"),
+            "placed": Output("current-placed", "data"),
         },
         inputs={
             "_clicks": Input("current-clock", "n_clicks"),
             "is_narrow": Input("current-is-narrow", "data"),
             "folder": State("current-folder", "data"),
             "drawn": State("current-drawn", "data"),
+            "placed": State("current-placed", "data"),
+            "scheme": State("scheme", "data"),
             "was_hidden": State("current-run", "hidden"),
         },
         running=following.one_at_a_time("current-clock"),
     )
     def update_view(
-        _clicks: int, folder: str, drawn: Mapping[str, Any], *, was_hidden: bool, is_narrow: bool
+        _clicks: int,
+        folder: str,
+        drawn: Mapping[str, Any],
+        *,
+        placed: Mapping[str, Any] | None,
+        scheme: str,
+        was_hidden: bool,
+        is_narrow: bool,
     ) -> dict[str, Any]:
-        """Return the callback's outputs. The store `drawn` remembers what the figure shows."""
-        keys = ("head", "is_hidden", "drawn", "figure", "added")
+        """Return the callback's outputs. `drawn` and `placed` remember what the figures show."""
+        keys = ("head", "is_hidden", "drawn", "figure", "added", "placed")
         outputs: dict[str, Any] = dict.fromkeys(keys, no_update)
         sweep = results.watcher.sweep(folder)
         if sweep is None or sweep.was_killed:
             return {**outputs, "head": _head_without_run(results, folder, sweep)}
         outputs["head"] = _head(sweep)
+        outputs["placed"] = current_placement.update(sweep.progress, placed, scheme)
         run = _plotted_run(sweep.progress)
         shall_hide = run is None
         # Setting `hidden`, even to the same value, triggers another call, and so an endless loop.

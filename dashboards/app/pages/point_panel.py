@@ -23,10 +23,11 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.breakdown import has_breakdown, latency_breakdown
 from dashboards.figures.distribution import latency_cdf
 from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.placement import placement, shown_run
 from dashboards.figures.selection.choices import FigureChoice
-from dashboards.figures.style.setting_labels import non_default_settings, point_name, repeat_name
+from dashboards.figures.style.setting_labels import non_default_settings, point_title, repeat_name
 from dashboards.report import cards
-from experiments.analysis import LOADS, Cell, Sweep
+from experiments.analysis import Cell, Sweep
 from experiments.analysis.warnings.result_checks import at_percentile
 from experiments.schema import (
     DOWNTIME,
@@ -40,11 +41,10 @@ from experiments.schema import (
     short_name,
 )
 from experiments.suite import PERCENTILE_COLUMNS
-from experiments.text import format_three_digits, measure_heading, setting_phrase
+from experiments.text import format_three_digits, measure_heading
 from experiments.text.windows import window_sizes, windows
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
-_IN_POINT_NAME = ("replicas", *LOADS)
 
 
 def layout(results: ResultIndex, choices: Choices) -> list[Any]:
@@ -83,7 +83,7 @@ def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | N
     drawn = results.cached(
         ("point", point_id),
         [choices.folder],
-        lambda: [cards.draw(each, own) for each in _figure_choices(own.points)],
+        lambda: [cards.draw(each, own) for each in _figure_choices(own)],
     )
     settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
     facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
@@ -125,11 +125,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 def title_of(sweep: Sweep, point: Point) -> str:
     """Name a point by its protocol, hosts and load, and every other setting that varies."""
-    question = sweep.table().question
-    varied = [*question.contender.companions, *question.varied]
-    keys = [key for key in varied if key not in _IN_POINT_NAME]
-    settings = [setting_phrase(key, cell(point, key), [point["service"]]) for key in keys]
-    return ", ".join([point_name(point), *settings])
+    return point_title(point, sweep.table().question)
 
 
 def _tiles(point: Point, percentile: str) -> Iterator[Any]:
@@ -163,8 +159,10 @@ def _folded_warnings(warnings: pd.DataFrame) -> Iterator[Any]:
         yield alert if is_serious else html.Details([html.Summary("Notes"), alert])
 
 
-def _figure_choices(points: pd.DataFrame) -> Iterator[FigureChoice]:
-    if has_breakdown(points):
+def _figure_choices(own: Sweep) -> Iterator[FigureChoice]:
+    if len(shown_run(own.runs)):
+        yield FigureChoice(placement)
+    if has_breakdown(own.points):
         yield FigureChoice(latency_breakdown, {"by_host": True})
     yield FigureChoice(latency_cdf)
     yield FigureChoice(usage_of_hosts)

@@ -43,6 +43,7 @@ from dashboards.figures.drawing.hover import has_unmodelled_cpu
 from dashboards.figures.failures import attempt
 from dashboards.figures.host_service import served_by_run, service_by_host
 from dashboards.figures.host_usage import usage_of_hosts
+from dashboards.figures.placement import placement
 from dashboards.figures.selection.figures import draw
 from dashboards.figures.style import theme
 from dashboards.figures.style.setting_labels import point_name, repeat_name
@@ -67,7 +68,14 @@ from experiments.schema import (
 )
 from experiments.schema.measures import DOWNTIME_PARTS
 from experiments.schema.validity import is_undecided
-from experiments.storage import MACHINE_COLUMNS, ResultsError, protocol_name, read_runs, store
+from experiments.storage import (
+    MACHINE_COLUMNS,
+    ResultsError,
+    has_placement,
+    protocol_name,
+    read_runs,
+    store,
+)
 from experiments.suite import DECLARED, RunConfig
 from experiments.text import MISSING_VALUE, bottleneck_explanation, format_value
 
@@ -263,6 +271,9 @@ def _figures(
         yield graph_of("over-time", run_over_time, run, timeline, latency, counters, events)
         if has_faults(one_run).any():
             yield _events_table(run, events)
+    if has_placement(one_run).any():
+        read = partial(store.placement, path, [run["run_id"]])
+        yield graph_by("placement", placement, lambda: placement(run, read()))
     if has_breakdown(one_run[is_valid(one_run) & ~(one_run["overloaded"] > 0)]):
         yield graph_by(
             "breakdown", latency_breakdown, partial(draw, latency_breakdown, path, one_run)

@@ -15,6 +15,7 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency import latency_by_region, latency_by_throughput
+from dashboards.figures.placement import placement, shown_run
 from dashboards.figures.selection.questions import BY_CLIENTS, of_report
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
@@ -74,9 +75,11 @@ def further_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
 
 
 def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:
-    """Yield the `CARDS` that apply to a sweep."""
+    """Yield the `CARDS` that apply to a sweep, and then its placement if it has one."""
     if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
     if has_breakdown(sweep.points):
         yield FigureChoice(latency_breakdown)
     yield FigureChoice(usage_of_hosts)
+    if len(shown_run(sweep.runs)):
+        yield FigureChoice(placement)

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from experiments.analysis import LOADS, Question
 from experiments.schema import RunOrPoint, cell, variant_of
 from experiments.storage import CONFIGURATION_COLUMNS, protocol_name
 from experiments.suite import IMPLIED, default_settings, derived_defaults
@@ -18,6 +19,14 @@ def repeat_name(number: int) -> str:
 def point_name(run: RunOrPoint) -> str:
     """Return the protocol, the number of hosts and the load of a run, as plain text."""
     return ", ".join([protocol_name(variant_of(run)), *hosts_and_load(run)])
+
+
+def point_title(point: RunOrPoint, question: Question | None) -> str:
+    """Return `point_name`, followed by every other setting that a sweep's `question` varies."""
+    varied = [*question.contender.companions, *question.varied] if question else []
+    keys = [key for key in varied if key not in ("replicas", *LOADS)]
+    settings = [setting_phrase(key, cell(point, key), [point["service"]]) for key in keys]
+    return ", ".join([point_name(point), *settings])
 
 
 def hosts_and_load(run: RunOrPoint) -> tuple[str, str]:

@@ -17,9 +17,11 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from experiments.storage import progress_file
 from experiments.storage.progress_file import PROGRESS_FILE, Progress
+from experiments.suite import RunConfig
 from tests.dashboards.app.browsing import POINTS, TRACES, open_site
 from tests.support.page_content import texts
 from tests.support.pages.live_figure import evaluate_on_figure, wait_until
+from tests.support.placements import placement_of
 from tests.support.progress import RUN, moment
 from tests.support.results.result_set import runs_of
 
@@ -276,3 +278,26 @@ def test_results_asks_for_nothing_while_nothing_changes(
         wait_until(page, "it.data?.length == 12")
         addresses = [page.wait_for_event("request").url for _ in range(12)]
         assert all("/activity" in address for address in addresses[-6:])
+
+
+def test_the_placement_follows_the_current_run_and_the_width_of_the_page(
+    page: Page, folder: Path
+) -> None:
+    starting = msgspec.structs.replace(RUN, placement=placement_of(4, 3, cpu_share=None))
+    progress_file.write(folder, progress(run=starting))
+    figure = page.locator("#current-placement")
+    expect(figure).to_contain_text("4 client actors")
+    loaded = msgspec.structs.replace(RUN_WITH_SAMPLES, placement=placement_of(4, 3))
+    progress_file.write(folder, progress(run=loaded))
+    expect(figure).to_contain_text("97%")
+    wait_until(page, "it.data?.length == 12")
+    page.set_viewport_size({"width": 400, "height": 900})
+    page.wait_for_function(
+        "document.querySelector('#current-placement .js-plotly-plot').layout.meta.boxes.columns < 4"
+    )
+    first, last = (figure.get_by_text(f"192.0.2.{node}").bounding_box() for node in (1, 4))
+    assert first["y"] < last["y"]
+    assert last["x"] + last["width"] < 400
+    simulated = msgspec.structs.replace(RUN, config=RunConfig(backend="simulation"))
+    progress_file.write(folder, progress(run=simulated, previous_run=loaded))
+    expect(figure).to_be_empty()
