@@ -61,6 +61,7 @@ _CHOSEN_BY_TABLE = {
     "faults_over_time": "if downtime is the main measure, and there are faults",
     "request_cost": "to any sweep; it is on the first screen if a cost is the main measure",
     "host_usage": "if two protocols have run with equal settings",
+    "placement": "if a run on Ray has stored its placement",
 }
 """The conditions of the figures that the comparison table chooses, whatever they declare."""
 
