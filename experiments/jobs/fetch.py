@@ -1,31 +1,20 @@
-"""Follows a job of `paxoscope submit` on a Ray cluster, fetches its results, or stops it.
-
-Ray serves the log directory of the head node over HTTP, and a job links its result folder there. So
-its progress and results can be read while it runs and after it has ended.
-"""
+"""`paxoscope attach`, `fetch` and `stop`: follow a job, fetch its results, or stop it."""
 
 import shlex
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
-import msgspec
-from ray.job_submission import JobDetails, JobStatus
+from ray.job_submission import JobDetails
 
 from experiments.errors import EXIT_FAILED
+from experiments.jobs import job_file
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
+from experiments.jobs.mirror import JobMirror
+from experiments.jobs.run_download import Download
 from experiments.signals import with_hint
 from experiments.storage import store
-from experiments.storage.progress_file import (
-    PROGRESS_FILE,
-    UNFINISHED_FILE,
-    Progress,
-    ProgressFile,
-    mark_finished,
-    mark_unfinished,
-)
 from experiments.terminal import Terminal, visible
 
 OnResults = Callable[[Path], None]
@@ -33,7 +22,7 @@ OnResults = Callable[[Path], None]
 
 
 def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> int:
-    """Follow a job until it ends, fetch its results, and return its exit code.
+    """Follow a job until it ends, fetch each run as it finishes, and return its exit code.
 
     Ctrl-C and a lost connection end this function, not the job.
     """
@@ -41,20 +30,25 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
     results = results_of(client.job(job_id), client)
     folder = out or results.default_folder
     results.check_folder(folder)  # Report an unusable folder at once, and not after the job.
-    with with_hint(lambda: f"this does not stop the job\n{hints_for(job_id, address, folder)}"):
-        job = _follow(job_id, client, folder)
+    job_file.add_job(folder, job_id)
+    with (
+        with_hint(lambda: f"this does not stop the job\n{hints_for(job_id, address, folder)}"),
+        JobMirror(client, job_id, folder) as mirror,
+    ):
+        job = _follow(job_id, client, mirror)
         code = exit_code(job)
         print(f"{job_id}: {job.status.value.lower()}, exit code {code}")
         if job.driver_exit_code is None and code:  # It failed before it could write a log.
             Terminal(stderr=True, highlight=False, soft_wrap=True).print(job.message)
         try:
-            has_results = _download(job, client, folder, on_results)
+            download = mirror.download(job)
         except store.FolderInUse:  # Probably by another `attach`.
             where = f"{folder}, where another command is writing"
             print(f"results: {where}. If it does not fetch them:")
             print(f"  {_fetch_command(job_id, address, folder)}")
             return code
-    if code == 0 and not has_results:
+    _announce(job_id, download, folder, on_results)
+    if code == 0 and download is None:
         return EXIT_FAILED
     return code
 
@@ -62,34 +56,22 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
 def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> None:
     """Download the finished runs of a job that are missing here."""
     client = RayJobClient(address)
-    _download(client.job(job_id), client, out, on_results)
+    job = client.job(job_id)
+    folder = out or results_of(job, client).default_folder
+    _announce(job_id, JobMirror(client, job_id, folder).download(job), folder, on_results)
 
 
-def _download(
-    job: JobDetails, client: RayJobClient, out: Path | None, on_results: OnResults | None
-) -> bool:
-    """Download the runs that the local folder lacks. Return whether the job has any results yet."""
-    results = results_of(job, client)
-    folder = out or results.default_folder
-    download = results.download(folder)
+def _announce(
+    job_id: str, download: Download | None, folder: Path, on_results: OnResults | None
+) -> None:
+    """Print what was fetched, and pass the folder to `on_results`."""
     if download is None:
-        print(f"{job.submission_id}: no run has finished")
-        return False
-    if _has_tried_all_runs(job, client):
-        mark_finished(folder)
-    elif download.runs:  # Otherwise, another command may have completed the folder.
-        mark_unfinished(folder)
+        print(f"{job_id}: no run has finished")
+        return
     size_mb = download.size_bytes / 1e6
     print(visible(f"results: {folder} ({download.runs} runs fetched, {size_mb:.1f} MB)"))
     if download.is_reportable and on_results:
         on_results(folder)
-    return True
-
-
-def _has_tried_all_runs(job: JobDetails, client: RayJobClient) -> bool:
-    if job.driver_exit_code == EXIT_FAILED:  # Either some runs failed, or the sweep itself.
-        return UNFINISHED_FILE not in client.list_result_files(job)
-    return bool(job.status == JobStatus.SUCCEEDED)
 
 
 def stop(job_id: str, address: str) -> None:
@@ -99,32 +81,18 @@ def stop(job_id: str, address: str) -> None:
     print(f"{job_id}: {client.wait(job_id).status.value.lower()}")
 
 
-def _follow(job_id: str, client: RayJobClient, folder: Path) -> JobDetails:
-    """Print the log of a job and copy its progress file, for the dashboard, until the job ends."""
-    local_progress = ProgressFile(folder)
-    last_content: bytes | None = None
+def _follow(job_id: str, client: RayJobClient, mirror: JobMirror) -> JobDetails:
+    """Print the log of a job and update its mirror, until the job ends."""
     printed_characters = 0
     terminal = Terminal(highlight=False, soft_wrap=True)
-    try:
-        while True:
-            job = client.job(job_id)
-            log = client.log(job_id)
-            terminal.print(log[printed_characters:], end="")
-            printed_characters = len(log)
-            if job.status.is_terminal():
-                return job
-            content = client.read_result_file(job, PROGRESS_FILE)
-            if content and content != last_content:
-                with suppress(msgspec.DecodeError, UnicodeDecodeError):  # Another version wrote it.
-                    progress = msgspec.json.decode(content, type=Progress)
-                    # The dashboard compares this time with our clock, not with the cluster's.
-                    local_progress.write(
-                        msgspec.structs.replace(progress, updated_at_s=time.time())
-                    )
-            last_content = content
-            time.sleep(POLL_S)
-    finally:
-        local_progress.remove()
+    while True:
+        job = mirror.update()
+        log = client.log(job_id)
+        terminal.print(log[printed_characters:], end="")
+        printed_characters = len(log)
+        if job.status.is_terminal():
+            return job
+        time.sleep(POLL_S)
 
 
 def hints_for(job_id: str, address: str, folder: Path) -> str:

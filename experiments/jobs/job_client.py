@@ -21,6 +21,7 @@ from ray.exceptions import AuthenticationError
 from ray.job_submission import JobDetails, JobStatus, JobSubmissionClient
 from requests.utils import get_environ_proxies, select_proxy
 
+from actors.cluster.demand import Nodes, RayNode
 from experiments.errors import EXIT_FAILED, EXIT_TERMINATED, ConnectionFailed, InputError
 from experiments.runner.on_ray import ray_internals
 from experiments.runner.on_ray.ray_connection import TOKEN_HINT
@@ -35,17 +36,24 @@ FILE_TIMEOUT_S = 600
 RECONNECT_S = 60.0
 """How long to retry a request after the connection was lost."""
 
+JOB_ID = r"[A-Za-z0-9_-]+"
+"""The pattern of a job ID. Other characters could change a URL."""
+
+_NODES_MAX = 10_000
+"""The most nodes that Ray lists. By default it lists 100."""
+
 
 class RayJobClient:
     """Submits, reads and stops the jobs of the cluster at `address`, such as http://HEAD:8265.
 
     Every method, and the constructor, raises ConnectionFailed if the head does not respond, and
     InputError if it refuses the request, or if the address is not Ray's dashboard. If the
-    connection is lost later, read-only methods retry for `RECONNECT_S`.
+    connection is lost later, read-only methods retry for `RECONNECT_S` if the client `reconnects`.
     """
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, address: str, *, reconnects: bool = True) -> None:
         self.address = address.rstrip("/")
+        self._reconnects = reconnects
         self._has_responded = False
         self._session = requests.Session()
         # With `trust_env`, `requests` would replace the token by a password of ~/.netrc.
@@ -100,6 +108,23 @@ class RayJobClient:
         """Return the state of a job."""
         return JobDetails(**self._request("GET", _job_path(job_id)).json())
 
+    def jobs(self) -> list[JobDetails]:
+        """Return the state of all submitted jobs, also of other programs."""
+        listed = self._request("GET", "/api/jobs/").json()
+        return [JobDetails(**job) for job in listed if job.get("submission_id")]
+
+    def nodes(self) -> Nodes:
+        """Return the live nodes that have CPUs."""
+        return {
+            node["node_id"]: RayNode(node.get("labels") or {}, cpus)
+            for node in self._live_nodes()
+            if (cpus := int(node["resources_total"].get("CPU", 0)))
+        }
+
+    def node_ips(self) -> set[str]:
+        """Return the IP addresses of the live nodes."""
+        return {node["node_ip"] for node in self._live_nodes()}
+
     def wait(self, job_id: str) -> JobDetails:
         """Return the state of a job once it has ended."""
         while not (job := self.job(job_id)).status.is_terminal():
@@ -147,9 +172,13 @@ class RayJobClient:
         files = [path for path in paths if not path.endswith("/")]
         return [path.removeprefix(f"{job.submission_id}/") for path in files]
 
+    def _live_nodes(self) -> list[dict[str, Any]]:
+        answer = self._request("GET", "/api/v0/nodes", params={"limit": _NODES_MAX}).json()
+        return [node for node in answer["data"]["result"]["result"] if node["state"] == "ALIVE"]
+
     def _request(self, method: str, path: str, **options: Any) -> requests.Response:
         """Return the response to a request, unless it is an error."""
-        is_repeatable = method == "GET" and self._has_responded
+        is_repeatable = method == "GET" and self._has_responded and self._reconnects
         until_s = time.monotonic() + (RECONNECT_S if is_repeatable else 0.0)
         while True:
             try:
@@ -166,7 +195,9 @@ class RayJobClient:
         if response.ok:
             return response
         if response.status_code in (http.HTTPStatus.UNAUTHORIZED, http.HTTPStatus.FORBIDDEN):
-            raise InputError(f"{self._address_for_errors}: needs a token; {TOKEN_HINT}")
+            has_sent_one = bool(self._session.headers.get("Authorization"))
+            reason = "rejects this token" if has_sent_one else "needs a token"
+            raise InputError(f"{self._address_for_errors}: {reason}; {TOKEN_HINT}")
         lines = response.text.splitlines()
         reason = lines[-1] if lines else "unknown error"  # The last line of a traceback.
         if response.status_code >= http.HTTPStatus.INTERNAL_SERVER_ERROR:
@@ -242,6 +273,6 @@ def exit_code(job: JobDetails) -> int:
 
 
 def _job_path(job_id: str) -> str:
-    if not re.fullmatch(r"[\w-]+", job_id, re.ASCII):  # Other characters could change the URL.
+    if not re.fullmatch(JOB_ID, job_id):
         raise InputError(f"{job_id!r}: not a job ID, such as paxoscope-0123456789ab")
     return f"/api/jobs/{job_id}"

@@ -7,7 +7,7 @@ it is, and returns the matching implementation of `JobResults`.
 import json
 import re
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Protocol
 
@@ -15,7 +15,7 @@ from ray.job_submission import JobDetails
 
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
-from experiments.jobs.run_download import Download, download_runs, parse_suite
+from experiments.jobs.run_download import Download, OnRun, download_runs, parse_suite
 from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
 from experiments.storage.progress_file import PROGRESS_FILE
@@ -42,7 +42,7 @@ class JobResults(Protocol):
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it cannot hold these results."""
 
-    def download(self, folder: Path) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun) -> Download | None:
         """Copy what a folder lacks into it. Return None if the job has no results yet."""
 
 
@@ -58,6 +58,23 @@ def results_of(job: JobDetails, client: RayJobClient) -> JobResults:
     raise InputError(f"{job.submission_id}: was not submitted by `paxoscope submit`")
 
 
+def submitted_as(job: JobDetails) -> tuple[str, str] | None:
+    """Return the name and the description of what a job runs, or None if it is not Paxoscope's."""
+    metadata = job.metadata or {}
+    if SUITE_KEY not in metadata:
+        return (metadata[REPRODUCTION_KEY], "") if REPRODUCTION_KEY in metadata else None
+    return _name_and_description(metadata[SUITE_KEY])
+
+
+@lru_cache(maxsize=1024)  # The dashboard lists all jobs every few seconds.
+def _name_and_description(text: str) -> tuple[str, str]:
+    try:
+        suite = parse_suite(None, text)
+    except InputError:  # Another version has submitted it. `results_of` says what is wrong.
+        return "", ""
+    return suite.name, suite.description
+
+
 class SuiteResults:
     """The `JobResults` of a suite."""
 
@@ -71,9 +88,9 @@ class SuiteResults:
         with suppress(store.FolderInUse), store.ResultsWriter(folder, self._suite):
             pass  # Opening a writer creates the folder and checks it.
 
-    def download(self, folder: Path) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun) -> Download | None:
         """Copy the finished runs that a folder lacks into it."""
-        return download_runs(self._read, self._suite, folder)
+        return download_runs(self._read, self._suite, folder, on_run)
 
 
 class ReproductionResults:
@@ -94,7 +111,7 @@ class ReproductionResults:
         if _parse_options(remote_content, OPTIONS_FILE) != local_options:
             raise other_kind_error(folder, local_options)
 
-    def download(self, folder: Path) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun) -> Download | None:
         """Copy the finished runs of each suite into a folder, and then the other files."""
         remote_paths = self._client.list_result_files(self._job)
         safe_paths = [
@@ -115,7 +132,7 @@ class ReproductionResults:
         other_files = {
             folder / name: content for name, content in other_contents.items() if content
         }
-        downloads = [self._download_suite(name, folder) for name in sorted(suite_folders)]
+        downloads = [self._download_suite(name, folder, on_run) for name in sorted(suite_folders)]
         for path in other_files:
             make_folder(path.parent)
         replace_files(other_files, folder)
@@ -126,12 +143,12 @@ class ReproductionResults:
             is_reportable=(folder / SCORECARD).is_file(),
         )
 
-    def _download_suite(self, name: str, folder: Path) -> Download | None:
+    def _download_suite(self, name: str, folder: Path, on_run: OnRun) -> Download | None:
         def read(path: str) -> bytes | None:
             return self._read(f"{name}/{path}")
 
         suite = parse_suite(self._job.submission_id, read(store.SUITE_FILE) or b"")
-        return download_runs(read, suite, folder / name)
+        return download_runs(read, suite, folder / name, on_run)
 
     def _read(self, name: str) -> bytes | None:
         return self._client.read_result_file(self._job, name)

@@ -24,6 +24,9 @@ from experiments.suite import Suite
 ReadFile = Callable[[str], bytes | None]
 """Returns a file of the suite's folder on the cluster by its relative path, or None."""
 
+OnRun = Callable[[], None]
+"""Is called before each run is downloaded."""
+
 
 class Download(NamedTuple):
     """What a download has added to a folder."""
@@ -42,7 +45,7 @@ def parse_suite(job_id: str | None, text: str | bytes) -> Suite:
         raise InputError(f"{job_id}: its suite cannot be read: {error}") from error
 
 
-def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None:
+def download_runs(read: ReadFile, suite: Suite, folder: Path, on_run: OnRun) -> Download | None:
     """Copy the finished runs that a folder lacks into it. Return None if the job has none."""
     # The job moves rows from the journal to the table. Reading in this order misses none.
     journal = read(JOURNAL_FILE) or b""
@@ -61,7 +64,11 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
         missing = remote_runs[~remote_runs["run_id"].isin(already_here)]
         copied_runs = 0
         size_bytes = len(table)
+        local_rows = results.rows()
         for row in runs_in(missing):
+            if _is_known_failure(row, local_rows.get(row["run_id"])):
+                continue
+            on_run()
             names = digests_of(row["checksums"])
             files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
             # The files do not match the row if the run was retried meanwhile.
@@ -72,6 +79,13 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path) -> Download | None
                 copied_runs += 1
                 size_bytes += sum(map(len, files.values()))
         return Download(copied_runs, size_bytes, is_reportable=bool(results.outcomes()))
+
+
+def _is_known_failure(remote: Run, local: Run | None) -> bool:
+    """Return whether a failed run has been fetched, and was not retried since."""
+    if local is None or remote["outcome"] == OK:
+        return False
+    return (remote["outcome"], remote["started_at"]) == (local["outcome"], local["started_at"])
 
 
 def _read_evidence(read: ReadFile, run: Run) -> dict[str, bytes]:

@@ -20,6 +20,7 @@ import pandas as pd
 from actors.notation.formatting import counted
 from actors.operating_system import PRINT_PATH_OF_OUTPUT
 from experiments.errors import InputError
+from experiments.jobs import job_file
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
@@ -31,6 +32,7 @@ from experiments.runner.suite_plan import at_peaks, rows_of, stored_ids
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.storage import environment
+from experiments.storage.progress_file import mark_finished
 from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite, expand, load_suite
@@ -91,6 +93,7 @@ def submit(
         all_suite_runs = expand(at_peaks(suite, results))  # With the results of any peak search.
         rows = rows_of(all_suite_runs, results).values()
     if not missing:
+        mark_finished(folder)
         print(visible(f"{suite.name}: all runs are finished"))
         warn_of_other_version(Terminal(), pd.DataFrame(list(rows)))
         return 0
@@ -134,7 +137,10 @@ def start_job(
         if requirements:
             runtime_env["pip"] = requirements
         entrypoint = _entrypoint(job_id, destination.remote_dir, work.arguments)
-        client.submit(job_id, entrypoint, runtime_env, work.metadata)
+        try:
+            client.submit(job_id, entrypoint, runtime_env, work.metadata)
+        finally:  # The head may have accepted the job, even if its answer was lost.
+            job_file.add_job(folder, job_id)
     print(hints)
     return attach(job_id, destination.address, folder, on_results) if follows else 0
 

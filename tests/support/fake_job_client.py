@@ -4,11 +4,18 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from msgspec.structs import replace
 from ray.job_submission import JobDetails, JobStatus
 from typer.testing import CliRunner, Result
 
+from actors.cluster.demand import Nodes, RayNode
 from experiments.cli.app import app
 from experiments.jobs.job_client import RayJobClient
+from experiments.storage import progress_file
+from experiments.storage.store import ResultsWriter
+from experiments.suite import Suite
+from tests.support.progress import PROGRESS
+from tests.support.results.single_run import row_of, tables
 
 ADDRESS = "http://head:8265"
 JOB = "paxoscope-0123456789ab"
@@ -16,17 +23,40 @@ SUITE = 'name = "tiny"\n[base]\nreplicas = 1\nprotocol = "unreplicated"\n'
 
 
 class FakeClient(RayJobClient):
-    """The client of a cluster with one job, which has succeeded. Its results are in `folder`."""
+    """The client of a cluster with four nodes and one job, whose results are in `folder`."""
 
     def __init__(self) -> None:
         self.folder: Path | None = None
         self.address = ADDRESS
         self.version = "2.60.0"
         self.metadata = {"paxoscope_suite": SUITE}
+        self.status = JobStatus.SUCCEEDED
+        self.exit_code: int | None = None
+        self.outage: Exception | None = None
         self.versions = ""
         self.submitted: dict[str, dict[str, Any]] = {}
         self.on_read: Callable[[], bytes | None] = lambda: None
         self.on_log: Callable[[], object] = lambda: None
+
+    def finish_run(self, run_id: str, outcome: str = "ok") -> None:
+        """Store a run as the job would, and count it in the job's progress."""
+        assert self.folder is not None
+        suite = Suite.from_toml(self.metadata["paxoscope_suite"])
+        with ResultsWriter(self.folder, suite) as results:
+            results.save_run(row_of(run_id, suite=suite.name, outcome=outcome), tables())
+            progress_file.write(self.folder, replace(PROGRESS, ended=len(results.outcomes())))
+
+    def nodes(self) -> Nodes:
+        return {f"node-{number}": RayNode({}, 8) for number in range(4)}
+
+    def node_ips(self) -> set[str]:
+        return set()
+
+    def jobs(self) -> list[JobDetails]:
+        return [self.job(JOB)]
+
+    def stop(self, job_id: str) -> None:
+        self.status = JobStatus.STOPPED
 
     def ray_version(self) -> str:
         return self.version
@@ -42,10 +72,13 @@ class FakeClient(RayJobClient):
         self.metadata = metadata or {}
 
     def job(self, job_id: str) -> JobDetails:
+        if self.outage:
+            raise self.outage
         return JobDetails(
             type="SUBMISSION",
             submission_id=job_id,
-            status=JobStatus.SUCCEEDED,
+            status=self.status,
+            driver_exit_code=self.exit_code,
             entrypoint="",
             metadata=self.metadata,
         )

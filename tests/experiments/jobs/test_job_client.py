@@ -109,15 +109,15 @@ def test_a_cluster_with_authentication_gets_the_token_that_ray_would_send(
         assert RayJobClient(address).ray_version() == "2.60.0"
 
 
-@pytest.mark.parametrize("token", ["", "wrong"])
+@pytest.mark.parametrize(("token", "reason"), [("", "needs a"), ("wrong", "rejects this")])
 def test_a_missing_or_wrong_token_is_reported(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, token: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, token: str, reason: str
 ) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setenv("RAY_AUTH_TOKEN", token)
     with (
         dashboard(_answers("token"), token="Bearer secret") as address,
-        pytest.raises(InputError, match="needs a token; set RAY_AUTH_TOKEN"),
+        pytest.raises(InputError, match=f"{reason} token; set RAY_AUTH_TOKEN"),
     ):
         RayJobClient(address).ray_version()
 
@@ -279,6 +279,27 @@ def test_reading_continues_when_a_lost_connection_is_back(
     monkeypatch.setattr(job_client, "POLL_S", 0.0)
     _lose_connection(client, monkeypatch, tries=3)
     assert client.ray_version() == "2.60.0"
+
+
+def test_only_live_nodes_with_cpus_and_submitted_jobs_are_listed() -> None:
+    nodes = [
+        {"node_id": name, "node_ip": name, "state": state, "resources_total": resources}
+        for name, state, resources in [
+            ("head", "ALIVE", {}),
+            ("worker", "ALIVE", {"CPU": 8.0}),
+            ("lost", "DEAD", {"CPU": 8.0}),
+        ]
+    ]
+    job = {"type": "SUBMISSION", "status": "RUNNING", "entrypoint": ""}
+    answers = _answers("disabled") | {
+        "/api/v0/nodes?limit=10000": {"data": {"result": {"result": nodes}}},
+        "/api/jobs/": [job | {"submission_id": "a"}, job | {"type": "DRIVER"}],
+    }
+    with dashboard(answers) as address:
+        client = RayJobClient(address)
+        assert {name: node.cpus for name, node in client.nodes().items()} == {"worker": 8}
+        assert client.node_ips() == {"head", "worker"}
+        assert [each.submission_id for each in client.jobs()] == ["a"]
 
 
 def test_a_request_that_changes_a_job_is_never_retried(

@@ -4,27 +4,25 @@ import os
 import platform
 import subprocess
 import sys
-import time
 from functools import partial
 from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-import msgspec
 import pytest
 from ray.job_submission import JobStatus
 from typer.testing import Result
 
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
+from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.runner.sweep import run_all
-from experiments.storage import environment, progress_file, store
+from experiments.storage import environment, store
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
-from tests.support.progress import PROGRESS
 from tests.support.results.single_run import row_of, tables
 
 PYTHON = f"python=={platform.python_version()}"
@@ -341,27 +339,25 @@ def test_interrupted_following_prints_how_to_continue(
     assert follow.endswith(f"paxoscope attach {JOB} --address {ADDRESS} --out results/tiny")
 
 
-def test_progress_is_copied_with_the_local_time_until_following_ends(
+def test_a_folder_names_the_job_that_was_submitted_for_it(client: FakeClient) -> None:
+    assert _submit("--dependencies=cluster").exit_code == 0
+    assert read_jobs(Path("results/tiny")) == FolderJobs(tuple(client.submitted), is_fetched=False)
+
+
+def test_a_followed_job_delivers_each_run_before_it_ends(
     client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Invalid progress is ignored. Unchanged progress keeps its time."""
-    running = client.job(JOB).model_copy(update={"status": JobStatus.RUNNING})
-    contents = iter([None, b"{}", content := msgspec.json.encode(PROGRESS), content])
-    times: list[float | None] = []
+    monkeypatch.setattr(fetch, "POLL_S", 0.0)
+    client.folder, client.status = tmp_path / "head", JobStatus.RUNNING
+    client.finish_run("a")
+    seen = []
 
-    def pause(_: float) -> None:
-        copied = progress_file.load(tmp_path)
-        times.append(copied and copied.updated_at_s)
-        if len(times) == 4:
-            monkeypatch.undo()  # The job has succeeded.
+    def finish() -> None:
+        seen.append(list(store.read_runs("results/tiny")["run_id"]))
+        client.finish_run("b")
+        client.status = JobStatus.SUCCEEDED
 
-    client.on_read = lambda: next(contents)
-    monkeypatch.setattr(client, "job", lambda _: running)
-    monkeypatch.setattr(time, "sleep", pause)
-    began_s = time.time()
-    assert fetch._follow(JOB, client, tmp_path).status == JobStatus.SUCCEEDED
-    assert times[:2] == [None, None]
-    assert times[2] == times[3]
-    assert times[3] is not None
-    assert began_s <= times[3] <= time.time()
-    assert list(tmp_path.iterdir()) == []
+    client.on_log = finish
+    assert fetch.attach(JOB, ADDRESS, None) == 0
+    assert seen[0] == ["a"]
+    assert list(store.read_runs("results/tiny")["run_id"]) == ["a", "b"]

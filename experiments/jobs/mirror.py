@@ -1,0 +1,110 @@
+"""Mirrors a job's progress and finished runs into a local result folder.
+
+The folder then looks like the folder of a local sweep. `submit --follow`, `attach`, `fetch` and
+the dashboard all use this.
+
+Ray serves the log directory of the head node over HTTP, and a job links its result folder there. So
+its progress and results can be read while it runs and after it has ended.
+"""
+
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Self
+
+import msgspec
+from ray.job_submission import JobDetails, JobStatus
+
+from experiments.errors import EXIT_FAILED
+from experiments.jobs import job_file
+from experiments.jobs.job_client import POLL_S, RayJobClient
+from experiments.jobs.job_results import results_of
+from experiments.jobs.run_download import Download
+from experiments.storage.progress_file import (
+    PROGRESS_FILE,
+    UNFINISHED_FILE,
+    Progress,
+    ProgressFile,
+    mark_finished,
+    mark_unfinished,
+)
+from experiments.storage.table_files import ResultsError
+
+
+class JobMirror:
+    """Mirrors a job into `folder`. Leaving it as a context manager removes the progress file.
+
+    Call `update` every `POLL_S` until the job has ended, and then `download`. Both raise the errors
+    of `RayJobClient`, and can be repeated after one.
+    """
+
+    def __init__(self, client: RayJobClient, job_id: str, folder: Path) -> None:
+        self._client = client
+        self._job_id = job_id
+        self._folder = folder
+        self._progress_file = ProgressFile(folder)
+        self._progress: Progress | None = None
+        self._progress_read_at_s = 0.0
+        self._ended_at_download: int | None = None
+        """How many runs the job had ended when `update` last downloaded them."""
+        self._total = Download(runs=0, size_bytes=0, is_reportable=False)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._progress_file.remove()
+
+    def update(self) -> JobDetails:
+        """Return the state of the job. While it runs, copy its progress and its new runs."""
+        job = self._client.job(self._job_id)
+        if job.status.is_terminal():
+            return job
+        self._relay_progress(job)
+        if self._progress and (ended := self._progress.ended) != self._ended_at_download:
+            with suppress(ResultsError):  # Another follower may hold the folder. Try again later.
+                self.download(job)
+                self._ended_at_download = ended
+        return job
+
+    def download(self, job: JobDetails) -> Download | None:
+        """Copy the runs that the folder lacks. Raise ResultsError if it cannot take them.
+
+        Return the total of this mirror's downloads, or None if the job has no results.
+        """
+
+        def keep_progress_fresh() -> None:  # A stale file would mean that the sweep was killed.
+            if self._progress and time.monotonic() - self._progress_read_at_s > POLL_S:
+                self._relay_progress(job)
+
+        new = results_of(job, self._client).download(self._folder, keep_progress_fresh)
+        if new is not None:
+            job_file.add_job(self._folder, self._job_id)
+            if self._has_tried_all_runs(job):
+                mark_finished(self._folder)
+            elif new.runs:  # Otherwise, another command may have completed the folder.
+                mark_unfinished(self._folder)
+            self._total = new._replace(
+                runs=self._total.runs + new.runs, size_bytes=self._total.size_bytes + new.size_bytes
+            )
+        if job.status.is_terminal():
+            job_file.mark_fetched(self._folder, self._job_id)
+        return None if new is None else self._total
+
+    def _relay_progress(self, job: JobDetails) -> None:
+        """Copy the job's progress file if it has changed."""
+        content = self._client.read_result_file(job, PROGRESS_FILE) or b""
+        self._progress_read_at_s = time.monotonic()
+        try:
+            progress = msgspec.json.decode(content, type=Progress)
+        except (msgspec.DecodeError, UnicodeDecodeError):  # Missing, or of another version.
+            return
+        if progress != self._progress:
+            self._progress = progress
+            # The dashboard compares this time with our clock, not with the cluster's.
+            self._progress_file.write(msgspec.structs.replace(progress, updated_at_s=time.time()))
+
+    def _has_tried_all_runs(self, job: JobDetails) -> bool:
+        if job.driver_exit_code == EXIT_FAILED:  # Either some runs failed, or the sweep itself.
+            return UNFINISHED_FILE not in self._client.list_result_files(job)
+        return bool(job.status == JobStatus.SUCCEEDED)

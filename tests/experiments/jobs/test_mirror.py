@@ -1,0 +1,82 @@
+"""A job's progress and finished runs arrive in a local folder."""
+
+import time
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+from ray.job_submission import JobStatus
+
+from experiments.jobs import job_file
+from experiments.jobs.job_file import FolderJobs, read_jobs
+from experiments.jobs.mirror import JobMirror
+from experiments.storage import progress_file, store
+from experiments.storage.completeness import is_finished
+from experiments.storage.store import ResultsWriter
+from experiments.suite import Suite
+from tests.support.fake_job_client import JOB, SUITE, FakeClient
+
+HOME = Path("home")
+HEAD = Path("head")
+
+
+@pytest.fixture(autouse=True)
+def _running(client: FakeClient) -> None:
+    client.folder, client.status = HEAD, JobStatus.RUNNING
+    client.finish_run("a")
+
+
+def test_a_folder_is_unfinished_and_awaits_its_job_until_the_last_download(
+    client: FakeClient,
+) -> None:
+    with JobMirror(client, JOB, HOME) as mirror:
+        mirror.update()
+        assert set(store.timeline(HOME)["run_id"]) == {"a"}
+        assert (is_finished(HOME), read_jobs(HOME)) == (False, FolderJobs((JOB,)))
+        client.finish_run("b")
+        client.status = JobStatus.SUCCEEDED
+        download = mirror.download(mirror.update())
+    assert download is not None
+    assert download.runs == 2
+    assert (is_finished(HOME), read_jobs(HOME)) == (True, FolderJobs((JOB,), is_fetched=True))
+
+
+def test_all_progress_is_copied_with_the_local_time_of_its_last_change(client: FakeClient) -> None:
+    began_s = time.time()
+    remote = progress_file.load(HEAD)
+    assert remote is not None
+    with JobMirror(client, JOB, HOME) as mirror:
+        HOME.mkdir()
+        mirror.update()
+        copied = progress_file.load(HOME)
+        assert copied is not None
+        assert replace(copied, updated_at_s=remote.updated_at_s) == remote
+        assert began_s <= copied.updated_at_s <= time.time()
+        mirror.update()
+        (HEAD / progress_file.PROGRESS_FILE).write_text("{}")
+        mirror.update()
+        assert progress_file.load(HOME) == copied
+    assert progress_file.load(HOME) is None
+
+
+def test_a_failed_run_is_fetched_once(client: FakeClient) -> None:
+    client.finish_run("b", outcome="no quorum")
+    mirror = JobMirror(client, JOB, HOME)
+    totals = [mirror.download(client.job(JOB)) for _ in range(2)]
+    assert [total and total.runs for total in totals] == [2, 2]
+
+
+def test_a_run_arrives_later_if_another_command_holds_the_folder(client: FakeClient) -> None:
+    mirror = JobMirror(client, JOB, HOME)
+    with ResultsWriter(HOME, Suite.from_toml(SUITE)):
+        mirror.update()
+    mirror.update()
+    assert list(store.read_runs(HOME)["run_id"]) == ["a"]
+
+
+def test_fetching_an_earlier_job_leaves_the_later_one_awaited(client: FakeClient) -> None:
+    for job_id in (JOB, "later"):
+        job_file.add_job(HOME, job_id)
+    client.status = JobStatus.STOPPED
+    JobMirror(client, JOB, HOME).download(client.job(JOB))
+    assert read_jobs(HOME) == FolderJobs((JOB, "later"), is_fetched=False)
