@@ -32,6 +32,9 @@ QUESTIONS = Subject(
 )  # fmt: skip
 """Short simulations whose descriptions are the questions that they answer."""
 
+ON_CLUSTER = Subject("Your cluster", ("real_hosts",))
+"""Suites that measure the machines of a Ray cluster."""
+
 SUBJECTS = (
     Subject("First steps", ("intro", "demo")),
     QUESTIONS,
@@ -47,6 +50,7 @@ SUBJECTS = (
     ),
     Subject("Real systems", ("etcd", "etcd_peaks", "java_paxos")),
     Subject("This machine", ("bench", "throughput", "transport")),
+    ON_CLUSTER,
     Subject("Settings", ("tuning", "ethernet_100mbit")),
     Subject("The S-Paxos paper", folder="srds12"),
     Subject("Model validation", folder="validation"),
