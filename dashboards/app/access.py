@@ -50,6 +50,17 @@ class Access(NamedTuple):
         return name in (*LOOPBACK_NAMES, self.host.lower(), *self.allowed_hosts)
 
 
+def parse_cluster_address(text: str) -> str:
+    """Return the address of a Ray dashboard without a final slash. Raise ArgumentError.
+
+    Pages show it and link to it, so it must be a web address without a password.
+    """
+    if not re.fullmatch(r"https?://[^\s/?#@]+(/[^\s?#@]*)?", text):
+        reason = "must be the address of Ray's dashboard, such as http://HEAD:8265"
+        raise ArgumentError("address", text, reason)
+    return text.rstrip("/")
+
+
 def is_proxied() -> bool:
     """Return whether the current request shows that it came through a proxy.
 

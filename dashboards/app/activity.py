@@ -1,9 +1,10 @@
 """Tells the dashboard which `paxoscope` commands are running, and starts one if no other is.
 
 Each command writes its results into a folder below the root, and is identified by the name of that
-folder. There are two sources of information:
+folder. There are three sources of information:
 
 - `results.background` is the child process that this server has started for a `Task`, if any.
+- `results.cluster` follows the jobs that fill folders from a Ray cluster, if the server has one.
 - `results.watcher` reads the progress file that a command writes during its sweep. So it also finds
   commands that were started in a terminal, including those that follow a job on a Ray cluster.
 """
@@ -20,6 +21,7 @@ from dashboards.app.background import Task
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
+from experiments.jobs import job_file
 from experiments.storage import RUNS_FILE, SUITE_FILE
 from experiments.storage.notes import update_notes
 from experiments.storage.progress_file import (
@@ -46,9 +48,13 @@ class RunningCommand(NamedTuple):
     progress: Progress | None
     """None while a command of this server starts, and while it writes its report."""
     is_ours: bool = False
-    """Whether this server has started it, and so can stop it."""
+    """Whether this server has started it or follows its job, and so can stop it."""
     is_starting: bool = False
     """Whether this server started it, and it has no progress or new run yet."""
+    is_job: bool = False
+    """Whether it is a job on this server's cluster, which leaves this machine free."""
+    problem: str = ""
+    """Why there is no news of the job, or ""."""
 
     @property
     def sweep(self) -> str:
@@ -57,15 +63,58 @@ class RunningCommand(NamedTuple):
         return PurePosixPath(self.folder, below).as_posix()
 
 
+class Failure(NamedTuple):
+    """A command or a job that has ended with an error."""
+
+    title: str
+    folder: str
+    reason: str
+
+
 def running_commands(results: ResultIndex) -> list[RunningCommand]:
     """Return the running commands. The one that this server has started comes first."""
     task = results.background.running
     commands = [_own_command(results, task)] if task else []
+    listed = {command.folder for command in commands}
+    for folder, job in (results.cluster.followed() if results.cluster else {}).items():
+        if folder not in listed:
+            listed.add(folder)
+            progress = None if job.has_ended else results.progress(folder)
+            commands.append(
+                RunningCommand(
+                    folder,
+                    folder,
+                    progress,
+                    is_ours=True,
+                    is_starting=progress is None and not job.has_ended,
+                    is_job=True,
+                    problem=job.problem,
+                )
+            )
     for folder, sweep in results.watcher.sweeps().items():
-        is_listed = task is not None and task.folder == folder
-        if not is_listed and not sweep.was_killed:
+        if folder not in listed and not sweep.was_killed:
             commands.append(RunningCommand(sweep.progress.title, folder, sweep.progress))
     return commands
+
+
+def blocking(
+    running: Sequence[RunningCommand], folder: str = "", *, is_job: bool = False
+) -> list[RunningCommand]:
+    """Return the `running` commands that keep another one from starting in a folder.
+
+    Two commands would compete for the cores, which changes what runs on Ray measure. But a job
+    blocks only other jobs, and its own folder.
+    """
+    return [each for each in running if is_job or not each.is_job or each.folder == folder]
+
+
+def failures(results: ResultIndex) -> list[Failure]:
+    """Return the failed commands and jobs that no reader has dismissed."""
+    of_jobs = results.cluster.failures() if results.cluster else {}
+    found = [Failure(folder, folder, reason) for folder, reason in of_jobs.items()]
+    if own := results.background.failure:
+        found.insert(0, Failure(own.task.title, own.task.folder, own.reason))
+    return found
 
 
 def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
@@ -129,13 +178,12 @@ def why_no_suites(results: ResultIndex) -> str:
 def start(results: ResultIndex, task: Task) -> None:
     """Start a task, unless this server is running it.
 
-    Raise InputError if its folder holds other results, or if another command is running. Two
-    commands would compete for the cores, which changes what runs on Ray measure.
+    Raise InputError if its folder holds other results, or if another command is `blocking` it.
     """
     running = running_commands(results)
     if any(command.is_ours and command.folder == task.folder for command in running):
         return
-    _refuse_if_any(running)
+    _refuse_if_blocked(results, task)
     if task.is_resumable:  # A resumable task has a fixed folder, which may hold other results.
         conflict = tasks.conflict(task, results.root)
         if conflict:
@@ -143,29 +191,55 @@ def start(results: ResultIndex, task: Task) -> None:
     results.background.start(task)
 
 
-def start_suite(results: ResultIndex, suite: Suite, folder: str, parent: str = "") -> None:
+def stop(results: ResultIndex, folder: str) -> None:
+    """Stop the command or the job of a folder. Its finished runs stay. Raise InputError."""
+    results.background.stop(folder)
+    if results.cluster and folder in results.cluster.followed():
+        if reason := why_no_suites(results):
+            raise InputError(reason)
+        results.cluster.stop(folder)
+
+
+def start_suite(
+    results: ResultIndex, suite: Suite, folder: str, parent: str = "", *, is_job: bool = False
+) -> None:
     """Store a checked suite in a folder below the root, and run it. Raise InputError.
 
-    `parent` is the sweep that it reruns, which becomes its default baseline.
+    `parent` is the sweep that it reruns, which becomes its default baseline. If it `is_job`, it
+    runs on the cluster.
     """
     if reason := why_no_suites(results):
         raise InputError(reason)
+    task = tasks.stored_task(folder, results.root, results.cluster_state, is_job=is_job)
     with changing_folders:
-        _refuse_if_any(running_commands(results))
+        _refuse_if_blocked(results, task)
         path = results.root / folder
         try:
             with ResultsWriter(path, suite):
                 mark_unfinished(path)  # So it can be resumed if it is stopped before its first run.
+                if is_job:
+                    job_file.mark_for_cluster(path)
+                else:
+                    (path / job_file.JOB_FILE).unlink(missing_ok=True)
                 if parent not in ("", folder):
                     update_notes(path, parent=parent)
         except OSError as error:
             raise InputError(f"{path}: cannot be written: {error.strerror}") from error
-        results.background.start(tasks.stored_task(folder, results.root))
+        results.background.start(task)
 
 
-def _refuse_if_any(running: Sequence[RunningCommand]) -> None:
-    if running:
-        raise InputError(f"{running[0].title} is running; stop it, or wait until it finishes")
+def _refuse_if_blocked(results: ResultIndex, task: Task) -> None:
+    if others := blocking(running_commands(results), task.folder, is_job=task.submits_job):
+        raise InputError(f"{others[0].title} is running; stop it, or wait until it finishes")
+    if not task.submits_job:
+        return
+    cluster = results.cluster_state
+    assert cluster is not None, "only a cluster has such tasks"
+    if cluster.why_unavailable:
+        raise InputError(cluster.why_unavailable)
+    jobs = job_file.read_jobs(results.root / task.folder)
+    if jobs and jobs.awaited in cluster.jobs:  # A new job would repeat its runs.
+        raise InputError(f"its last job, {jobs.awaited}, is not fetched; fetch it on Sweeps")
 
 
 def resume(results: ResultIndex) -> Task | None:
@@ -180,10 +254,10 @@ def resume(results: ResultIndex) -> Task | None:
         # A killed sweep looks like a running one until its progress file has become stale. The
         # watcher notices that at its next search of the folders, at most `SEARCH_S` later.
         time.sleep(STALE_AFTER_S + SEARCH_S)
-    if running_commands(results):
+    if blocking(running_commands(results)):
         return None
     with suppress(InputError):  # Another command has started, or has used the folder meanwhile.
-        task = tasks.task_of_folder(interrupted, results.root)
+        task = tasks.task_of_folder(interrupted, results.root, results.cluster_state)
         start(results, task)
         return task
     return None

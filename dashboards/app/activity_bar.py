@@ -14,8 +14,7 @@ from dash import Dash
 from flask import request
 
 from dashboards.app import activity, following, tasks
-from dashboards.app.activity import RunningCommand
-from dashboards.app.background import FailedCommand
+from dashboards.app.activity import Failure, RunningCommand
 from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
@@ -43,7 +42,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         try:
             if reason := activity.why_no_suites(results):
                 raise InputError(reason)
-            task = tasks.task_of_folder(_requested_name(), results.root)
+            task = tasks.task_of_folder(_requested_name(), results.root, results.cluster_state)
             activity.start(results, task)
         except InputError as error:
             return {"error": str(error)}, 400
@@ -51,12 +50,18 @@ def connect(app: Dash, results: ResultIndex) -> None:
             return {"address": f"/paper?{urlencode({'folder': task.folder})}"}, 200
         return {"address": results_link(task.folder)}, 200
 
-    def stop() -> dict[str, str]:
-        results.background.stop(str(_requested_name()))
-        return {}
+    def stop() -> tuple[dict[str, str], int]:
+        try:
+            activity.stop(results, str(_requested_name()))
+        except InputError as error:
+            return {"error": str(error)}, 400
+        return {}, 200
 
     def dismiss() -> dict[str, str]:
-        results.background.dismiss(str(_requested_name()))
+        name = str(_requested_name())
+        results.background.dismiss(name)
+        if results.cluster:
+            results.cluster.dismiss(name)
         return {}
 
     app.server.add_url_rule(PATH, view_func=poll)
@@ -92,14 +97,12 @@ def _poll_answer(results: ResultIndex, changes: list[Change], folder: str) -> di
     """
     running = activity.running_commands(results)
     rows = [_command_row(command) for command in running]
-    if failure := results.background.failure:
-        rows.append(_failure_row(failure))
-    runs = [
-        command.progress.run for command in running if command.progress and command.progress.run
-    ]
-    if any(map(is_sensitive, runs)):
+    rows += map(_failure_row, activity.failures(results))
+    is_cluster_remote = not (results.cluster_state and results.cluster_state.has_this_machine)
+    local = [each for each in running if not (each.is_job and is_cluster_remote)]
+    if any(map(is_sensitive, _current_runs(local))):
         pace = "sensitive"
-    elif Change.METRICS in changes and any(run.is_live for run in runs):
+    elif Change.METRICS in changes and any(run.is_live for run in _current_runs(running)):
         pace = "watched"
     elif running:
         pace = "running"
@@ -111,6 +114,10 @@ def _poll_answer(results: ResultIndex, changes: list[Change], folder: str) -> di
         "poll_ms": POLL_MS[pace],
         "redraw_ms": REDRAW_MS["sensitive" if pace == "sensitive" else "usual"],
     }
+
+
+def _current_runs(running: list[RunningCommand]) -> list[CurrentRun]:
+    return [each.progress.run for each in running if each.progress and each.progress.run]
 
 
 def _command_row(command: RunningCommand) -> dict[str, Any]:
@@ -126,7 +133,11 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         text = "starting"
     else:
         share_done = 1.0
-        text = "writing the report"
+        text = "fetching the results" if command.is_job else "writing the report"
+    if command.problem:
+        text = command.problem
+    elif command.is_job:
+        text = f"on the cluster: {text}"
     return {
         "folder": command.folder,
         "title": command.title,
@@ -138,13 +149,13 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
     }
 
 
-def _failure_row(failure: FailedCommand) -> dict[str, Any]:
+def _failure_row(failure: Failure) -> dict[str, Any]:
     return {
-        "folder": failure.task.folder,
-        "title": failure.task.title,
+        "folder": failure.folder,
+        "title": failure.title,
         "text": f"failed: {failure.reason}",
         "share": 0.0,
-        "address": results_link(failure.task.folder),
+        "address": results_link(failure.folder),
         "button": "Dismiss",
         "has_failed": True,
     }

@@ -39,6 +39,11 @@ class Task(NamedTuple):
     is_resumable: bool = False
     """Whether the name of its folder is enough to start it again."""
 
+    @property
+    def submits_job(self) -> bool:
+        """Whether it only submits a job to the cluster, which then fills its folder."""
+        return self.arguments[:1] == ("submit",)
+
 
 class FailedCommand(NamedTuple):
     """A command that has ended with an error."""
@@ -189,10 +194,10 @@ class BackgroundCommand:
             with suppress(OSError):
                 (self._root / RESUME_FILE).unlink()
         if code != 0 and not started.is_stopped_by_user:
-            self._failure = FailedCommand(task, _failure_reason(code, error_lines))
+            self._failure = FailedCommand(task, failure_reason(code, error_lines))
 
 
-def _failure_reason(code: int, error_lines: list[str]) -> str:
+def failure_reason(code: int, error_lines: list[str]) -> str:
     """Return why a command has failed, given its exit code and its standard error."""
     messages = [line for line in error_lines if line.startswith("paxoscope: ")]
     if messages:

@@ -22,16 +22,18 @@ def start_button(
     """Return a list with the button that starts the task of this name, or an empty list.
 
     It is empty if there is no such task, if pages may not start it, or if its folder holds other
-    results. The button is disabled while any command is `running`.
+    results. The button is disabled while a `running` command blocks the task.
     """
     if not activity.can_start_suites(results):
         return []
     try:
-        if tasks.conflict(tasks.task_of_folder(name, results.root), results.root):
-            return []
+        task = tasks.task_of_folder(name, results.root, results.cluster_state)
     except InputError:
         return []
-    return [dmc.Button(text, disabled=bool(running), **props, **{"data-start": name})]
+    if tasks.conflict(task, results.root):
+        return []
+    is_blocked = bool(activity.blocking(running, name, is_job=task.submits_job))
+    return [dmc.Button(text, disabled=is_blocked, **props, **{"data-start": name})]
 
 
 def running_notice(command: RunningCommand) -> Any:

@@ -35,6 +35,8 @@ class Change(StrEnum):
 
     COMMANDS = "commands"
     """A command has started, begun its first run, ended or failed."""
+    CLUSTER = "cluster"
+    """The cluster's nodes or jobs have changed, or whether it answers."""
     PROGRESS = "progress"
     """A run has started or ended, or the remaining time has changed by some seconds."""
     METRICS = "metrics"
@@ -110,21 +112,37 @@ def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") ->
     """
     running = activity.running_commands(results)
     phases = [
-        (command.folder, command.is_starting, command.progress is None) for command in running
+        (command.folder, command.is_starting, command.progress is None, command.problem)
+        for command in running
     ]
-    state_of_commands = (phases, results.background.failure, results.background.started_at_ns)
+    state_of_commands = (
+        phases,
+        activity.failures(results),
+        results.background.started_at_ns,
+        _linked_jobs(results),
+    )
     progresses = [command.progress for command in running if command.progress]
     token_by_change = {}
     for change in changes:
         state: list[object] = [state_of_commands]
         if change in (Change.PROGRESS, Change.METRICS):
             state += [_visible_state(progress, change) for progress in progresses]
+        elif change == Change.CLUSTER:
+            state.append(results.cluster_state)
         elif change == Change.RUNS:
             state += _stamps_within(results, RUNS_FILE, folder)
         elif change == Change.SCORECARDS:
             state += _stamps_within(results, SCORECARD, folder)
         token_by_change[change] = blake2b(repr(state).encode(), digest_size=8).hexdigest()
     return token_by_change
+
+
+def _linked_jobs(results: ResultIndex) -> list[str]:
+    """Return the jobs that belong to a folder, and that pages can link to."""
+    if (cluster := results.cluster_state) is None:
+        return []
+    last_ids = (jobs.last for jobs in results.jobs_by_folder().values())
+    return sorted(cluster.jobs.keys() & last_ids)
 
 
 def _stamps_within(results: ResultIndex, file: str, folder: str) -> list[tuple[str, Stamp]]:

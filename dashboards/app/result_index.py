@@ -13,12 +13,13 @@ from functools import cached_property
 from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from threading import Lock
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import pandas as pd
 from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
+from dashboards.app.cluster.state import ClusterState
 from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis import Sweep, SweepPair, aggregate_repeats, rows_of
 from experiments.analysis.sweep_pair import Side
@@ -30,6 +31,7 @@ from experiments.analysis.warnings.result_checks import (
     check_results,
 )
 from experiments.analysis.warnings.rules import MIXED_FRAMES
+from experiments.jobs.job_file import JOB_FILE, FolderJobs, read_jobs
 from experiments.schema import POINT, suite_order
 from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs
 from experiments.storage.atomic_files import link_out
@@ -38,6 +40,9 @@ from experiments.storage.reproduction_files import SCORECARD
 from experiments.suite import FIGURES, RunConfig
 from experiments.suite.revisions import former_values
 from experiments.suite.run_config import NEW_SETTINGS
+
+if TYPE_CHECKING:  # It imports Ray, which only a dashboard with a cluster needs.
+    from dashboards.app.cluster.connection import ClusterConnection
 
 DEPTH_MAX = 3
 """Levels below the root that are searched. A reproduction's result folders lie two levels down."""
@@ -98,8 +103,33 @@ class ResultIndex:
         self._follows_links = follows_links
         self.watcher = SweepWatcher(self)
         self.background = BackgroundCommand(root)
+        self.cluster: ClusterConnection | None = None
         self._cached_folders: dict[str, _CachedFolder] = {}
         self._lock = Lock()  # Requests are served by several threads.
+
+    def connect_cluster(self, address: str) -> None:
+        """Start surveying the cluster at an address, and following the jobs of these folders."""
+        # See the import above.
+        from dashboards.app.cluster.connection import ClusterConnection  # noqa: PLC0415
+
+        self.cluster = ClusterConnection(address, self.root, self.jobs_by_folder)
+        self.cluster.start()
+
+    def close(self) -> None:
+        """End the background command, and stop following jobs."""
+        self.background.close()
+        if self.cluster:
+            self.cluster.close()
+
+    @property
+    def cluster_state(self) -> ClusterState | None:
+        """What is known about the cluster, or None if the dashboard has none."""
+        return self.cluster.state if self.cluster else None
+
+    def jobs_by_folder(self) -> dict[str, FolderJobs]:
+        """Return the jobs of each folder whose sweep runs on a cluster."""
+        names = filter(_is_valid_unicode, self.stamps(JOB_FILE))
+        return {name: jobs for name in names if (jobs := read_jobs(self.root / name))}
 
     @property
     def is_empty(self) -> bool:

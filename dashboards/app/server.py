@@ -40,6 +40,7 @@ from dashboards.app.access import Access
 from dashboards.app.components import error_alert, skipped_links
 from dashboards.app.following import Change
 from dashboards.app.pages import (
+    cluster_jobs,
     current_run,
     design,
     paper,
@@ -130,6 +131,8 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     manual.connect(app)
     for page in (results_page, design, playground, runs, current_run, paper, reports, start):
         page.connect(app, results)
+    if results.cluster:
+        cluster_jobs.connect(app, results)
     activity_bar.connect(app, results)
     form_links.connect(app, results)
     sweep_routes.connect(app, results)
@@ -198,18 +201,26 @@ def _lay_out(page: Page, results: ResultIndex, query: str) -> Any:
 
 
 def serve(
-    root: Path, access: Access, port: int, page: str = "", *, follows_links: bool = False
+    root: Path,
+    access: Access,
+    port: int,
+    page: str = "",
+    *,
+    follows_links: bool = False,
+    cluster_address: str | None = None,
 ) -> NoReturn:
     """Serve the application until a signal arrives, then raise KeyboardInterrupt.
 
     Print the address of `page`. Without a `page`, also resume the background command that was
     running when the previous server ended. Port 0 selects a free port. Raise InputError if the
-    server cannot listen at the address.
+    server cannot listen at the address. With a `cluster_address`, sweeps can run there as jobs.
     """
     interrupts = _raise_on_signals()
     host = access.host
     with _listen(host, port) as listening:
         results = ResultIndex(root, follows_links=follows_links)
+        if cluster_address:
+            results.connect_cluster(cluster_address)
         app = create(results, access)
         read_ahead_thread = read_ahead(results)
         if not access.is_private:
@@ -222,12 +233,14 @@ def serve(
         host_in_url = f"[{host}]" if ":" in host else host  # IPv6 addresses need brackets.
         bound_port = listening.getsockname()[1]
         print(f"dashboard: http://{host_in_url}:{bound_port}{access.prefix}/{page}", flush=True)
+        if cluster_address:
+            print(f"cluster: {cluster_address}", flush=True)
         if not page:
             Thread(target=_resume, args=(results,), daemon=True).start()
         try:
             serve_requests(app.server, listening)
         finally:
-            results.background.close()
+            results.close()
     # If Python ends while a thread is in the C++ of pyarrow, the process may abort.
     read_ahead_thread.join(_READ_AHEAD_WAIT_S)
     raise interrupts[-1]

@@ -4,7 +4,8 @@ There is one task for each built-in suite, and one for the quick reproduction of
 The name of a task is also its title, and the name of its result folder below the `root`.
 
 The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
-on the page "New sweep" would accept that suite.
+on the page "New sweep" would accept that suite. If the sweep has run as a job, its task submits
+another one.
 """
 
 import json
@@ -17,12 +18,15 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboards.app.background import Task
-from dashboards.app.form import destination, origins, size
+from dashboards.app.cluster.state import ClusterState
+from dashboards.app.form import destination, origins, run_on, size
 from dashboards.app.form.fields import NAME
 from dashboards.app.form.review import ready_to_start, review
 from experiments.errors import InputError
+from experiments.jobs.job_file import read_jobs
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.storage import SUITE_FILE, ResultsError, progress_file, read_suite
+from experiments.storage.completeness import is_finished
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 
@@ -51,27 +55,43 @@ def task_named(name: object) -> Task:
     return all_tasks()[name]
 
 
-def task_of_folder(name: object, root: Path) -> Task:
+def task_of_folder(name: object, root: Path, cluster: ClusterState | None = None) -> Task:
     """Return the task that starts or resumes the sweep of a folder. Raise InputError."""
     if not isinstance(name, str) or not destination.is_plain_name(name):
         return task_named(name)
-    if name in all_tasks() and not _has_other_suite(root / name):
+    is_job = read_jobs(root / name) is not None and os.path.isfile(root / name / SUITE_FILE)
+    if is_job and cluster is None and is_finished(root / name):
+        is_job = False  # It has nothing left that would run in the wrong place.
+    if name in all_tasks() and not (is_job or _has_other_suite(root / name)):
         return all_tasks()[name]
     origin = origins.stored(root / name, name)
     if progress_file.has_unfinished_tuning(
         root / name
     ):  # `run` would sweep the whole search space.
         raise InputError(f"{name}: holds a search; repeat `paxoscope tune` in a terminal")
-    checked, _ = ready_to_start(review(origin, origin.entries | {NAME: name}, root, RESERVED))
+    entries = origin.entries | {NAME: name}
+    checked, _ = ready_to_start(review(origin, entries, root, RESERVED, cluster, is_job=is_job))
     if checked != origin.suite:  # The command reads the file, and not what was checked.
         raise InputError(f"{name}: its suite was not stored by Paxoscope; run it in a terminal")
-    return stored_task(name, root)
+    return stored_task(name, root, cluster, is_job=is_job)
 
 
-def stored_task(folder: str, root: Path) -> Task:
-    """Return the task that runs the suite in a folder, which the caller has checked."""
-    suite_file = root.absolute() / folder / SUITE_FILE
-    return Task(folder, folder, ("run", str(suite_file)), is_resumable=True)
+def stored_task(
+    folder: str, root: Path, cluster: ClusterState | None = None, *, is_job: bool = False
+) -> Task:
+    """Return the task that runs the suite in a folder, which the caller has checked.
+
+    If it `is_job`, the task submits it to the `cluster`. Raise InputError if there is none.
+    """
+    suite_file = str(root.absolute() / folder / SUITE_FILE)
+    if not is_job:
+        address = run_on.local_address(cluster)
+        options = ("--address", address) if address else ()
+        return Task(folder, folder, ("run", suite_file, *options), is_resumable=True)
+    if cluster is None:
+        raise InputError(run_on.NO_CLUSTER)
+    # The job needs no resuming: it outlives the server, and the next one follows it.
+    return Task(folder, folder, ("submit", suite_file, "--address", cluster.address))
 
 
 def conflict(task: Task, root: Path) -> str:
@@ -139,7 +159,7 @@ def expected_s(task: Task) -> float:
     """Return how long a task takes on this machine if none of its runs has finished."""
     if task.folder == REPRODUCTION:
         return _reproduction_s()
-    _, name_or_path = task.arguments
+    _, name_or_path, *_ = task.arguments
     return size.expected_time_s(load_suite(name_or_path))
 
 

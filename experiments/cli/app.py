@@ -204,16 +204,23 @@ def dashboard(
     follow_links: Annotated[
         bool, typer.Option("--follow-links", help="Also show results behind symbolic links.")
     ] = False,
+    address: options.OptionalHead = None,
 ) -> None:
     """Start sweeps, and explore and compare their results, in a browser."""
     from dashboards.app import server
-    from dashboards.app.access import Access
+    from dashboards.app.access import Access, parse_cluster_address
+    from experiments.jobs.local_head import find_job_address
 
     is_created_later = folder == Path("results") and not folder.exists()
     if not (folder.is_dir() or is_created_later):
         raise InputError(f"{folder}: no such folder; `paxoscope run intro` creates results")
     access = Access.parse(host, allow_host or [], prefix or "")
-    server.serve(folder, access, port, follows_links=follow_links)
+    cluster_address = None
+    if access.is_private:
+        cluster_address = parse_cluster_address(address) if address else find_job_address()
+    elif address:
+        options.note("--address is ignored, because a shared dashboard cannot start sweeps")
+    server.serve(folder, access, port, follows_links=follow_links, cluster_address=cluster_address)
 
 
 @app.command(rich_help_panel=_START)
@@ -229,7 +236,7 @@ def submit(
     out: options.Out = None,
     settings: options.Settings = None,
     follow: Annotated[
-        bool, typer.Option("--follow", help="Stream the job's log, then fetch the results.")
+        bool, typer.Option("--follow", help="Stream the job's log, and fetch each finished run.")
     ] = False,
     dependencies: Annotated[
         Literal["auto", "pinned", "cluster"],
@@ -799,7 +806,7 @@ def site(
 
 @app.command(rich_help_panel=_CLUSTER)
 def attach(job: options.Job, address: options.Head, out: options.Out = None) -> int:
-    """Follow a job until it ends, then fetch its results."""
+    """Follow a job until it ends, and fetch each finished run."""
     from experiments.cli.report import write_report
     from experiments.jobs import fetch as jobs
 

@@ -233,3 +233,11 @@ Head = Annotated[
         envvar="RAY_API_SERVER_ADDRESS",
     ),
 ]
+OptionalHead = Annotated[
+    str | None,
+    option(
+        "http://HEAD:8265",
+        "Offer to run sweeps on this Ray cluster. Default on a head node: its cluster.",
+        envvar="RAY_API_SERVER_ADDRESS",
+    ),
+]

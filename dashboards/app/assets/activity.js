@@ -163,7 +163,7 @@
             });
             const { address, error } = await answer.json();
             if (error) {
-                refusal = refusalRow(name, error);
+                refusal = refusalRow(name, action, error);
             } else if (address && document.getElementById("shown-sweep")?.dataset.folder !== name) {
                 open(addressOf(address));
             }
@@ -173,8 +173,8 @@
         }
     }
 
-    function refusalRow(title, error) {
-        const text = `was not started: ${error}`;
+    function refusalRow(title, action, error) {
+        const text = `was not ${action === "stop" ? "stopped" : "started"}: ${error}`;
         const button = "Dismiss";
         return { folder: "", title, text, share: 0, address: "/start", button, has_failed: true };
     }

@@ -90,6 +90,11 @@ def free_name(origin: Origin, suite: Suite, root: Path) -> str:
         stem = re.sub(r"-\d{1,2}$", "", stem) or origins.EXAMPLE.name
         if origin.kind != "folder" or stem in built_in_suites():
             stem = f"my-{stem}"
+    return numbered_name(stem, root)
+
+
+def numbered_name(stem: str, root: Path) -> str:
+    """Return the name of a new folder: `stem`, with a number if that is taken."""
     names = itertools.chain([stem], (f"{stem}-{number}" for number in itertools.count(2)))
     # A deleted sweep keeps its name, so that its links never show another one.
     deleted = {each.name for each in trash.contents(root)}

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from dashboards.app.form import loads, size
+from dashboards.app.form import loads, run_on, size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, with_unit
 from dashboards.app.form.loads import CLIENTS, LOAD, PEAK, RATE
@@ -38,6 +38,8 @@ def reading(result: Review, key: str) -> Reading:
         kept = _kept_by_search(result) if any(result.values.get(key, [])) else ""
         return Reading([], f"{explanation} {kept}".strip())
     values = result.values.get(key, [])
+    if key == run_on.BACKEND and result.is_job and result.cluster:
+        return Reading([], f"As a Ray job at {result.cluster.address}.")
     typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
     if key == "profile":
         typed = [describe_profile(value) for value in values]
@@ -47,8 +49,14 @@ def reading(result: Review, key: str) -> Reading:
         return Reading(
             typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
         )
+    return _reading_in_suite(result, key, typed)
+
+
+def _reading_in_suite(result: Review, key: str, typed: list[str]) -> Reading:
+    """Return the reading of a setting, which may have a default or be replaced in cases."""
     if result.suite is None:
         return Reading(typed)
+    values = result.values.get(key, [])
     cases = result.suite.cases
     setting_cases = [name for name, case in cases.items() if key in case]
     if setting_cases and len(setting_cases) == len(cases):
@@ -92,6 +100,10 @@ def _default(result: Review, key: str) -> str:
     if is_searched and DECLARED[key].traits & Trait.TUNED:
         return "The peak search may tune it."
     defaults = dict.fromkeys(_default_value(point, key) for point in points)
+    if key == run_on.BACKEND:
+        defaults = dict.fromkeys(run_on.labels(result.cluster)[each] for each in defaults)
+    if key == "profile" and points and not any(point.is_modelled for point in points):
+        return "Default: real hosts, with no modelled limits."
     return f"Default: {listed(defaults, 'or')}." if defaults else ""
 
 
@@ -141,9 +153,9 @@ def _describe_axis(key: str, count: int) -> str:
     return f"{count} values of {FIELDS[key].label.lower()}"
 
 
-def time_text(suite: Suite, destination: Destination, time_s: float) -> str:
+def time_text(suite: Suite, destination: Destination, time_s: float, *, is_job: bool) -> str:
     """Return the expected time, given the result of `size.checked_time_s`."""
-    duration = f"About {format_duration(time_s)} on this machine"
+    duration = f"About {format_duration(time_s)} on {'the cluster' if is_job else 'this machine'}"
     if not destination.finished_ids:
         return duration
     missing = len(size.missing_runs(suite, destination))
@@ -172,8 +184,11 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
             yield f"The load that you chose replaces {key} in the cases."
     if origin.suite.description and not suite.description:
         yield f"The description of {origin.name} is dropped, because the settings have changed."
+    live = [point for point in result.points if point.backend != "simulation"]
+    if result.is_job and any(point.is_modelled for point in live):
+        yield "These hosts have modelled limits, so the sweep does not measure your machines."
     is_continued = result.destination is not None and result.destination.finished_ids
-    if is_continued and any(point.backend != "simulation" for point in result.points):
+    if is_continued and live and not result.is_job:
         yield "Runs on Ray depend on the machine. Add them only on the machine of the earlier runs."
     has_randomness = suite.load or any(map(is_random, result.points))  # Open loops are random.
     if suite.repeats > 1 and result.points and not has_randomness:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from msgspec.inspect import FloatType, IntType, LiteralType
 
-from dashboards.app.form import loads
+from dashboards.app.form import loads, run_on
 from dashboards.app.form.loads import LOAD, PEAK
 from experiments.errors import InputError, brief
 from experiments.suite import AUTO, DECLARED, ranges, value_lists
@@ -40,7 +40,8 @@ class Field(NamedTuple):
 def _setting_field(key: str) -> Field:
     kind = KINDS[key]
     choices = kind.values if isinstance(kind, LiteralType) else built_in_names(key)
-    return Field(setting_heading(key), DECLARED[key].description, tuple(map(str, choices)))
+    label = "Run on" if key == run_on.BACKEND else setting_heading(key)
+    return Field(label, DECLARED[key].description, tuple(map(str, choices)))
 
 
 SUITE_FIELDS: Mapping[str, Field] = {
@@ -69,7 +70,7 @@ FIELDS: Mapping[str, Field] = {
 """The fields that take values, by key. The form also has a `NAME`, a `DESCRIPTION` and `CASES`."""
 
 COMMON: Mapping[str, Sequence[str]] = {
-    "Protocols and hosts": ("protocol", "replicas", "profile", "backend"),
+    "Protocols and hosts": ("protocol", "replicas", run_on.BACKEND, "profile"),
     "Load": (LOAD, "request_bytes", *loads.KEYS),
     "Measurement": ("warmup_s", "duration_s", "repeats"),
 }
@@ -97,6 +98,8 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
     items = _split(key, entry) if isinstance(entry, str) else list(entry)
     if items == [AUTO]:
         return []
+    if key == run_on.BACKEND:
+        items = run_on.backends_of(items)
     if key in SUITE_FIELDS and len(items) > 1:
         raise ValueError("must be one value")
     values: list[Value] = []

@@ -10,7 +10,8 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from dashboards.app.form import destination, loads, size
+from dashboards.app.cluster.state import ClusterState
+from dashboards.app.form import destination, loads, run_on, size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import (
     CASES,
@@ -25,8 +26,10 @@ from dashboards.app.form.fields import (
 )
 from dashboards.app.form.loads import LOAD, PEAK, RATE
 from dashboards.app.form.origins import Origin
+from dashboards.app.form.run_on import BACKEND, CLUSTER
 from experiments.errors import InputError, brief
-from experiments.runner.rerun import hardware_change, with_rate_of_parent
+from experiments.jobs.job_file import read_jobs
+from experiments.runner.rerun import HardwareChange, hardware_change, with_rate_of_parent
 from experiments.storage.store import SUITE_FILE
 from experiments.suite import RunConfig, Suite, parse
 from experiments.suite.run_config import Value, conflicts, has_peak
@@ -52,18 +55,41 @@ class Review:
     points: Sequence[RunConfig] = ()
     """The points of the suite, unless it is too large."""
     destination: Destination | None = None
+    cluster: ClusterState | None = None
+    """The dashboard's cluster, if it has one."""
+    is_job: bool = False
+    """Whether the sweep runs on that cluster."""
+
+    def hardware_change(self, folder: Path) -> HardwareChange | None:
+        """Return how this sweep's hardware would differ from a result folder's, if at all."""
+        assert self.suite is not None
+        if not (self.is_job and self.cluster):
+            return hardware_change(folder, self.suite, run_on.local_address(self.cluster))
+        if read_jobs(folder):  # Its runs cannot tell a cluster of one node from this machine.
+            return None
+        return hardware_change(folder, self.suite, self.cluster.address)
 
 
 def review(
-    origin: Origin, entries: Mapping[str, Entry], root: Path, reserved: Collection[str] = ()
+    origin: Origin,
+    entries: Mapping[str, Entry],
+    root: Path,
+    reserved: Collection[str] = (),
+    cluster: ClusterState | None = None,
+    *,
+    is_job: bool = False,
 ) -> Review:
     """Return what the entries of a form mean. Its results go below `root`.
 
-    `reserved` are names that its folder must not have.
+    `reserved` are names that its folder must not have. The sweep runs on the dashboard's `cluster`
+    if the entries choose that, or if it `is_job` already.
     """
     result = Review(str(entries.get(LOAD) or origin.entries_with(entries)[LOAD]))
     for key, entry in {**entries, LOAD: result.load}.items():
         _read_field(result, key, entry)
+    result.cluster = cluster
+    result.is_job = is_job or CLUSTER in entries.get(BACKEND, ())
+    _review_job(result, origin)
     cases = _chosen_cases(result, origin, entries.get(CASES, ()))
     _require_rate(result, cases.values())
     if result.errors:
@@ -91,7 +117,7 @@ def review(
     name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, result.suite, root)
     try:
         chosen = destination.choose(name, result.suite, root, reserved)
-        change = hardware_change(root / chosen.folder, result.suite)
+        change = result.hardware_change(root / chosen.folder)
         if change and not change.is_only_cpu:
             raise InputError(f"{name} ran on {change.before.text}; choose another name")
         result.destination = chosen
@@ -126,6 +152,16 @@ def _read_field(result: Review, key: str, entry: Entry) -> None:
             result.values[key] = values
     except ValueError as error:
         result.errors[key] = str(error)
+
+
+def _review_job(result: Review, origin: Origin) -> None:
+    """Require a cluster for a job. Choosing it does not change a suite that runs on Ray anyway."""
+    if not result.is_job:
+        return
+    if result.cluster is None:
+        result.errors[BACKEND] = run_on.NO_CLUSTER
+    if result.values.get(BACKEND) == [RunConfig().backend] and not origin.values_of(BACKEND):
+        del result.values[BACKEND]
 
 
 def _chosen_cases(result: Review, origin: Origin, names: Entry) -> dict[str, dict[str, Value]]:

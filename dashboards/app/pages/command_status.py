@@ -12,6 +12,7 @@ from dash import html
 from dashboards.app import activity, following
 from dashboards.app.activity import RunningCommand
 from dashboards.app.command_controls import preliminary
+from dashboards.app.components import error_alert
 from dashboards.app.pages import current_run
 from dashboards.app.result_index import ResultIndex
 
@@ -24,8 +25,12 @@ def status(
     Both go when the command has finished. `running` is the result of `running_commands`.
     """
     parts = preliminary(results, name, *baselines)
-    folder = next((each.folder for each in running if activity.is_within(name, each.folder)), "")
-    if folder:
-        section = dmc.Stack([html.H2("Current run"), current_run.view(folder)], gap=6, mt="md")
-        parts.append(following.kept(folder, section))
+    command = next((each for each in running if activity.is_within(name, each.folder)), None)
+    if command and command.problem:
+        outlook = "The fetched runs are saved. The others follow when the cluster is back."
+        parts.append(error_alert("The cluster is unavailable", command.problem, outlook))
+    elif command:
+        view = current_run.view(command.folder)
+        section = dmc.Stack([html.H2("Current run"), view], gap=6, mt="md")
+        parts.append(following.kept(command.folder, section))
     return html.Div(parts, id="command-status")

@@ -140,7 +140,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
                 status.append(error_alert("The simulation was not started", str(error)))
         # Look for running commands before reading the results. In the other order, a simulation
         # that ends in between would seem to have stopped without its last runs.
-        running = activity.running_commands(results)
+        running = activity.blocking(activity.running_commands(results))
         stored = stored_advice(results.root / question.folder_name)
         advice = computed.advice if stored is None else with_stored_results(computed.advice, stored)
         # Questions that differ only in their needs share a folder, whose report covers the last.

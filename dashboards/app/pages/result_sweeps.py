@@ -39,6 +39,22 @@ def edit_button(results: ResultIndex, name: str) -> Iterator[Any]:
         yield html.Button(className="button icon edit", title=label, **attributes)
 
 
+def job_button(results: ResultIndex, name: str) -> Iterator[Any]:
+    """Yield a link to the sweep's last job in Ray's own dashboard, if the cluster has that job."""
+    if (cluster := results.cluster_state) is None:
+        return
+    for folder, jobs in results.jobs_by_folder().items():
+        if activity.is_within(name, folder) and jobs.last in cluster.jobs:
+            yield html.A(
+                "Ray job",
+                href=cluster.job_url(jobs.last),
+                target="_blank",
+                rel="noreferrer",
+                title=f"Open {jobs.last} and its log in Ray's dashboard",
+                className="button",
+            )
+
+
 def note(results: ResultIndex, name: str) -> Iterator[Any]:
     """Yield the user's note about a sweep, if there is one."""
     if text := read_notes(results.root / name).note:

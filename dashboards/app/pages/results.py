@@ -78,6 +78,7 @@ def layout(results: ResultIndex, query: str) -> Any:
     actions = [
         result_sweeps.picker(results, name),
         *result_sweeps.edit_button(results, name),
+        *result_sweeps.job_button(results, name),
         *_verdicts_button(results, name),
     ]
     advice = stored_advice(results.path(name))
@@ -114,8 +115,9 @@ def _without_runs(results: ResultIndex, name: str) -> Any:
     tags = [Tag(f"rerun of {parent}")] if parent else []
     texts = Headline(title, [*tags, Tag("0 runs")], (), "")
     placeholder = note("No run has finished. The figures and the table appear after the first one.")
+    actions = [result_sweeps.picker(results, name), *result_sweeps.job_button(results, name)]
     parts = [
-        result_screen.head(texts, [result_sweeps.picker(results, name)]),
+        result_screen.head(texts, actions),
         *result_sweeps.note(results, name),
         html.Div(placeholder, className="card placeholder"),
     ]

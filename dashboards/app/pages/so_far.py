@@ -51,10 +51,10 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
 
 def _is_reproduction(results: ResultIndex, command: RunningCommand) -> bool:
     """Return whether a command is a reproduction, also if its options are not stored yet."""
-    if command.is_ours:
+    if command.is_ours and not command.is_job:
         return command.folder == tasks.REPRODUCTION
-    # If the command runs as a job on a cluster, its file of options arrives only at the end. But
-    # its progress tells: only a reproduction runs its suites in subfolders.
+    # If the command runs as a job on a cluster, its file of options arrives only with its results.
+    # But its progress tells: only a reproduction runs its suites in subfolders.
     has_suites = command.progress is not None and command.progress.sweep_folder != "."
     return has_suites or _has_options(results, command.folder)
 

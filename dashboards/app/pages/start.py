@@ -95,7 +95,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
 def _task_cards(results: ResultIndex) -> Any:
     running = activity.running_commands(results)
     cards = [_demo_card(results, running), reproduction_card(results, running)]
-    return dmc.Stack([*map(running_notice, running), dmc.SimpleGrid(cards, cols=_COLUMNS)])
+    return dmc.Stack(
+        [*map(running_notice, activity.blocking(running)), dmc.SimpleGrid(cards, cols=_COLUMNS)]
+    )
 
 
 def _questions(*, has_form: bool) -> Iterator[Any]:
@@ -169,7 +171,7 @@ def _task_card(
     task = tasks.task_named(name)
     if tasks.has_built_in_points(results.root / name):  # It may have extra repeats.
         with suppress(InputError):
-            task = tasks.task_of_folder(name, results.root)
+            task = tasks.task_of_folder(name, results.root, results.cluster_state)
     if conflict := tasks.conflict(task, results.root):
         # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))

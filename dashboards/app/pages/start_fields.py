@@ -9,8 +9,9 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import html
 
+from dashboards.app.cluster.state import ClusterState
 from dashboards.app.components import help_button, note
-from dashboards.app.form import loads
+from dashboards.app.form import loads, run_on
 from dashboards.app.form.explanations import Reading, describe_profile
 from dashboards.app.form.fields import (
     CASES,
@@ -48,7 +49,7 @@ _SHORT_DESCRIPTIONS = {
     "protocol": "What to compare",
     "replicas": "Number of hosts, such as 3, 5, 7",
     "profile": "Modelled links and CPU, by name",
-    "backend": "Simulate the hosts, or run them as Ray actors",
+    "backend": "Where the hosts run",
     "request_bytes": "Payload of a request, such as 100 B, 4 kB",
     "arrival_rate_rps": "Open-loop requests per second, such as 200, 400",
 }
@@ -62,14 +63,19 @@ _KEYWORDS = {
 """Search terms that put a setting first, whether or not its description has them."""
 
 
-def sections(origin: Origin, entries: Mapping[str, Entry], marked: Collection[str]) -> list[Any]:
+def sections(
+    origin: Origin,
+    entries: Mapping[str, Entry],
+    marked: Collection[str],
+    cluster: ClusterState | None,
+) -> list[Any]:
     """Return the sections of the form with these entries. The `marked` fields stand out."""
 
     def fields(keys: Sequence[str], **props: Any) -> Any:
         inputs = [
             _load_choice(origin, str(entries[LOAD]), is_marked=key in marked)
             if key == LOAD
-            else field(key, entries.get(key, ""), is_marked=key in marked)
+            else field(key, entries.get(key, ""), cluster, is_marked=key in marked)
             for key in keys
         ]
         return html.Div(inputs, className="form-fields", **props)
@@ -90,7 +96,9 @@ def lists_help() -> Any:
     return dmc.Group([text, help_button("lists of values", *_ABOUT_LISTS)], gap="xs", wrap="nowrap")
 
 
-def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
+def field(
+    key: str, entry: Entry, cluster: ClusterState | None = None, *, is_marked: bool = False
+) -> Any:
     """Return the input for a key of `FIELDS`, with a placeholder for its reading."""
     declared = FIELDS[key]
     description = _SHORT_DESCRIPTIONS.get(key, declared.description)
@@ -108,9 +116,7 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
             value=["true"] if entry else [],
         )
     elif declared.choices:
-        # An unknown value stays, so that its error is shown and the user removes it.
-        values = dict.fromkeys([*declared.choices, *entry])
-        data = [{"value": value, "label": _choice_label(key, value)} for value in values]
+        data = options(key, entry, cluster)
         if key == "profile":
             for option in data[: len(declared.choices)]:
                 option["description"] = describe_profile(option["value"])
@@ -121,6 +127,17 @@ def field(key: str, entry: Entry, *, is_marked: bool = False) -> Any:
     else:
         control = _text_input(value=entry, placeholder=_placeholder(key), **props)
     return _with_reading(key, control, is_marked=is_marked)
+
+
+def options(key: str, entry: Entry, cluster: ClusterState | None) -> list[dict[str, str]]:
+    """Return the values that a field with choices offers, with their labels."""
+    labels = run_on.labels(cluster) if key == run_on.BACKEND else {}
+    # An unknown value stays, so that its error is shown and the user removes it.
+    values = dict.fromkeys([*(labels or FIELDS[key].choices), *entry])
+    return [
+        {"value": value, "label": labels.get(value) or _choice_label(key, value)}
+        for value in values
+    ]
 
 
 def reading_parts(reading: Reading) -> list[Any]:

@@ -14,7 +14,7 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form import explanations, loads, size
+from dashboards.app.form import explanations, loads, run_on, size
 from dashboards.app.form.destination import extends, free_name
 from dashboards.app.form.fields import (
     CASES,
@@ -28,19 +28,23 @@ from dashboards.app.form.fields import (
 from dashboards.app.form.loads import LOAD, PEAK
 from dashboards.app.form.origins import Origin
 from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, review
+from dashboards.app.form.run_on import BACKEND, CLUSTER, RAY
 from dashboards.app.form_links import PATH, FormQuery
 from dashboards.app.pages import start_fields
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis.last_suite import is_of_last_suite
 from experiments.errors import InputError
-from experiments.runner.rerun import hardware_change
+from experiments.jobs.job_file import read_jobs
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
-from experiments.suite.subjects import suites_by_subject
+from experiments.suite.subjects import ON_CLUSTER, suites_by_subject
 
 _ENTRIES = {"entry": ALL}
 _FORM = (State("form-origin", "data"), State(_ENTRIES, "id"), State(_ENTRIES, "value"))
 """The form state that the server needs."""
+
+_RUN_ON = {"entry": BACKEND}
+_PROFILE = {"entry": "profile"}
 
 _OTHER_LABELS = {NAME: "Folder name", CASES: "Cases"}
 
@@ -56,7 +60,9 @@ class _Form:
         self.entries = {
             str(each["entry"]): _as_entry(value) for each, value in zip(ids, values, strict=True)
         }
-        self.review = review(self.origin, self.entries, results.root, tasks.RESERVED)
+        self.review = review(
+            self.origin, self.entries, results.root, tasks.RESERVED, results.cluster_state
+        )
 
     @property
     def edited_query(self) -> FormQuery:
@@ -71,6 +77,8 @@ class _Form:
         }
         if self.origin.entries_with(edits)[LOAD] != self.review.load:
             edits[LOAD] = self.review.load
+        if self.review.cluster and BACKEND in entries:  # Or the link might preselect the cluster.
+            edits[BACKEND] = entries[BACKEND]
         return self.query._replace(entries=edits)
 
 
@@ -96,7 +104,9 @@ def layout(results: ResultIndex, query_text: str) -> Any:
         *_changes_alert(query, query.unchanged_origin(results), origin),
         start_fields.lists_help(),
     ]
-    sections = start_fields.sections(origin, origin.entries_with(query.entries), marked)
+    entries = origin.entries_with({**_cluster_entries(results, query, origin), **query.entries})
+    sections = start_fields.sections(origin, entries, marked, results.cluster_state)
+    before = {"choices": entries.get(BACKEND, []), "profiles": origin.values_of("profile")}
     return html.Div(
         [
             dmc.Paper([dmc.Stack(head, gap="xs"), *sections], withBorder=True, p="md", miw=0),
@@ -105,13 +115,27 @@ def layout(results: ResultIndex, query_text: str) -> Any:
             dcc.Store(id="form-edited"),
             dcc.Store(id="form-query"),
             dcc.Store(id="form-found"),
+            dcc.Store(id="form-run-on", data=before),
             dcc.Store(id="form-errors"),
             dcc.Store(id="form-readings"),
             dcc.Download(id="form-file"),
-            following.trigger("form-commands", Change.COMMANDS),
+            following.trigger("form-commands", Change.CLUSTER),
         ],
         className="sweep-form",
     )
+
+
+def _cluster_entries(results: ResultIndex, query: FormQuery, origin: Origin) -> dict[str, Entry]:
+    """Return the entries that preselect the cluster, if the form's origin is meant for it."""
+    if results.cluster is None or BACKEND in query.changes:
+        return {}
+    if query == FormQuery():
+        return {BACKEND: [CLUSTER], "profile": []}
+    was_job = origin.kind == "folder" and read_jobs(results.root / origin.name) is not None
+    if not (was_job or query.suite in ON_CLUSTER.names):
+        return {}
+    backends = origin.entries.get(BACKEND, [RAY])
+    return {BACKEND: [CLUSTER if backend == RAY else backend for backend in backends]}
 
 
 def _origin_choice(results: ResultIndex, query: FormQuery) -> Any:
@@ -212,8 +236,29 @@ def connect(app: Dash, results: ResultIndex) -> None:
         State("form-origin", "data"),
         prevent_initial_call=True,
     )
+    if results.cluster:
+        _connect_run_on(app, results)
     _connect_review(app, results)
     _connect_buttons(app, results)
+
+
+def _connect_run_on(app: Dash, results: ResultIndex) -> None:
+    app.clientside_callback(
+        ClientsideFunction("runOn", "chosen"),
+        Output(_RUN_ON, "value"),
+        Output(_PROFILE, "value"),
+        Output("form-run-on", "data"),
+        Input(_RUN_ON, "value"),
+        State(_PROFILE, "value"),
+        State("form-run-on", "data"),
+        prevent_initial_call=True,
+    )
+
+    @app.callback(
+        Output(_RUN_ON, "data"), Input("form-commands", "n_clicks"), State(_RUN_ON, "value")
+    )
+    def show_cluster_size(_changes: object, chosen: object) -> list[dict[str, str]]:
+        return start_fields.options(BACKEND, _as_entry(chosen), results.cluster_state)
 
 
 def _connect_review(app: Dash, results: ResultIndex) -> None:
@@ -238,7 +283,11 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         return (
             [form.review.errors.get(key) for key in form.entries],
             [_reading(results, form, key) for key in form.entries],
-            [*_size_and_errors(form), *_hardware_alert(results, form)],
+            [
+                *_size_and_errors(form),
+                *_cluster_alerts(form.review),
+                *_hardware_alert(results, form),
+            ],
             suite.to_toml() if suite else "",
             suite is None,
             form.edited_query.text,
@@ -255,7 +304,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
     )
     def show_time(_edited: object, _commands: object, *state: Any) -> tuple[list[Any], bool]:
         running = activity.running_commands(results)
-        notices = list(map(running_notice, running))
+        notices = list(map(running_notice, activity.blocking(running)))
         try:
             result = _Form(results, *state).review
             if result.suite is None or result.destination is None:
@@ -263,8 +312,13 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
             time_s = size.checked_time_s(result.suite, result.destination)
         except InputError as error:
             return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True
-        text = explanations.time_text(result.suite, result.destination, time_s)
-        return [dmc.Text(text, fw=600), *notices], bool(running) or not time_s
+        text = explanations.time_text(
+            result.suite, result.destination, time_s, is_job=result.is_job
+        )
+        others = activity.blocking(running, result.destination.folder, is_job=result.is_job)
+        lacks_cluster = result.is_job and result.cluster and result.cluster.why_unavailable
+        is_disabled = bool(others or lacks_cluster) or not time_s
+        return [dmc.Text(text, fw=600), *map(running_notice, others)], is_disabled
 
 
 def _connect_buttons(app: Dash, results: ResultIndex) -> None:
@@ -313,7 +367,13 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
         try:
             form = _Form(results, *state)
             suite, destination = ready_to_start(form.review)
-            activity.start_suite(results, suite, destination.folder, parent=form.query.folder)
+            activity.start_suite(
+                results,
+                suite,
+                destination.folder,
+                parent=form.query.folder,
+                is_job=form.review.is_job,
+            )
         except InputError as error:
             return no_update, error_alert("The sweep was not started", str(error))
         return prefix.address(activity_bar.results_link(destination.folder)), None
@@ -349,12 +409,26 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
         yield note(text, mt=6)
 
 
+def _cluster_alerts(result: Review) -> Iterator[Any]:
+    """Yield an alert if a job cannot be submitted now, or if its hosts would share nodes."""
+    cluster = result.cluster
+    if not (result.is_job and cluster):
+        return
+    if cluster.problem:
+        yield dmc.Alert(cluster.problem, title="The cluster is unavailable", color="orange", mt=8)
+    elif cluster.nodes is None:
+        yield note(f"Connecting to {cluster.address}…", mt=6)
+    elif result.suite:
+        for warning in run_on.placement_warnings(result.points, cluster.nodes):
+            yield dmc.Alert(warning, title="Too few nodes", color="yellow", mt=8)
+
+
 def _hardware_alert(results: ResultIndex, form: _Form) -> Iterator[Any]:
     """Yield a warning if a rerun would not get the original sweep's hardware."""
     result, origin = form.review, form.query.folder
     if not (origin and result.suite and result.points):
         return
-    if change := hardware_change(results.root / origin, result.suite):
+    if change := result.hardware_change(results.root / origin):
         stored = form.query.unchanged_origin(results).suite
         if result.destination:
             out = results.root / result.destination.folder

@@ -8,18 +8,20 @@ from dash import html
 
 from dashboards.app import activity, form_links, prefix
 from dashboards.app.components import error_alert, link
+from dashboards.app.pages import cluster_jobs
 from dashboards.app.result_index import ResultIndex
 from experiments.storage import trash
 
 PATH = "/sweeps"
 
 
-def layout(_results: ResultIndex, _query: str) -> Any:
+def layout(results: ResultIndex, _query: str) -> Any:
     """Return the page. `sweep_list.js` defines the list element, which loads its own rows."""
     new = prefix.link("Start a sweep", form_links.PATH, className="button primary")
     markup: Any = {"data-markup": "<sweep-list></sweep-list>"}
     head = dmc.Group([html.H1("Sweeps"), new], justify="space-between")
-    return dmc.Stack([head, html.Div(className="card", key="sweeps", **markup)], gap="sm")
+    sweep_list = html.Div(className="card", key="sweeps", **markup)
+    return dmc.Stack([head, sweep_list, *cluster_jobs.layout(results)], gap="sm")
 
 
 def unavailable(results: ResultIndex, names: Sequence[str], role: str = "sweep") -> list[Any]:

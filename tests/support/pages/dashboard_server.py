@@ -3,7 +3,7 @@
 import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from dashboards.app.access import Access
 
@@ -15,11 +15,21 @@ DASHBOARD = ("-m", "experiments", "dashboard")
 
 
 class Command:
-    """A process that runs `paxoscope dashboard`, or another Python `program`."""
+    """A process that runs `paxoscope dashboard`, or another Python `program`.
 
-    def __init__(self, *arguments: str, program: Sequence[str] = DASHBOARD) -> None:
+    `launcher` is a command that runs it, such as one that enters a test bed.
+    """
+
+    def __init__(
+        self,
+        *arguments: str,
+        program: Sequence[str] = DASHBOARD,
+        launcher: Sequence[str] = (),
+        environment: Mapping[str, str] | None = None,
+    ) -> None:
         self._process = subprocess.Popen(
-            [sys.executable, *program, *arguments],
+            [*launcher, sys.executable, *program, *arguments],
+            env=environment,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,

@@ -1,0 +1,1 @@
+"""The Ray cluster to which the dashboard submits jobs, and whose jobs it follows."""

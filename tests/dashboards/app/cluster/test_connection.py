@@ -1,0 +1,202 @@
+"""The dashboard submits, follows, stops and fetches the jobs of a fake cluster."""
+
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ray.job_submission import JobStatus
+from typer.testing import CliRunner
+
+from dashboards.app import activity, server, server_pipe
+from dashboards.app.cluster import connection, follower
+from dashboards.app.pages import cluster_jobs
+from dashboards.app.result_index import ResultIndex
+from experiments.cli.app import app
+from experiments.errors import ConnectionFailed, InputError
+from experiments.jobs import job_file
+from experiments.storage import store
+from experiments.storage.completeness import is_finished
+from experiments.suite import Suite
+from tests.support.fake_job_client import ADDRESS, JOB, FakeClient
+from tests.support.page_content import texts
+from tests.support.pages.dashboard_server import TIMEOUT_S
+
+SUITE = Suite(name="tiny", base={"clients": 4})
+
+
+class Lab:
+    """A dashboard whose cluster runs one job, which has finished one run."""
+
+    def __init__(self, client: FakeClient, root: Path) -> None:
+        self.client = client
+        self.folder = root / "tiny"
+        self._connect()
+
+    def _connect(self) -> None:
+        self.results = ResultIndex(self.folder.parent)
+        self.results.connect_cluster(ADDRESS)
+        self.browser = server.create(self.results).server.test_client()
+        _until(lambda: self.results.cluster_state and self.results.cluster_state.jobs)
+
+    def restart(self) -> None:
+        self.results.close()
+        self._connect()
+
+    def follow(self) -> None:
+        assert cluster_jobs.fetch(self.results, JOB) == self.folder.name
+        _until(lambda: self.runs() == ["a"])
+
+    def runs(self) -> list[str]:
+        has_runs = (self.folder / store.RUNS_FILE).exists()
+        return list(store.read_runs(self.folder)["run_id"]) if has_runs else []
+
+    def rows(self) -> list[dict[str, Any]]:
+        return list(self.browser.get("/activity").get_json()["rows"])
+
+    def click(self, action: str, **options: Any) -> int:
+        answer = self.browser.post(f"/activity/{action}", json={"name": "tiny"}, **options)
+        return answer.status_code
+
+
+def _until(holds: Callable[[], object]) -> None:
+    deadline_s = time.monotonic() + TIMEOUT_S
+    while not holds():
+        assert time.monotonic() < deadline_s
+        time.sleep(0.01)
+
+
+@pytest.fixture
+def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
+    """Return a lab whose commands only wait until they are stopped."""
+    client = FakeClient()
+    client.metadata = {"paxoscope_suite": SUITE.to_toml()}
+    client.folder, client.status = tmp_path / "head", JobStatus.RUNNING
+    client.finish_run("a")
+    for module in (connection, follower):
+        monkeypatch.setattr(module, "RayJobClient", lambda *_, **__: client)
+        monkeypatch.setattr(module, "POLL_S", 0.02)
+    monkeypatch.setattr(connection, "SURVEY_S", 0.02)
+    monkeypatch.setattr("dashboards.folder_report.write", lambda _: None)
+    monkeypatch.setattr(server_pipe, "PROGRAM", "input()")
+    lab = Lab(client, tmp_path / "results")
+    yield lab
+    lab.results.close()
+
+
+def test_a_job_from_elsewhere_is_listed_until_it_has_a_folder(lab: Lab) -> None:
+    assert JOB in texts(cluster_jobs.job_list(lab.results))
+    lab.follow()
+    assert JOB not in texts(cluster_jobs.job_list(lab.results))
+    assert [row["button"] for row in lab.rows()] == ["Stop"]
+
+
+def test_the_next_server_fetches_what_a_job_finished_meanwhile(lab: Lab) -> None:
+    lab.follow()
+    lab.results.close()
+    assert lab.client.status == JobStatus.RUNNING
+    lab.client.finish_run("b")
+    lab.client.status = JobStatus.SUCCEEDED
+    lab.restart()
+    _until(lambda: is_finished(lab.folder) and not lab.rows())
+    assert lab.runs() == ["a", "b"]
+
+
+def test_a_stopped_job_is_resumed_by_another_job(lab: Lab) -> None:
+    lab.follow()
+    assert lab.click("stop") == 200
+    _until(lambda: not lab.rows())
+    assert lab.runs() == ["a"]
+    assert lab.click("start") == 200
+    task = lab.results.background.running
+    assert task is not None
+    assert task.arguments == ("submit", str(lab.folder / store.SUITE_FILE), "--address", ADDRESS)
+
+
+def test_a_stopped_job_is_not_resumed_on_this_machine(lab: Lab) -> None:
+    lab.follow()
+    lab.results.close()
+    without_cluster = server.create(ResultIndex(lab.folder.parent)).server.test_client()
+    answer = without_cluster.post("/activity/start", json={"name": "tiny"})
+    assert "--address" in answer.get_json()["error"]
+
+
+@pytest.mark.parametrize("outage", [ConnectionFailed("is off"), InputError("rejects this token")])
+def test_an_outage_is_one_line_and_loses_nothing(lab: Lab, outage: Exception) -> None:
+    lab.follow()
+    lab.client.outage = outage
+    _until(lambda: [row["text"] for row in lab.rows()] == [str(outage)])
+    assert str(outage) in texts(cluster_jobs.job_list(lab.results))
+    assert (lab.click("stop"), lab.runs()) == (400, ["a"])
+    lab.client.finish_run("b")
+    lab.client.outage = None
+    _until(lambda: lab.runs() == ["a", "b"])
+
+
+def test_no_job_is_submitted_during_an_outage(lab: Lab) -> None:
+    lab.client.outage = ConnectionFailed("is off")
+    _until(lambda: lab.results.cluster_state and lab.results.cluster_state.problem)
+    with pytest.raises(InputError, match="is off"):
+        activity.start_suite(lab.results, SUITE, "tiny", is_job=True)
+    assert not lab.folder.exists()
+
+
+def test_a_failed_job_shows_the_reason_in_its_log_until_that_is_dismissed(lab: Lab) -> None:
+    lab.follow()
+    lab.client.versions = "[1/2] done\npaxoscope: <b>no node</b>\n"
+    lab.client.exit_code, lab.client.status = 2, JobStatus.FAILED
+    _until(lambda: [row["text"] for row in lab.rows()] == ["failed: <b>no node</b>"])
+    lab.click("dismiss")
+    assert lab.rows() == []
+
+
+def test_a_job_that_cannot_be_fetched_is_offered_again(lab: Lab) -> None:
+    lab.folder.mkdir(parents=True)
+    (lab.folder / "mine.txt").touch()
+    job_file.add_job(lab.folder, JOB)
+    _until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
+    assert JOB in texts(cluster_jobs.job_list(lab.results))
+    (lab.folder / "mine.txt").unlink()
+    lab.follow()
+
+
+def test_a_job_that_this_cluster_does_not_know_is_not_running(lab: Lab) -> None:
+    job_file.add_job(lab.folder, "of-another-cluster")
+    _until(lambda: not lab.rows())
+    assert (lab.click("stop"), lab.client.status) == (200, JobStatus.RUNNING)
+
+
+def test_a_job_blocks_other_jobs_but_not_this_machine(lab: Lab) -> None:
+    lab.follow()
+    with pytest.raises(InputError, match="tiny is running"):
+        activity.start_suite(lab.results, SUITE, "second", is_job=True)
+    with pytest.raises(InputError, match="tiny is running"):
+        activity.start_suite(lab.results, SUITE, "tiny")
+    activity.start_suite(lab.results, SUITE, "second")
+    task = lab.results.background.running
+    assert task is not None
+    assert task.arguments[2:] == ("--address", "local")
+
+
+def test_jobs_cannot_be_stopped_or_fetched_through_a_proxy(lab: Lab) -> None:
+    proxied = {"X-Forwarded-For": "somewhere"}
+    with lab.browser.application.test_request_context(headers=proxied):
+        assert cluster_jobs.job_list(lab.results) == []
+        with pytest.raises(InputError, match="proxy"):
+            cluster_jobs.fetch(lab.results, JOB)
+    lab.follow()
+    assert (lab.click("stop", headers=proxied), lab.client.status) == (400, JobStatus.RUNNING)
+
+
+@pytest.mark.parametrize(("name", "folder"), [("../<b>", "job"), ("demo", "demo-job")])
+def test_a_job_cannot_choose_any_folder(lab: Lab, name: str, folder: str) -> None:
+    lab.client.metadata = {"paxoscope_reproduction": name}
+    _until(lambda: name in texts(cluster_jobs.job_list(lab.results)))
+    assert cluster_jobs.fetch(lab.results, JOB) == folder
+
+
+@pytest.mark.parametrize("address", ["head:6379", "javascript:1", "http://me:secret@head:8265"])
+def test_an_address_that_pages_cannot_link_to_is_refused(tmp_path: Path, address: str) -> None:
+    result = CliRunner().invoke(app, ["dashboard", str(tmp_path), "--address", address])
+    assert (result.exit_code, len(result.stderr.splitlines())) == (2, 1)
