@@ -19,7 +19,6 @@ import pandas as pd
 from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
-from dashboards.app.cluster.state import ClusterState
 from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis import Sweep, SweepPair, aggregate_repeats, rows_of
 from experiments.analysis.sweep_pair import Side
@@ -31,6 +30,7 @@ from experiments.analysis.warnings.result_checks import (
     check_results,
 )
 from experiments.analysis.warnings.rules import MIXED_FRAMES
+from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import JOB_FILE, FolderJobs, read_jobs
 from experiments.schema import POINT, suite_order
 from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs

@@ -18,11 +18,11 @@ import msgspec
 from msgspec.structs import replace
 
 from dashboards.app.background import Task
-from dashboards.app.cluster.state import ClusterState
 from dashboards.app.form import destination, origins, run_on, size
 from dashboards.app.form.fields import NAME
 from dashboards.app.form.review import ready_to_start, review
 from experiments.errors import InputError
+from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.storage import SUITE_FILE, ResultsError, progress_file, read_suite

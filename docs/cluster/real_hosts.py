@@ -1,7 +1,7 @@
 """Measure a cluster's machines: `ray submit CLUSTER.yaml docs/cluster/real_hosts.py`.
 
-It compares JPaxos and S-Paxos in about five minutes. Submit it again to resume. Ray copies this
-file to the head, where Paxoscope finds the cluster.
+It compares JPaxos and S-Paxos within about five minutes. Submit it again to resume. Ray copies
+this file to the head, where Paxoscope finds the cluster.
 """
 
 import sys

@@ -262,6 +262,11 @@ def _proxies_for(address: str) -> dict[str, str]:
     return {} if is_this_machine else get_environ_proxies(address)
 
 
+def has_failed(job: JobDetails) -> bool:
+    """Return whether a job has ended with an error. A stopped job has not."""
+    return bool(job.status == JobStatus.FAILED)
+
+
 def exit_code(job: JobDetails) -> int:
     """Return the exit code of a job that has ended, as a shell would."""
     if job.status == JobStatus.SUCCEEDED:

@@ -8,7 +8,6 @@ Jobs are submitted by `paxoscope submit`, as a background command.
 """
 
 import logging
-import re
 import time
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
@@ -16,16 +15,12 @@ from pathlib import Path
 from threading import Event, Lock, Thread
 from typing import NamedTuple
 
-import psutil
-from ray.job_submission import JobDetails
-
 from dashboards.app.cluster.follower import Follower
-from dashboards.app.cluster.state import ClusterState, ListedJob
 from experiments.errors import ConnectionFailed, InputError, brief
-from experiments.jobs.job_client import JOB_ID, POLL_S, RayJobClient
+from experiments.jobs.cluster_state import ClusterState
+from experiments.jobs.job_client import POLL_S, RayJobClient
 from experiments.jobs.job_file import FolderJobs
-from experiments.jobs.job_results import submitted_as
-from experiments.suite.definition import split_description
+from experiments.jobs.survey import survey
 
 SURVEY_S = 5.0
 """The time between two surveys, unless a folder names a new job."""
@@ -112,7 +107,7 @@ class ClusterConnection:
             raise InputError(self.state.problem)
         try:
             client = RayJobClient(self.state.address, reconnects=False)
-            if job_id in _paxoscope_jobs(client.jobs()):  # A folder may name anyone's job.
+            if job_id in survey(client).jobs:  # A folder may name anyone's job.
                 client.stop(job_id)
         except ConnectionFailed as error:
             raise InputError(str(error)) from error
@@ -137,15 +132,13 @@ class ClusterConnection:
         with self._survey_lock:  # An older answer must not replace a newer one.
             address = self.state.address
             try:
-                client = RayJobClient(address, reconnects=False)
-                self.state = ClusterState(
-                    address,
-                    client.nodes(),
-                    _paxoscope_jobs(client.jobs()),
-                    has_this_machine=not client.node_ips().isdisjoint(_own_ips()),
-                )
+                self.state = survey(RayJobClient(address, reconnects=False))
             except (InputError, ConnectionFailed) as error:
-                self.state = self.state._replace(problem=brief(str(error)))
+                # The client adds advice on the address, but one that has answered before is right.
+                has_answered = self.state.nodes is not None
+                is_outage = has_answered and isinstance(error.__cause__, ConnectionFailed)
+                problem = brief(str(error.__cause__ if is_outage else error))
+                self.state = self.state._replace(problem=problem)
             except Exception as error:  # Another version of Ray may answer differently.
                 _log.debug("%s cannot be surveyed", address, exc_info=True)
                 problem = f"{address}: unexpected answer: {type(error).__name__}"
@@ -171,25 +164,3 @@ class ClusterConnection:
                     followers[folder] = new_follower(job_id, self._root / folder)
                     followers[folder].start()
             self._followers = followers
-
-
-def _own_ips() -> set[str]:
-    return {entry.address for entries in psutil.net_if_addrs().values() for entry in entries}
-
-
-def _paxoscope_jobs(jobs: Collection[JobDetails]) -> dict[str, ListedJob]:
-    listed = {}
-    for job in sorted(jobs, key=lambda job: job.start_time or 0, reverse=True):
-        job_id = job.submission_id or ""
-        if re.fullmatch(JOB_ID, job_id) and (submitted := submitted_as(job)):
-            name, description = submitted
-            summary, _ = split_description(description)
-            listed[job_id] = ListedJob(
-                id=job_id,
-                name=brief(name),
-                summary=brief(summary),
-                status=job.status.value.lower(),
-                has_ended=job.status.is_terminal(),
-                started_at_s=(job.start_time or 0) / 1000,
-            )
-    return listed

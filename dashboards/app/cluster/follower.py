@@ -6,12 +6,10 @@ from contextlib import suppress
 from pathlib import Path
 from threading import Event, Thread
 
-from ray.job_submission import JobDetails, JobStatus
-
 from dashboards import folder_report
 from dashboards.app.background import failure_reason
 from experiments.errors import ConnectionFailed, InputError, brief
-from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
+from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code, has_failed
 from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror
 from experiments.jobs.run_download import Download
@@ -85,14 +83,9 @@ class Follower:
                 if self._is_closing.wait(POLL_S):
                     return None
             self.has_job_ended = True
-            self.failure = _failure_of(job, client.log(self.job_id))
+            if has_failed(job) and job.driver_exit_code is None:  # It has written no log.
+                self.failure = brief(" ".join((job.message or "Ray gives no reason").split()))
+            elif has_failed(job):
+                log_lines = client.log(self.job_id).splitlines()
+                self.failure = brief(failure_reason(exit_code(job), log_lines))
             return mirror.download(job)
-
-
-def _failure_of(job: JobDetails, log: str) -> str:
-    """Return why an ended job has failed, or "" if it has succeeded or was stopped."""
-    if job.status != JobStatus.FAILED:
-        return ""
-    if job.driver_exit_code is None:  # It failed before it could write a log.
-        return brief(" ".join((job.message or "Ray gives no reason").split()))
-    return brief(failure_reason(exit_code(job), log.splitlines()))

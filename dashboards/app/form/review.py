@@ -10,7 +10,6 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from dashboards.app.cluster.state import ClusterState
 from dashboards.app.form import destination, loads, run_on, size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import (
@@ -28,6 +27,7 @@ from dashboards.app.form.loads import LOAD, PEAK, RATE
 from dashboards.app.form.origins import Origin
 from dashboards.app.form.run_on import BACKEND, CLUSTER
 from experiments.errors import InputError, brief
+from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
 from experiments.runner.rerun import HardwareChange, hardware_change, with_rate_of_parent
 from experiments.storage.store import SUITE_FILE

@@ -10,13 +10,13 @@ import dash_mantine_components as dmc
 from dash import ALL, Dash, Input, Output, ctx, html, no_update
 
 from dashboards.app import activity, activity_bar, following, prefix, tasks
-from dashboards.app.cluster.state import ClusterState, ListedJob
 from dashboards.app.components import error_alert, note
 from dashboards.app.following import Change
 from dashboards.app.form.destination import is_plain_name, numbered_name
 from dashboards.app.result_index import ResultIndex, printable
 from experiments.errors import InputError
 from experiments.jobs import job_file
+from experiments.jobs.cluster_state import ClusterState, ListedJob
 from experiments.storage.progress_file import mark_unfinished
 from experiments.suite import built_in_suites
 from experiments.text import format_duration

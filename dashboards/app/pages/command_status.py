@@ -1,6 +1,7 @@
 """Shows the state of the command that writes a page's results: running, or stopped early.
 
-The activity bar has its progress, the button that stops it, and the reason if it has failed.
+The activity bar has its progress, the button that stops it, and the reason if it has failed or
+its cluster is unavailable.
 """
 
 from collections.abc import Sequence
@@ -28,7 +29,7 @@ def status(
     command = next((each for each in running if activity.is_within(name, each.folder)), None)
     if command and command.problem:
         outlook = "The fetched runs are saved. The others follow when the cluster is back."
-        parts.append(error_alert("The cluster is unavailable", command.problem, outlook))
+        parts.append(error_alert("The cluster is unavailable", outlook))
     elif command:
         view = current_run.view(command.folder)
         section = dmc.Stack([html.H2("Current run"), view], gap=6, mt="md")

@@ -9,7 +9,6 @@ from typing import Any
 import dash_mantine_components as dmc
 from dash import html
 
-from dashboards.app.cluster.state import ClusterState
 from dashboards.app.components import help_button, note
 from dashboards.app.form import loads, run_on
 from dashboards.app.form.explanations import Reading, describe_profile
@@ -27,6 +26,7 @@ from dashboards.app.form.fields import (
 )
 from dashboards.app.form.loads import LOAD, PEAK
 from dashboards.app.form.origins import Origin
+from experiments.jobs.cluster_state import ClusterState
 from experiments.storage import protocol_name
 from experiments.suite.value_lists import TEXT_SEPARATOR
 from experiments.text import format_value

@@ -14,7 +14,7 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form import explanations, loads, run_on, size
+from dashboards.app.form import explanations, loads, size
 from dashboards.app.form.destination import extends, free_name
 from dashboards.app.form.fields import (
     CASES,
@@ -35,6 +35,7 @@ from dashboards.app.result_index import ResultIndex
 from experiments.analysis.last_suite import is_of_last_suite
 from experiments.errors import InputError
 from experiments.jobs.job_file import read_jobs
+from experiments.jobs.placement_warnings import placement_warnings
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
 from experiments.suite.subjects import ON_CLUSTER, suites_by_subject
@@ -419,7 +420,7 @@ def _cluster_alerts(result: Review) -> Iterator[Any]:
     elif cluster.nodes is None:
         yield note(f"Connecting to {cluster.address}…", mt=6)
     elif result.suite:
-        for warning in run_on.placement_warnings(result.points, cluster.nodes):
+        for warning in placement_warnings(result.points, cluster.nodes):
             yield dmc.Alert(warning, title="Too few nodes", color="yellow", mt=8)
 
 

@@ -11,7 +11,7 @@ from typer.testing import CliRunner
 
 from dashboards.app import activity, server, server_pipe
 from dashboards.app.cluster import connection, follower
-from dashboards.app.pages import cluster_jobs
+from dashboards.app.pages import cluster_jobs, start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
@@ -83,6 +83,23 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
     lab = Lab(client, tmp_path / "results")
     yield lab
     lab.results.close()
+
+
+@pytest.mark.parametrize(
+    ("query", "backend", "profiles"),
+    [
+        ("", "cluster", []),
+        ("suite=real_hosts", "cluster", []),
+        ("backend=ray", "ray", ["ethernet-10mbit"]),
+        ("suite=gain_and_price", "simulation", ["ethernet-10mbit"]),
+    ],
+)
+def test_a_new_form_starts_on_the_real_machines_of_the_cluster(
+    lab: Lab, query: str, backend: str, profiles: list[str]
+) -> None:
+    form = start_form.layout(lab.results, query)
+    assert form[{"entry": "backend"}].value == [backend]
+    assert form[{"entry": "profile"}].value == profiles
 
 
 def test_a_job_from_elsewhere_is_listed_until_it_has_a_folder(lab: Lab) -> None:

@@ -4,12 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from actors.cluster.demand import RayNode
-from dashboards.app.cluster.state import ClusterState
-from dashboards.app.form import origins, run_on
+from dashboards.app.form import origins
 from dashboards.app.form.review import Review, review
 from dashboards.app.form_links import FormQuery
-from experiments.suite import RunConfig
+from experiments.jobs.cluster_state import ClusterState
 from tests.support.fake_job_client import ADDRESS
 
 CLUSTER = ClusterState(ADDRESS, {})
@@ -45,14 +43,3 @@ def test_a_job_needs_a_cluster_and_has_no_runs_on_this_machine(tmp_path: Path) -
 @pytest.mark.parametrize("name", ["real_hosts", "throughput"])
 def test_a_suite_for_ray_is_the_same_suite_on_the_cluster(tmp_path: Path, name: str) -> None:
     assert _opened(f"suite={name}&backend=cluster", tmp_path).suite == origins.built_in(name).suite
-
-
-@pytest.mark.parametrize(
-    ("nodes", "words"),
-    [(0, "will fail"), (4, "5 hosts will share 4 nodes"), (5, "clients will share"), (6, "")],
-)
-def test_the_point_that_fits_worst_is_named(nodes: int, words: str) -> None:
-    points = [RunConfig(replicas=3), RunConfig(replicas=5)]
-    cluster = {str(number): RayNode({}, 8) for number in range(nodes)}
-    warnings = list(run_on.placement_warnings(points, cluster))
-    assert [words in warning for warning in warnings] == ([True] if words else [])

@@ -1,4 +1,4 @@
-"""What the dashboard knows about its cluster. This module does not import Ray."""
+"""What is known about a cluster's nodes and jobs. This module does not import Ray."""
 
 from collections.abc import Mapping
 from typing import NamedTuple
@@ -32,7 +32,7 @@ class ClusterState(NamedTuple):
     problem: str = ""
     """Why the latest survey failed, in one line."""
     has_this_machine: bool = False
-    """Whether the dashboard runs on one of its nodes."""
+    """Whether this machine is one of its nodes."""
 
     @property
     def size_text(self) -> str:
