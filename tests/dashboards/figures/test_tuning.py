@@ -182,7 +182,7 @@ def test_throughput_is_above_and_median_latency_below(cases: pd.DataFrame) -> No
 def test_throughput_is_written_on_the_bars(cases: pd.DataFrame) -> None:
     cases["throughput_rps"] = 70_000.0
     numbers = ablation(cases).data[1]
-    assert list(numbers.text) == ["70.0 k"] * len(CASES)
+    assert list(numbers.text) == ["70,000"] * len(CASES)
 
 
 def test_the_legend_names_each_protocol_once(cases: pd.DataFrame) -> None:

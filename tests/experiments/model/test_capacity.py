@@ -49,10 +49,10 @@ def test_paxos_without_batches_needs_one_round_per_request() -> None:
     follower_bytes = 2 * ACCEPT, PROPOSE + ACCEPT
     assert usage_per_host(config) == {
         Place.LEADER: UsagePerRequest(
-            *leader_bytes, pytest.approx(31e-6 + 1e-7 * sum(leader_bytes))
+            *leader_bytes, pytest.approx(31e-6 + 1e-7 * sum(leader_bytes)), execution_s=1e-6
         ),
         Place.FOLLOWER: UsagePerRequest(
-            *follower_bytes, pytest.approx(21e-6 + 1e-7 * sum(follower_bytes))
+            *follower_bytes, pytest.approx(21e-6 + 1e-7 * sum(follower_bytes)), execution_s=1e-6
         ),
     }
 

@@ -93,6 +93,9 @@ def test_a_sweep_on_the_cluster_shows_its_first_run_early_and_survives_a_restart
             )
             expect(page.locator("#activity")).to_contain_text(re.compile("[123] of 4 runs"))
             expect(page.locator("#current-run .scatterlayer").first).to_be_visible()
+            placement = page.locator("#current-placement")
+            expect(placement.get_by_text("★ replica 0")).to_be_visible()
+            expect(placement.get_by_text(re.compile(r"^\d+\.\d+\.\d+\.\d+$"))).to_have_count(4)
             _screenshot(page, "4-first-run")
             job_url = page.get_by_role("link", name="Ray job").get_attribute("href") or ""
         assert len(store.read_runs(folder)) < 4
