@@ -71,8 +71,9 @@ def counter_columns(folder: Path) -> set[str]:
 
     found: set[str] = set()
     for name, protocol in PROTOCOLS.built_in().items():
+        limits = {"egress_mbit_s": 1, "disk_mb_s": 1, "cpu_us_per_executed_request": 1}
         config = WorkloadConfig(
-            protocol=name, replicas=1, clients=1, crash_model="full", egress_mbit_s=1, disk_mb_s=1
+            protocol=name, replicas=1, clients=1, crash_model="full", modelled_cores=2, **limits
         )
         actors = [ReplicaActor(0, config, b"", str(folder / name)), ClientActor(0, config, b"")]
         if protocol.coordinator:
