@@ -15,8 +15,8 @@ Nothing is sent here. `ActorLimits` reserves time on the host's network interfac
 - Frames for a host that is slow or has fallen behind may wait for the uplink in `backlogs`. After
   a pause, even heartbeats do.
 - CPU is used for each client request when it arrives, including its reply, for each message to or
-  from another host, for each byte of all these, and for each executed request. A single core
-  executes before the next message. Several cores have `execution_threads`.
+  from another host, for each byte of all these, and for each executed request. If all cores
+  execute, they do so before the next message. Otherwise see `execution_threads`.
 - Headers and the costs of an external system are added if the host has any (`overheads`).
 """
 
@@ -115,11 +115,8 @@ class ActorLimits:
         self._executed_before = 0
         self._last_processed_at = self._last_local_at = -math.inf
         self._threads: ExecutionThreads | None = None
-        if (
-            executor is not None
-            and config.cpu_us_per_executed_request
-            and config.modelled_cores > 1
-        ):
+        self._cores = config.modelled_cores
+        if executor is not None and config.has_execution_threads:
             self._threads = ExecutionThreads(config, resources, executor)
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
@@ -348,21 +345,32 @@ class ActorLimits:
             return self._threads.pending_s(self._timer.now(), self._cpu_s_per_execution)
         if self._executor is None:
             return 0.0
-        return (self._executor.executed_here - self._executed_before) * self._cpu_s_per_execution
+        requests = self._executor.executed_here - self._executed_before
+        return self._cpu_s_per_execution * max(requests / self._cores, 1) if requests else 0.0
 
     def _charge_cpu(self, cpu_s: float) -> float:
         """Count CPU time, and the requests executed since the last call. Return what to reserve."""
         if self._executor is not None:
             executed = self._executor.executed_here
-            execution_s = (executed - self._executed_before) * self._cpu_s_per_execution
+            requests = executed - self._executed_before
             self._executed_before = executed
-            if self._threads is None:
-                cpu_s += execution_s
-            elif execution_s:
-                self._threads.reserve(self._timer.now(), self._cpu_s_per_execution)
-                self.cpu_s += execution_s
+            if requests:
+                cpu_s += self._execute(requests)
         self.cpu_s += cpu_s
         return cpu_s
+
+    def _execute(self, requests: int) -> float:
+        """Reserve the execution of requests. Return the share that the next message takes over."""
+        execution_s = requests * self._cpu_s_per_execution
+        if self._threads is not None:
+            self._threads.reserve(self._timer.now(), self._cpu_s_per_execution)
+            self.cpu_s += execution_s
+            return 0.0
+        shares = min(requests, self._cores)
+        for _ in range(shares - 1):
+            self._resources.reserve_cpu(self._timer.now(), execution_s / shares)
+            self.cpu_s += execution_s / shares
+        return execution_s / shares
 
 
 def client_cpu_s(config: Config) -> float:

@@ -1,4 +1,4 @@
-"""Models the threads that execute requests on a host with several cores.
+"""Models the threads that execute requests on a host with more cores than threads.
 
 A state machine executes its requests in order, so each group has one thread, unless
 `execution_threads` says otherwise. A thread uses one core at a time, and the other cores serve the
@@ -40,8 +40,7 @@ class ExecutionThreads:
 
     def __init__(self, config: Config, resources: HostResources, executor: Executor) -> None:
         executors = executor.by_group if isinstance(executor, GroupExecutors) else {0: executor}
-        threads = min(config.execution_threads, config.modelled_cores)
-        backlog_max = config.execution_backlog_max
+        threads, backlog_max = config.execution_threads, config.execution_backlog_max
         self._groups = {
             number: _Group(
                 each, [-math.inf] * threads, deque([-math.inf] * backlog_max, backlog_max)

@@ -251,6 +251,13 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         """Whether CPU time is modelled."""
         return any(_cpu_costs(self))
 
+    @property
+    def has_execution_threads(self) -> bool:
+        """Whether execution takes time on only some cores, so that it can be the bottleneck."""
+        return (
+            bool(self.cpu_us_per_executed_request) and self.execution_threads < self.modelled_cores
+        )
+
     def at_speeds(self, speeds: Speeds) -> Self:
         """Return the limits of a host with these speeds."""
         if speeds == FULL_SPEEDS:
@@ -329,6 +336,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Label("Replicas per group"),
         Meta(ge=0, le=201, description="replicas of each group; odd, from 3; 0 = all hosts"),
         Trait.CAPACITY,
+        Needs.GROUPS,
     ] = 0
     group_leaders: Annotated[
         GroupLeaders,
@@ -510,7 +518,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
             description="unexecuted decided batches at which an S-Paxos leader stops proposing, "
             "and a host with several modelled cores stops reading",
         ),
-        Needs.REPLICATION,
+        Needs.BACKLOG_LIMIT,
     ] = 128
     frame_bytes_max: Annotated[
         int,

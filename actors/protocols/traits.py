@@ -51,6 +51,8 @@ class Needs(Flag):
     REPLICATION = auto()
     BATCHES = auto()
     DISSEMINATION = auto()
+    BACKLOG_LIMIT = auto()
+    """Anything that waits for a backlog of execution."""
     PEERS = auto()
     JOURNAL = auto()
     GROUPS = auto()

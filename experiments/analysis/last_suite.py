@@ -30,7 +30,7 @@ from experiments.suite.revisions import (
     MEASURED_SINCE,
     PER_LOAD_SINCE,
     PLANNED_SINCE,
-    SAME_MEANING_SINCE,
+    SEQUENTIAL_SINCE,
     options_today,
 )
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
@@ -106,7 +106,7 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     if suite.revision >= PER_LOAD_SINCE:
         values["clients"].append(CHOSEN)  # A planned pool.
     if suite.revision >= MEASURED_SINCE:
-        unfollowed = FOLLOWERS.values() if suite.revision < SAME_MEANING_SINCE else ()
+        unfollowed = FOLLOWERS.values() if suite.revision < SEQUENTIAL_SINCE else ()
         values |= {key: [*values[key], AUTO] for key in DERIVED if key not in unfollowed}
     if suite.revision < BALANCED_SINCE:
         values["group_leaders"].append("sticky")  # Implied by older suites, which lack it.
@@ -114,7 +114,7 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     given = {**suite.base, "case": case, "tuned": suite.searches_peaks, **cases[case]}
     values |= {key: [value] for key, value in given.items()}
     values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
-    if suite.revision < SAME_MEANING_SINCE and not suite.values_of("execution_threads", case):
+    if suite.revision < SEQUENTIAL_SINCE and not suite.values_of("execution_threads", case):
         values["execution_threads"] = values["modelled_cores"]
     if suite.load:
         values["arrival_rate_rps"].append(0.0)  # The peaks.

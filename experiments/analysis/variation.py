@@ -140,10 +140,16 @@ class Variation:
 
 
 def _goes_without_saying(table: pd.DataFrame, key: str) -> bool:
-    if key == "execution_threads":  # Older results executed on all cores, which a tag says.
-        return "modelled_cores" in table and bool((table[key] == table["modelled_cores"]).all())
+    if key == "execution_threads":
+        return executes_on_all_cores(table)
     # Too few clients leave regions empty. That changes the latency, so it has to be shown.
     return key in DERIVED and bool(has_derived_default(table.assign(clients=CHOSEN), key).all())
+
+
+def executes_on_all_cores(table: pd.DataFrame) -> bool:
+    """Return whether all rows have a thread for each core, as older results do. A tag says that."""
+    threads = table["execution_threads"]
+    return "modelled_cores" in table and bool((threads == table["modelled_cores"]).all())
 
 
 def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:

@@ -240,7 +240,7 @@ def usage_per_host(
             Place.EVERY_HOST: UsagePerRequest(*by_host.min(axis=0).tolist()),
         }
     # At best, hosts that are down cost the others nothing.
-    live_hosts = replace(config, replicas=config.replicas - len(config.down_hosts))
+    live_hosts = replace(config, replicas=config.replicas - len(config.down_hosts), hosts_down="")
     by_host = _usage_of_one_log(live_hosts, between_hosts=between_hosts)
     places = Place.LEADER, Place.FOLLOWER
     return {

@@ -8,7 +8,7 @@ import msgspec
 
 from experiments.suite.definition import Suite
 from experiments.suite.revisions import MEASURED_SINCE
-from experiments.suite.run_config import IMPLIED, NAMES, RunConfig
+from experiments.suite.run_config import IMPLIED, NAMES, RunConfig, implied
 
 
 @cache
@@ -22,7 +22,10 @@ def default_settings(*names: str) -> Mapping[str, Any]:
     """
     chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
     try:
-        config = next(Suite(name="defaults", base=chosen, revision=MEASURED_SINCE - 1).points())
+        # An older revision derives no defaults, but it would execute on all cores.
+        threads = implied(chosen).get("execution_threads", RunConfig().execution_threads)
+        base = chosen | {"execution_threads": threads}
+        config = next(Suite(name="defaults", base=base, revision=MEASURED_SINCE - 1).points())
     except (KeyError, ValueError):  # The name is from another version.
         config = RunConfig()
     global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}

@@ -23,7 +23,7 @@ from experiments.suite.revisions import (
     PER_LOAD_SINCE,
     PLANNED_SINCE,
     REVISION,
-    SAME_MEANING_SINCE,
+    SEQUENTIAL_SINCE,
     former_values,
     with_defaults_of,
 )
@@ -180,7 +180,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
                 settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
-                if self.revision >= SAME_MEANING_SINCE:
+                if self.revision >= SEQUENTIAL_SINCE:
                     settings = followers_of(settings) | settings
                 yield self._configure_point(case, settings), frozenset(settings)
 

@@ -26,7 +26,7 @@ from experiments.suite.cases import Cases, override
 from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILE_COLUMNS, Suite
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.ranges import is_range, with_ranges_expanded
-from experiments.suite.revisions import REVISION, unless_stated
+from experiments.suite.revisions import REVISION, unless_stated, upgraded
 from experiments.suite.run_config import (
     KINDS,
     RunConfig,
@@ -37,7 +37,6 @@ from experiments.suite.run_config import (
     one_of,
     setting_unit,
 )
-from experiments.suite.scope import idle_axes
 from experiments.suite.toml_text import decode, read_toml
 from experiments.suite.value_lists import with_commas_restored
 
@@ -87,16 +86,15 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
         default_revision = unless_stated(text)
         defaults = {"name": path.stem, **default_revision}
         document = read_toml(text)
-        suite = parse(defaults | document, overrides)
+        # Settings that are added to a stored suite have today's meaning, if its runs allow that.
+        whole = upgraded(defaults | document) if default_revision else defaults | document
+        suite = parse(whole, overrides)
         if _is_empty(document) and not (suite.base or suite.axes):
             raise InputError(
                 "has no settings, so it does not say what to run; "
                 'add some under [base], such as protocol = "raft"'
             )
         conflicts = _first_conflicts(suite)
-        if not conflicts:
-            for key, problem in idle_axes(suite):
-                raise InputError(f"{key} = {suite.axes[key]}: {problem}")
         return suite, {case: f"{path_or_name}: {conflict}" for case, conflict in conflicts.items()}
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the built-in suites"

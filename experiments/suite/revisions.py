@@ -52,10 +52,10 @@ MEASURED_SINCE = 4
 PER_LOAD_SINCE = 5
 """The first revision that plans client pools, and the windows of the loads below a peak."""
 
-SAME_MEANING_SINCE = 6
+SEQUENTIAL_SINCE = 6
 """The first revision with sequential execution, and with batch settings for every protocol."""
 
-ADDED_SINCE = {"group_leaders": BALANCED_SINCE, "execution_threads": SAME_MEANING_SINCE}
+ADDED_SINCE = {"group_leaders": BALANCED_SINCE, "execution_threads": SEQUENTIAL_SINCE}
 """The revision that added each of the `former_values`."""
 
 FORMER_SOURCES = ("groups", "faults", "modelled_cores")
@@ -151,7 +151,7 @@ def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
     if suite.get("revision") == MEASURED_SINCE and not has_own_loads:
         suite = suite | {"revision": PER_LOAD_SINCE}
     if suite.get("revision") == PER_LOAD_SINCE and not re.search("batch_|cores", settings):
-        suite = suite | {"revision": SAME_MEANING_SINCE}
+        suite = suite | {"revision": SEQUENTIAL_SINCE}
     return suite
 
 

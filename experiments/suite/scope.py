@@ -15,7 +15,6 @@ from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
 from experiments.suite.definition import Suite
 from experiments.suite.derived import FOLLOWERS
-from experiments.suite.revisions import SAME_MEANING_SINCE
 from experiments.suite.run_config import DECLARED, RunConfig
 
 
@@ -37,6 +36,9 @@ def _of_protocol(has: Callable[[Protocol], bool]) -> Callable[[RunConfig, str], 
         return system is None or key in system.settings
 
     return holds
+
+
+_disseminates = _of_protocol(lambda protocol: protocol.orders_ids)
 
 
 def _has_own_hosts(config: RunConfig, _key: str) -> bool:
@@ -75,8 +77,13 @@ _CONDITIONS: Mapping[Needs, _Condition] = {
         _of_protocol(lambda protocol: protocol.is_replicated and protocol.batches_requests),
     ),
     Needs.DISSEMINATION: _Condition(
-        "to protocols that disseminate (such as spaxos)",
-        _of_protocol(lambda protocol: protocol.orders_ids),
+        "to protocols that disseminate (such as spaxos)", _disseminates
+    ),
+    Needs.BACKLOG_LIMIT: _Condition(
+        "with dissemination, lagging_replicas = wait, or execution on one of several cores",
+        lambda run, key: (
+            _disseminates(run, key) or run.lagging_replicas == "wait" or run.has_execution_threads
+        ),
     ),
     Needs.PEERS: _Condition("with several hosts", lambda run, _: run.replicas > 1),
     Needs.JOURNAL: _Condition(
@@ -117,12 +124,9 @@ def affects(key: str, points: Sequence[RunConfig]) -> bool:
 
 
 def idle_axes(suite: Suite) -> Iterator[tuple[str, str]]:
-    """Yield each axis of a suite that affects no point, with the reason and the remedy.
-
-    The suite of an older result folder has none, so that it can still be continued.
-    """
+    """Yield each axis of a suite that affects no point, with the reason and the remedy."""
     keys = [key for key, axis in suite.axes.items() if len(axis) > 1 and DECLARED[key].needs]
-    if not keys or suite.revision < SAME_MEANING_SINCE:
+    if not keys:
         return
     points = list(suite.points())
     if suite.load:  # It measures each point with an open loop, too.

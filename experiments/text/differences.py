@@ -7,12 +7,18 @@ from typing import NamedTuple
 import pandas as pd
 
 from actors.notation.formatting import counted, joined
+from actors.protocols.registry import PROTOCOLS
 from experiments.analysis import regressions
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.analysis.variation import has_derived_default, without_implied
+from experiments.analysis.variation import (
+    executes_on_all_cores,
+    has_derived_default,
+    without_implied,
+)
 from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT
+from experiments.suite.derived import FOLLOWERS
 from experiments.text import setting_names
 
 NO_DIFFERENCE = "Settings, code, versions and machine are the same."
@@ -122,7 +128,7 @@ def _of_settings(
         if key in (*POINT, "seed", "run_length")
         and key != "suite"
         and set(sides[0][key]) != set(sides[1][key])
-        and not has_derived_default(both, key).all()
+        and not _has_only_followed(key, both)
     ]
     for key in without_implied(both, changed):
         texts = setting_names.value_texts(key, both[key].unique().tolist(), both)
@@ -134,6 +140,16 @@ def _of_settings(
         unit = shared_unit(key, [*before, *after]) if before != after else ""
         name = setting_names.setting_noun(key, both["service"])
         yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
+
+
+def _has_only_followed(key: str, runs: pd.DataFrame) -> bool:
+    """Return whether a setting differs only because another does, among the runs that read it."""
+    if key == "execution_threads":
+        return executes_on_all_cores(runs)
+    if key in FOLLOWERS.values():  # In older results they did not follow, for any protocol.
+        built_in = PROTOCOLS.built_in()
+        runs = runs[~runs["protocol"].isin([n for n, p in built_in.items() if not p.orders_ids])]
+    return bool(has_derived_default(runs, key).all())
 
 
 def _listed(texts: Sequence[str], unit: str) -> str:

@@ -13,6 +13,7 @@ from experiments.analysis.comparison_table.unaffected import unaffected
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.variation import executes_on_all_cores
 from experiments.analysis.warnings.fixes import Fix
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.metrics.host_usage import has_single_leader
@@ -89,7 +90,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
         given = [key for key in _OF_CPU if is_shared(key) and first[key] != presets[key]]
         texts += [phrase(key) for key in given] or ["modelled CPU"]
     if (asked["execution_threads"] > 1).any() and asked["cpu_us_per_executed_request"].any():
-        is_on_all_cores = (asked["execution_threads"] == asked["modelled_cores"]).all()
+        is_on_all_cores = executes_on_all_cores(asked)
         if is_on_all_cores or is_shared("execution_threads"):
             texts.append("parallel execution" if is_on_all_cores else phrase("execution_threads"))
     if first["hot_host_fraction"] and is_shared("hot_host_fraction"):

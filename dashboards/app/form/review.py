@@ -101,11 +101,7 @@ def review(
         result.errors[WHOLE_SWEEP] = str(error)
         return result
     result.points = list(result.suite.points())
-    for key, conflict in _conflicts(result.suite, result.points):
-        if key in loads.unused_keys(result.load):
-            result.errors.setdefault(LOAD, f"{key} = {conflict}")
-        else:
-            result.errors.setdefault(key, conflict)
+    _find_conflicts(result, origin.suite.axes if _is_continued(origin, entries) else ())
     if result.errors:
         result.suite = None
         return result
@@ -210,10 +206,27 @@ def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Su
     description = str(entries.get(DESCRIPTION, "")).strip()
     if len(description) > ENTRY_LENGTH_MAX:
         raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")
-    is_continued = origin.kind == "folder" and entries.get(NAME) == origin.name
+    is_continued = _is_continued(origin, entries)
     if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
         description = origin.suite.description
     return replace(suite, description=description)
+
+
+def _find_conflicts(result: Review, stored_axes: Collection[str]) -> None:
+    """Add the errors of a suite's points and axes. A folder keeps the axes that it has stored."""
+    assert result.suite is not None
+    for key, conflict in _conflicts(result.suite, result.points):
+        if key in loads.unused_keys(result.load):
+            result.errors.setdefault(LOAD, f"{key} = {conflict}")
+        else:
+            result.errors.setdefault(key, conflict)
+    for key, problem in idle_axes(result.suite):
+        if key not in stored_axes:
+            result.errors.setdefault(key, f"this setting {problem}")
+
+
+def _is_continued(origin: Origin, entries: Mapping[str, Entry]) -> bool:
+    return origin.kind == "folder" and entries.get(NAME) == origin.name
 
 
 def _load_conflicts(suite: Suite, point: RunConfig) -> Iterator[tuple[str, str]]:
@@ -238,5 +251,3 @@ def _conflicts(suite: Suite, points: Sequence[RunConfig]) -> Iterator[tuple[str,
                 yield key, f'{value}, in the case "{point.case}": {requirement}'
             else:
                 yield key, f"{value}: {requirement}"
-    for key, problem in idle_axes(suite):
-        yield key, f"this setting {problem}"

@@ -24,6 +24,7 @@ from experiments.extras.advice.question import Question, describe
 from experiments.extras.advice.recommendation import missed_needs
 from experiments.extras.advice.results import with_peak_and_costs
 from experiments.extras.advice.what_if import Outcome, Quantity
+from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.storage.side_files import read_json
 from experiments.storage.table_files import ResultsError
 
@@ -244,9 +245,16 @@ def with_stored_results(computed: Advice, stored: Advice) -> Advice:
     """Return a computed answer with the results simulated for the same hosts.
 
     That is `stored` itself if it has the same needs. With other needs, only the peaks and the costs
-    of equal designs carry over.
+    of equal designs carry over. Nothing does from a release that executed on all cores.
     """
+    if _is_bound_by_execution(computed) and not _is_bound_by_execution(stored):
+        return computed
     if stored.question == computed.question:
         return stored
     designs = [with_peak_and_costs(design, stored.designs) for design in computed.designs]
     return with_what_ifs(replace(computed, designs=designs))
+
+
+def _is_bound_by_execution(advice: Advice) -> bool:
+    limits = (Bottleneck.named(design.computed_limit) for design in advice.designs)
+    return any(limit.cause is Cause.EXECUTION for limit in limits)

@@ -105,7 +105,8 @@ def decide(
     subject, chosen = decision.subject, decision.recommended
     if subject is None:
         return decision
-    has_cores = question.config().modelled_cores > 1
+    config = question.config()
+    has_cores = config.modelled_cores > config.execution_threads == 1
     load_rps = question.load_rps or subject.design.peak_rps
     return decision._replace(
         alternatives=_alternatives(question, assessed, subject.design, chosen),

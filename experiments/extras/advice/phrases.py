@@ -100,7 +100,7 @@ def describe_single_thread(one_thread_rps: float) -> str:
     """Return the warning that a load needs a service that executes requests on several cores."""
     return (
         "Several cores help only if your service executes requests in parallel: one thread "
-        f"executes {format_rounded(one_thread_rps)} requests/s."
+        f"executes {format_rounded(one_thread_rps)} requests/s. If it does, set execution_threads."
     )
 
 

@@ -56,6 +56,7 @@ def _cost(config: RunConfig, resource: Cause, *, between_hosts: bool = True) -> 
             Cause.UPLINK: usage.bytes_out,
             Cause.DOWNLINK: usage.bytes_in,
             Cause.CPU: usage.cpu_s,
+            Cause.EXECUTION: usage.execution_s,
             Cause.DISK: usage.disk_s,
         }
         return by_resource.get(resource, 0.0)

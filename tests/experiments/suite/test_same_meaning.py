@@ -5,8 +5,8 @@ from msgspec.structs import replace
 
 from experiments.runner.search.peak_settings import PeakSettings
 from experiments.runner.tuning import searches_of
-from experiments.suite import RunConfig, expand, parse
-from experiments.suite.revisions import REVISION, upgraded
+from experiments.suite import RunConfig, expand, load_suite, parse
+from experiments.suite.revisions import REVISION, SUITE_DIGEST, upgraded
 
 BASE = {"backend": "simulation", "profile": "srds12", "protocol": "spaxos"}
 
@@ -57,3 +57,10 @@ def test_a_stored_suite_is_upgraded_only_if_its_runs_stay_the_same(settings, rev
 def test_tune_renames_the_batch_size_only_to_continue_an_older_search(revision, axis):
     (search,) = searches_of(suite_of(revision, batch_bytes_max=[256, 512], window=[1, 2]), 4)
     assert list(search.suite.axes) == [axis, "dissemination_window"]
+
+
+def test_a_setting_that_a_rerun_adds_to_a_stored_suite_has_todays_meaning(tmp_path):
+    path = tmp_path / "suite.toml"
+    path.write_text(f"{suite_of(5).to_toml()}{SUITE_DIGEST}0\n")
+    (point,) = load_suite(str(path), {"modelled_cores": 8, "batch_bytes_max": 256}).points()
+    assert (point.execution_threads, point.dissemination_batch_bytes_max) == (1, 256)

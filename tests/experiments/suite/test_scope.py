@@ -8,8 +8,10 @@ import pytest
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Needs
 from experiments.errors import InputError
+from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.suite import load_suite, parse
+from experiments.storage import store
+from experiments.suite import parse
 from experiments.suite.run_config import DECLARED, KINDS, first_conflict
 from experiments.suite.scope import affects, applies, idle_axes
 from tests.support.simulated import point
@@ -190,7 +192,7 @@ def test_a_protocol_reads_exactly_the_settings_that_are_said_to_affect_it(protoc
 def test_the_settings_that_do_not_apply_change_nothing(settings):
     config = point(**BASE | settings)
     values = {key: value for key, (value, _) in WITNESSES.items()} | ONLY_ON_RAY
-    del values["pairing"]  # Modelled hosts refuse it.
+    del values["pairing"], values["group_replicas"]  # They would be conflicts here.
     idle = {key: value for key, value in values.items() if not applies(key, config)}
     # These would otherwise follow the settings that are changed.
     derived = {"crash_model": config.crash_model, "dissemination_batch_delay_ms": 0}
@@ -247,11 +249,10 @@ def test_a_users_protocol_may_read_any_setting(tmp_path, monkeypatch):
     assert not list(idle_axes(suite_with({"ack_delay_ms": [0, 5]}, protocol="scoped")))
 
 
-def test_a_file_with_an_idle_axis_is_refused_unless_an_older_folder_stores_it(tmp_path):
-    path = tmp_path / "cores.toml"
-    text = '[base]\nbackend = "simulation"\nprofile = "srds12"\n[axes]\ncores_per_host = [1, 8]\n'
-    path.write_text(text)
+def test_an_idle_axis_is_refused_unless_the_folders_runs_have_it(tmp_path):
+    suite = suite_with({"cores_per_host": [1, 8]}, **CPU)
     with pytest.raises(InputError, match=r"cores_per_host.*modelled_cores"):
-        load_suite(str(path))
-    path.write_text(f"revision = 5\n{text}")
-    assert len(list(load_suite(str(path)).points())) == 2
+        with_defaults_of_folder(suite, tmp_path)
+    (tmp_path / store.RUNS_FILE).touch()
+    (tmp_path / store.SUITE_FILE).write_text(f"revision = 5\n{suite.to_toml()}")
+    assert with_defaults_of_folder(suite, tmp_path).axes == suite.axes

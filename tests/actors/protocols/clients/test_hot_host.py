@@ -54,3 +54,8 @@ def test_clients_leave_a_hot_host_that_has_crashed():
     load = {"clients": 6, "network_delay_ms": 10, "warmup_s": 0.2, "duration_s": 1.5}
     faults = {"faults": "0.2 kill host 0", "hot_host_fraction": 1}
     assert measure(**HOSTS, **WINDOWS, **load, **faults, protocol="spaxos")["recovery_s"] < 0.5
+
+
+def test_the_capacity_has_a_hot_host_among_the_hosts_that_are_up():
+    config = point(**HOSTS, protocol="spaxos", hot_host_fraction=1, hosts_down="3 4")
+    assert capacity(config).throughput_rps == pytest.approx(2 * JPAXOS_RPS, rel=0.02)
