@@ -55,7 +55,11 @@ def parse_cluster_address(text: str) -> str:
 
     Pages show it and link to it, so it must be a web address without a password.
     """
-    if not re.fullmatch(r"https?://[^\s/?#@]+(/[^\s?#@]*)?", text):
+    if "@" in text:
+        masked = re.sub(r"^(\w+://)?.*@", r"\1***@", text, flags=re.DOTALL)
+        reason = "must have no user name or password, because pages show it"
+        raise ArgumentError("address", masked, reason)
+    if not re.fullmatch(r"https?://[^\s/?#]+(/[^\s?#]*)?", text):
         reason = "must be the address of Ray's dashboard, such as http://HEAD:8265"
         raise ArgumentError("address", text, reason)
     return text.rstrip("/")

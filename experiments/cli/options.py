@@ -238,6 +238,5 @@ OptionalHead = Annotated[
     option(
         "http://HEAD:8265",
         "Offer to run sweeps on this Ray cluster. Default on a head node: its cluster.",
-        envvar="RAY_API_SERVER_ADDRESS",
     ),
 ]

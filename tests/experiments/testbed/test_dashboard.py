@@ -56,7 +56,6 @@ def page(bed: Testbed, tmp_path: Path) -> Iterator[Page]:
 def dashboard(bed: Testbed, root: Path) -> Iterator[str]:
     """Serve `root` on the head, where the dashboard has to find the cluster as `run` does."""
     environment = dict(bed.environment())
-    del environment["RAY_API_SERVER_ADDRESS"]
     server = Command(str(root), "--port=0", launcher=bed.command([]), environment=environment)
     try:
         yield server.address()
