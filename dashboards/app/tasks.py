@@ -48,22 +48,22 @@ def all_tasks() -> dict[str, Task]:
     return {name: Task(name, name, words, is_resumable=True) for name, words in arguments.items()}
 
 
-def task_named(name: object) -> Task:
+def task_named(name: object, cluster: ClusterState | None = None) -> Task:
     """Return a task by name. Raise InputError otherwise: a request may hold anything."""
     if not isinstance(name, str) or name not in all_tasks():
         raise InputError(f"only {REPRODUCTION} and the suites of `paxoscope list` can be started")
-    return all_tasks()[name]
+    return _on_this_machine(all_tasks()[name], cluster)
 
 
 def task_of_folder(name: object, root: Path, cluster: ClusterState | None = None) -> Task:
     """Return the task that starts or resumes the sweep of a folder. Raise InputError."""
     if not isinstance(name, str) or not destination.is_plain_name(name):
-        return task_named(name)
+        return task_named(name, cluster)
     is_job = read_jobs(root / name) is not None and os.path.isfile(root / name / SUITE_FILE)
     if is_job and cluster is None and is_finished(root / name):
         is_job = False  # It has nothing left that would run in the wrong place.
     if name in all_tasks() and not (is_job or _has_other_suite(root / name)):
-        return all_tasks()[name]
+        return task_named(name, cluster)
     origin = origins.stored(root / name, name)
     if progress_file.has_unfinished_tuning(
         root / name
@@ -85,13 +85,18 @@ def stored_task(
     """
     suite_file = str(root.absolute() / folder / SUITE_FILE)
     if not is_job:
-        address = run_on.local_address(cluster)
-        options = ("--address", address) if address else ()
-        return Task(folder, folder, ("run", suite_file, *options), is_resumable=True)
+        task = Task(folder, folder, ("run", suite_file), is_resumable=True)
+        return _on_this_machine(task, cluster)
     if cluster is None:
         raise InputError(run_on.NO_CLUSTER)
     # The job needs no resuming: it outlives the server, and the next one follows it.
     return Task(folder, folder, ("submit", suite_file, "--address", cluster.address))
+
+
+def _on_this_machine(task: Task, cluster: ClusterState | None) -> Task:
+    """Return a task that stays off the cluster. Only jobs run there."""
+    address = run_on.local_address(cluster)
+    return task._replace(arguments=(*task.arguments, "--address", address)) if address else task
 
 
 def conflict(task: Task, root: Path) -> str:
@@ -100,8 +105,9 @@ def conflict(task: Task, root: Path) -> str:
     The folder may hold results of a command with other settings. The task would overwrite the file
     that records those settings, and mix its runs with theirs.
     """
-    if task not in all_tasks().values():  # It runs whatever its folder holds.
-        return ""
+    built_in = all_tasks().get(task.folder)
+    if built_in is None or task.arguments[: len(built_in.arguments)] != built_in.arguments:
+        return ""  # It runs whatever its folder holds.
     folder = root / task.folder
     has_suite = os.path.isfile(folder / SUITE_FILE)
     has_options = os.path.isfile(folder / OPTIONS_FILE)  # Only a reproduction writes this file.

@@ -168,10 +168,11 @@ def _task_card(
     variant: str = "filled",
 ) -> Any:
     """Return a card with the duration of a task, its button and its command."""
-    task = tasks.task_named(name)
+    cluster = results.cluster_state if activity.can_start_suites(results) else None
+    task = tasks.task_named(name, cluster)
     if tasks.has_built_in_points(results.root / name):  # It may have extra repeats.
         with suppress(InputError):
-            task = tasks.task_of_folder(name, results.root, results.cluster_state)
+            task = tasks.task_of_folder(name, results.root, cluster)
     if conflict := tasks.conflict(task, results.root):
         # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))
