@@ -28,6 +28,7 @@ from experiments.storage.progress_file import (
     STALE_AFTER_S,
     UNFINISHED_FILE,
     Progress,
+    forget_jobs,
     mark_unfinished,
 )
 from experiments.storage.reproduction_files import OPTIONS_FILE
@@ -52,7 +53,9 @@ class RunningCommand(NamedTuple):
     is_starting: bool = False
     """Whether this server started it, and it has no progress or new run yet."""
     is_job: bool = False
-    """Whether it is a job on this server's cluster, which leaves this machine free."""
+    """Whether it is a job on this server's cluster."""
+    is_remote: bool = False
+    """Whether it is a job that leaves this machine free, which is no node of that cluster."""
     problem: str = ""
     """Why there is no news of the job, or ""."""
 
@@ -61,6 +64,11 @@ class RunningCommand(NamedTuple):
         """The result folder that it is filling. A reproduction has one per suite."""
         below = self.progress.sweep_folder if self.progress else "."
         return PurePosixPath(self.folder, below).as_posix()
+
+    @property
+    def last_step(self) -> str:
+        """What it does after its last run."""
+        return "fetching the results" if self.is_job else "writing the report"
 
 
 class Failure(NamedTuple):
@@ -76,6 +84,7 @@ def running_commands(results: ResultIndex) -> list[RunningCommand]:
     task = results.background.running
     commands = [_own_command(results, task)] if task else []
     listed = {command.folder for command in commands}
+    is_remote = not (results.cluster_state and results.cluster_state.has_this_machine)
     for folder, job in (results.cluster.followed() if results.cluster else {}).items():
         if folder not in listed:
             listed.add(folder)
@@ -88,7 +97,8 @@ def running_commands(results: ResultIndex) -> list[RunningCommand]:
                     is_ours=True,
                     is_starting=progress is None and not job.has_ended,
                     is_job=True,
-                    problem=job.problem,
+                    is_remote=is_remote,
+                    problem=_for_reader(job.problem, "the cluster is unavailable"),
                 )
             )
     for folder, sweep in results.watcher.sweeps().items():
@@ -102,19 +112,26 @@ def blocking(
 ) -> list[RunningCommand]:
     """Return the `running` commands that keep another one from starting in a folder.
 
-    Two commands would compete for the cores, which changes what runs on Ray measure. But a job
-    blocks only other jobs, and its own folder.
+    Two commands would compete for the cores, which changes what runs on Ray measure. But a remote
+    job blocks only other jobs, and its own folder.
     """
-    return [each for each in running if is_job or not each.is_job or each.folder == folder]
+    return [each for each in running if is_job or not each.is_remote or each.folder == folder]
 
 
 def failures(results: ResultIndex) -> list[Failure]:
     """Return the failed commands and jobs that no reader has dismissed."""
     of_jobs = results.cluster.failures() if results.cluster else {}
-    found = [Failure(folder, folder, reason) for folder, reason in of_jobs.items()]
+    hidden = "open the dashboard directly to see why"
+    found = [Failure(name, name, _for_reader(reason, hidden)) for name, reason in of_jobs.items()]
     if own := results.background.failure:
-        found.insert(0, Failure(own.task.title, own.task.folder, own.reason))
+        reason = _for_reader(own.reason, hidden) if own.task.submits_job else own.reason
+        found.insert(0, Failure(own.task.title, own.task.folder, reason))
     return found
+
+
+def _for_reader(message: str, substitute: str) -> str:
+    """Return a message that may hold the cluster's address. Proxied readers get the substitute."""
+    return substitute if message and access.is_proxied() else message
 
 
 def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
@@ -216,11 +233,12 @@ def start_suite(
         path = results.root / folder
         try:
             with ResultsWriter(path, suite):
-                mark_unfinished(path)  # So it can be resumed if it is stopped before its first run.
+                # If the task is stopped before its first run, it can be resumed in the same place.
+                mark_unfinished(path)
                 if is_job:
                     job_file.mark_for_cluster(path)
                 else:
-                    (path / job_file.JOB_FILE).unlink(missing_ok=True)
+                    forget_jobs(path)
                 if parent not in ("", folder):
                     update_notes(path, parent=parent)
         except OSError as error:
@@ -238,8 +256,9 @@ def _refuse_if_blocked(results: ResultIndex, task: Task) -> None:
     if cluster.why_unavailable:
         raise InputError(cluster.why_unavailable)
     jobs = job_file.read_jobs(results.root / task.folder)
-    if jobs and jobs.awaited in cluster.jobs:  # A new job would repeat its runs.
-        raise InputError(f"its last job, {jobs.awaited}, is not fetched; fetch it on Sweeps")
+    for job_id in jobs.awaited if jobs else ():
+        if job_id in cluster.jobs:  # A new job would repeat its runs.
+            raise InputError(f"its job {job_id} is not fetched; fetch it on Sweeps")
 
 
 def resume(results: ResultIndex) -> Task | None:

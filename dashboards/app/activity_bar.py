@@ -98,8 +98,7 @@ def _poll_answer(results: ResultIndex, changes: list[Change], folder: str) -> di
     running = activity.running_commands(results)
     rows = [_command_row(command) for command in running]
     rows += map(_failure_row, activity.failures(results))
-    is_cluster_remote = not (results.cluster_state and results.cluster_state.has_this_machine)
-    local = [each for each in running if not (each.is_job and is_cluster_remote)]
+    local = [each for each in running if not each.is_remote]
     if any(map(is_sensitive, _current_runs(local))):
         pace = "sensitive"
     elif Change.METRICS in changes and any(run.is_live for run in _current_runs(running)):
@@ -133,7 +132,7 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         text = "starting"
     else:
         share_done = 1.0
-        text = "fetching the results" if command.is_job else "writing the report"
+        text = command.last_step
     if command.problem:
         text = command.problem
     elif command.is_job:

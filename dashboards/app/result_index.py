@@ -31,11 +31,11 @@ from experiments.analysis.warnings.result_checks import (
 )
 from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.jobs.cluster_state import ClusterState
-from experiments.jobs.job_file import JOB_FILE, FolderJobs, read_jobs
+from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.schema import POINT, suite_order
 from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs
 from experiments.storage.atomic_files import link_out
-from experiments.storage.progress_file import PROGRESS_FILE, Progress
+from experiments.storage.progress_file import JOB_FILE, PROGRESS_FILE, Progress
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.suite import FIGURES, RunConfig
 from experiments.suite.revisions import former_values

@@ -3,6 +3,7 @@
 import shlex
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 from ray.job_submission import JobDetails
@@ -11,11 +12,14 @@ from experiments.errors import EXIT_FAILED
 from experiments.jobs import job_file
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
-from experiments.jobs.mirror import JobMirror
+from experiments.jobs.mirror import JobMirror, missing_results, record_download
 from experiments.jobs.run_download import Download
 from experiments.signals import with_hint
 from experiments.storage import store
 from experiments.terminal import Terminal, visible
+
+LOCK_WAIT_S = 60.0
+"""How long to wait for a folder. A dashboard that follows the same job holds it for a while."""
 
 OnResults = Callable[[Path], None]
 """Receives the result folder after a download, if it has enough for a report."""
@@ -41,16 +45,14 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
         if job.driver_exit_code is None and code:  # It failed before it could write a log.
             Terminal(stderr=True, highlight=False, soft_wrap=True).print(job.message)
         try:
-            download = mirror.download(job)
-        except store.FolderInUse:  # Probably by another `attach`.
+            download = _download_when_free(mirror, job)
+        except store.FolderInUse:  # Probably by a local sweep.
             where = f"{folder}, where another command is writing"
             print(f"results: {where}. If it does not fetch them:")
             print(f"  {_fetch_command(job_id, address, folder)}")
             return code
-    _announce(job_id, download, folder, on_results)
-    if code == 0 and download is None:
-        return EXIT_FAILED
-    return code
+    _announce(job, address, download, folder, on_results)
+    return code or (EXIT_FAILED if missing_results(job, download) else 0)
 
 
 def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> None:
@@ -58,18 +60,40 @@ def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | N
     client = RayJobClient(address)
     job = client.job(job_id)
     folder = out or results_of(job, client).default_folder
-    _announce(job_id, JobMirror(client, job_id, folder).download(job), folder, on_results)
+    download = _download_when_free(JobMirror(client, job_id, folder), job)
+    if download is not None:  # Only now is the folder known to be the job's.
+        job_file.add_job(folder, job_id)
+        record_download(job, folder, download)
+    _announce(job, address, download, folder, on_results)
+
+
+def _download_when_free(mirror: JobMirror, job: JobDetails) -> Download | None:
+    """Download a job's runs. Raise FolderInUse if the folder stays locked for `LOCK_WAIT_S`."""
+    until_s = time.monotonic() + LOCK_WAIT_S
+    while time.monotonic() < until_s:
+        with suppress(store.FolderInUse):
+            return mirror.download(job)
+        time.sleep(POLL_S)
+    return mirror.download(job)
 
 
 def _announce(
-    job_id: str, download: Download | None, folder: Path, on_results: OnResults | None
+    job: JobDetails,
+    address: str,
+    download: Download | None,
+    folder: Path,
+    on_results: OnResults | None,
 ) -> None:
     """Print what was fetched, and pass the folder to `on_results`."""
+    job_id = str(job.submission_id)
     if download is None:
         print(f"{job_id}: no run has finished")
         return
     size_mb = download.size_bytes / 1e6
     print(visible(f"results: {folder} ({download.runs} runs fetched, {size_mb:.1f} MB)"))
+    if missing := missing_results(job, download):
+        print(f"{missing}. To try again:")
+        print(f"  {_fetch_command(job_id, address, folder)}")
     if download.is_reportable and on_results:
         on_results(folder)
 

@@ -109,9 +109,12 @@ class RayJobClient:
         return JobDetails(**self._request("GET", _job_path(job_id)).json())
 
     def jobs(self) -> list[JobDetails]:
-        """Return the state of all submitted jobs, also of other programs."""
-        listed = self._request("GET", "/api/jobs/").json()
-        return [JobDetails(**job) for job in listed if job.get("submission_id")]
+        """Return the state of all submitted jobs that decode, also of other programs."""
+        jobs = []
+        for fields in self._request("GET", "/api/jobs/").json():
+            with suppress(TypeError, ValueError):
+                jobs.append(JobDetails(**fields))
+        return [job for job in jobs if job.submission_id]
 
     def nodes(self) -> Nodes:
         """Return the live nodes that have CPUs."""

@@ -10,18 +10,19 @@ import msgspec
 from msgspec.structs import replace
 
 from experiments.storage.atomic_files import make_folder, replace_file
+from experiments.storage.progress_file import JOB_FILE
 from experiments.storage.side_files import read_side_file
-
-JOB_FILE = ".job.json"
 
 
 class FolderJobs(msgspec.Struct, frozen=True):
     """The jobs that fill a result folder."""
 
     ids: tuple[str, ...] = ()
-    """In order: each resumes the previous one. Empty until the first has been submitted."""
-    is_fetched: bool = False
-    """Whether the last job has ended, and its results are in the folder."""
+    """In the order in which the folder learned of them. Empty until one has been submitted."""
+    fetched: frozenset[str] = frozenset()
+    """The jobs that have ended, and whose results are all in the folder."""
+    incomplete: frozenset[str] = frozenset()
+    """The jobs that have ended, but whose last download lacked results."""
 
     @property
     def last(self) -> str:
@@ -29,9 +30,9 @@ class FolderJobs(msgspec.Struct, frozen=True):
         return self.ids[-1] if self.ids else ""
 
     @property
-    def awaited(self) -> str:
-        """The ID of the job whose results are still to be fetched, or ""."""
-        return "" if self.is_fetched else self.last
+    def awaited(self) -> list[str]:
+        """The IDs of the jobs that are still to be followed to their end."""
+        return [job_id for job_id in self.ids if job_id not in self.fetched | self.incomplete]
 
 
 def read_jobs(folder: Path) -> FolderJobs | None:
@@ -45,16 +46,23 @@ def mark_for_cluster(folder: Path) -> None:
 
 
 def add_job(folder: Path, job_id: str) -> None:
-    """Make a job the last one of a folder, unless the folder knows it. Raise OSError."""
-    known = (read_jobs(folder) or FolderJobs()).ids
-    if job_id not in known:
-        _write(folder, FolderJobs((*known, job_id)))
+    """Make a folder await a job, unless it has all its results. Raise OSError."""
+    jobs = read_jobs(folder) or FolderJobs()
+    ids = jobs.ids if job_id in jobs.ids else (*jobs.ids, job_id)
+    _write(folder, replace(jobs, ids=ids, incomplete=jobs.incomplete - {job_id}))
 
 
-def mark_fetched(folder: Path, job_id: str) -> None:
-    """Record that a job has ended and was fetched, unless a later one has been submitted."""
-    if (jobs := read_jobs(folder)) and jobs.awaited == job_id:
-        _write(folder, replace(jobs, is_fetched=True))
+def mark_downloaded(folder: Path, job_id: str, *, is_complete: bool) -> None:
+    """Record the download of a job that has ended, unless the folder has forgotten the job."""
+    jobs = read_jobs(folder)
+    if jobs is None or job_id not in jobs.ids:
+        return
+    fetched, incomplete = jobs.fetched - {job_id}, jobs.incomplete - {job_id}
+    if is_complete:
+        fetched |= {job_id}
+    else:
+        incomplete |= {job_id}
+    _write(folder, FolderJobs(jobs.ids, fetched, incomplete))
 
 
 def _write(folder: Path, jobs: FolderJobs) -> None:

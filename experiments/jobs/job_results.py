@@ -15,7 +15,8 @@ from ray.job_submission import JobDetails
 
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
-from experiments.jobs.run_download import Download, OnRun, download_runs, parse_suite
+from experiments.jobs.local_folder import open_folder
+from experiments.jobs.run_download import Download, OnRun, SeenRuns, download_runs, parse_suite
 from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
 from experiments.storage.progress_file import PROGRESS_FILE
@@ -42,7 +43,7 @@ class JobResults(Protocol):
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it cannot hold these results."""
 
-    def download(self, folder: Path, on_run: OnRun) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun, seen: SeenRuns) -> Download | None:
         """Copy what a folder lacks into it. Return None if the job has no results yet."""
 
 
@@ -82,15 +83,18 @@ class SuiteResults:
         self.default_folder = suite.default_folder
         self._read = partial(client.read_result_file, job)
         self._suite = suite
+        self._started_at_ms = job.start_time
 
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it holds anything but results of this suite."""
-        with suppress(store.FolderInUse), store.ResultsWriter(folder, self._suite):
+        with suppress(store.FolderInUse), open_folder(folder, self._suite, self._started_at_ms):
             pass  # Opening a writer creates the folder and checks it.
 
-    def download(self, folder: Path, on_run: OnRun) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun, seen: SeenRuns) -> Download | None:
         """Copy the finished runs that a folder lacks into it."""
-        return download_runs(self._read, self._suite, folder, on_run)
+        return download_runs(
+            self._read, self._suite, folder, on_run, started_at_ms=self._started_at_ms, seen=seen
+        )
 
 
 class ReproductionResults:
@@ -111,7 +115,7 @@ class ReproductionResults:
         if _parse_options(remote_content, OPTIONS_FILE) != local_options:
             raise other_kind_error(folder, local_options)
 
-    def download(self, folder: Path, on_run: OnRun) -> Download | None:
+    def download(self, folder: Path, on_run: OnRun, seen: SeenRuns) -> Download | None:
         """Copy the finished runs of each suite into a folder, and then the other files."""
         remote_paths = self._client.list_result_files(self._job)
         safe_paths = [
@@ -132,7 +136,9 @@ class ReproductionResults:
         other_files = {
             folder / name: content for name, content in other_contents.items() if content
         }
-        downloads = [self._download_suite(name, folder, on_run) for name in sorted(suite_folders)]
+        downloads = [
+            self._download_suite(name, folder, on_run, seen) for name in sorted(suite_folders)
+        ]
         for path in other_files:
             make_folder(path.parent)
         replace_files(other_files, folder)
@@ -141,14 +147,20 @@ class ReproductionResults:
             runs=sum(download.runs for download in finished),
             size_bytes=sum(download.size_bytes for download in finished),
             is_reportable=(folder / SCORECARD).is_file(),
+            skipped_runs=sum(download.skipped_runs for download in finished),
+            has_newer_suite=any(download.has_newer_suite for download in finished),
         )
 
-    def _download_suite(self, name: str, folder: Path, on_run: OnRun) -> Download | None:
+    def _download_suite(
+        self, name: str, folder: Path, on_run: OnRun, seen: SeenRuns
+    ) -> Download | None:
         def read(path: str) -> bytes | None:
             return self._read(f"{name}/{path}")
 
         suite = parse_suite(self._job.submission_id, read(store.SUITE_FILE) or b"")
-        return download_runs(read, suite, folder / name, on_run)
+        return download_runs(
+            read, suite, folder / name, on_run, started_at_ms=self._job.start_time, seen=seen
+        )
 
     def _read(self, name: str) -> bytes | None:
         return self._client.read_result_file(self._job, name)

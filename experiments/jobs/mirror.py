@@ -19,7 +19,7 @@ from experiments.errors import EXIT_FAILED
 from experiments.jobs import job_file
 from experiments.jobs.job_client import POLL_S, RayJobClient
 from experiments.jobs.job_results import results_of
-from experiments.jobs.run_download import Download
+from experiments.jobs.run_download import Download, OnRun, SeenRuns
 from experiments.storage.progress_file import (
     PROGRESS_FILE,
     UNFINISHED_FILE,
@@ -29,19 +29,24 @@ from experiments.storage.progress_file import (
     mark_unfinished,
 )
 from experiments.storage.table_files import ResultsError
+from experiments.text import counted
 
 
 class JobMirror:
-    """Mirrors a job into `folder`. Leaving it as a context manager removes the progress file.
+    """Mirrors a job into `folder`. Leaving it as a context manager removes its progress file.
 
     Call `update` every `POLL_S` until the job has ended, and then `download`. Both raise the errors
-    of `RayJobClient`, and can be repeated after one.
+    of `RayJobClient`, and can be repeated after one. `on_run` may raise to end a download.
     """
 
-    def __init__(self, client: RayJobClient, job_id: str, folder: Path) -> None:
+    def __init__(
+        self, client: RayJobClient, job_id: str, folder: Path, on_run: OnRun = lambda: None
+    ) -> None:
         self._client = client
         self._job_id = job_id
         self._folder = folder
+        self._on_run = on_run
+        self._seen: SeenRuns = set()
         self._progress_file = ProgressFile(folder)
         self._progress: Progress | None = None
         self._progress_read_at_s = 0.0
@@ -53,7 +58,8 @@ class JobMirror:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._progress_file.remove()
+        if self._progress_file.has_written:
+            self._progress_file.remove()
 
     def update(self) -> JobDetails:
         """Return the state of the job. While it runs, copy its progress and its new runs."""
@@ -73,34 +79,42 @@ class JobMirror:
         Return the total of this mirror's downloads, or None if the job has no results.
         """
 
-        def keep_progress_fresh() -> None:  # A stale file would mean that the sweep was killed.
+        def on_run() -> None:
+            self._on_run()
+            # A stale progress file would mean that the sweep was killed.
             if self._progress and time.monotonic() - self._progress_read_at_s > POLL_S:
                 self._relay_progress(job)
 
-        new = results_of(job, self._client).download(self._folder, keep_progress_fresh)
+        if job.status.is_terminal():  # The last download checks all runs, and retries skipped ones.
+            self._seen.clear()
+        new = results_of(job, self._client).download(self._folder, on_run, self._seen)
         if new is not None:
-            job_file.add_job(self._folder, self._job_id)
-            if self._has_tried_all_runs(job):
-                mark_finished(self._folder)
-            elif new.runs:  # Otherwise, another command may have completed the folder.
-                mark_unfinished(self._folder)
+            self._mark_folder(job, new)
             self._total = new._replace(
                 runs=self._total.runs + new.runs, size_bytes=self._total.size_bytes + new.size_bytes
             )
-        if job.status.is_terminal():
-            job_file.mark_fetched(self._folder, self._job_id)
+        record_download(job, self._folder, new)
         return None if new is None else self._total
 
+    def _mark_folder(self, job: JobDetails, new: Download) -> None:
+        if new.has_newer_suite:  # The job tells nothing about whether that suite is finished.
+            return
+        if not new.skipped_runs and self._has_tried_all_runs(job):
+            mark_finished(self._folder)
+        elif new.runs or new.skipped_runs:  # Otherwise, another command may have completed it.
+            mark_unfinished(self._folder)
+
     def _relay_progress(self, job: JobDetails) -> None:
-        """Copy the job's progress file if it has changed."""
+        """Copy the job's progress file if it has changed, unless another command writes ours."""
         content = self._client.read_result_file(job, PROGRESS_FILE) or b""
         self._progress_read_at_s = time.monotonic()
         try:
             progress = msgspec.json.decode(content, type=Progress)
         except (msgspec.DecodeError, UnicodeDecodeError):  # Missing, or of another version.
             return
-        if progress != self._progress:
-            self._progress = progress
+        has_changed = progress != self._progress
+        self._progress = progress
+        if has_changed and not self._progress_file.has_other_writer:
             # The dashboard compares this time with our clock, not with the cluster's.
             self._progress_file.write(msgspec.structs.replace(progress, updated_at_s=time.time()))
 
@@ -108,3 +122,19 @@ class JobMirror:
         if job.driver_exit_code == EXIT_FAILED:  # Either some runs failed, or the sweep itself.
             return UNFINISHED_FILE not in self._client.list_result_files(job)
         return bool(job.status == JobStatus.SUCCEEDED)
+
+
+def missing_results(job: JobDetails, download: Download | None) -> str:
+    """Return what a download lacks although the job should have it, or ""."""
+    if download is None:
+        return "the job has succeeded without results" if job.status == JobStatus.SUCCEEDED else ""
+    if download.skipped_runs:
+        return f"the tables of {counted(download.skipped_runs, 'run')} cannot be read on the head"
+    return ""
+
+
+def record_download(job: JobDetails, folder: Path, download: Download | None) -> None:
+    """End a folder's wait for a job, if the job had ended before this download."""
+    if job.status.is_terminal():
+        is_complete = not missing_results(job, download)
+        job_file.mark_downloaded(folder, str(job.submission_id), is_complete=is_complete)

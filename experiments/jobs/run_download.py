@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from experiments.errors import InputError
+from experiments.jobs.local_folder import open_folder
 from experiments.runner.suite_plan import finished_runs
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
@@ -27,6 +28,9 @@ ReadFile = Callable[[str], bytes | None]
 OnRun = Callable[[], None]
 """Is called before each run is downloaded."""
 
+SeenRuns = set[tuple[Path, str, str]]
+"""The runs that earlier downloads have dealt with: their local folder, ID and start."""
+
 
 class Download(NamedTuple):
     """What a download has added to a folder."""
@@ -35,34 +39,53 @@ class Download(NamedTuple):
     size_bytes: int
     is_reportable: bool
     """Whether the folder now has enough for a report."""
+    skipped_runs: int = 0
+    """How many runs the folder still lacks, because their tables could not be read."""
+    has_newer_suite: bool = False
+    """Whether the folder has kept a suite that is newer than the job's."""
 
 
 def parse_suite(job_id: str | None, text: str | bytes) -> Suite:
     """Return the suite that a job has stored as TOML. Raise InputError."""
     try:
         return Suite.from_toml(text if isinstance(text, str) else text.decode())
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         raise InputError(f"{job_id}: its suite cannot be read: {error}") from error
 
 
-def download_runs(read: ReadFile, suite: Suite, folder: Path, on_run: OnRun) -> Download | None:
-    """Copy the finished runs that a folder lacks into it. Return None if the job has none."""
+def download_runs(
+    read: ReadFile,
+    suite: Suite,
+    folder: Path,
+    on_run: OnRun = lambda: None,
+    *,
+    started_at_ms: int | None = None,
+    seen: SeenRuns | None = None,
+) -> Download | None:
+    """Copy the finished runs that a folder lacks into it. Return None if the job has none.
+
+    The folder keeps a suite that was stored after the job `started_at_ms`. Runs in `seen` are
+    neither checked nor requested, and all others are added to it.
+    """
+    seen = set() if seen is None else seen
     # The job moves rows from the journal to the table. Reading in this order misses none.
     journal = read(JOURNAL_FILE) or b""
     table = read(store.RUNS_FILE)
     if table is None:
         return None
     with (
-        store.ResultsWriter(folder, suite) as results,
+        open_folder(folder, suite, started_at_ms) as (results, has_newer_suite),
         tempfile.TemporaryDirectory() as temporary_folder,
     ):
         (Path(temporary_folder) / JOURNAL_FILE).write_bytes(journal)
         (Path(temporary_folder) / store.RUNS_FILE).write_bytes(table)
         remote_runs = store.all_runs(temporary_folder)
-        already_here = finished_runs(remote_runs["run_id"], results)
+        keys = [(folder, *run) for run in remote_runs[["run_id", "started_at"]].to_numpy()]
+        new_runs = remote_runs.loc[[key not in seen for key in keys]]
+        already_here = finished_runs(new_runs["run_id"], results)
         already_here -= superseded_ids(results.table(), remote_runs)
-        missing = remote_runs[~remote_runs["run_id"].isin(already_here)]
-        copied_runs = 0
+        missing = new_runs[~new_runs["run_id"].isin(already_here)]
+        copied_runs = skipped_runs = 0
         size_bytes = len(table)
         local_rows = results.rows()
         for row in runs_in(missing):
@@ -78,7 +101,11 @@ def download_runs(read: ReadFile, suite: Suite, folder: Path, on_run: OnRun) -> 
                 results.copy_run(row, files)
                 copied_runs += 1
                 size_bytes += sum(map(len, files.values()))
-        return Download(copied_runs, size_bytes, is_reportable=bool(results.outcomes()))
+            else:
+                skipped_runs += 1
+        seen.update(keys)
+        is_reportable = bool(results.outcomes())
+        return Download(copied_runs, size_bytes, is_reportable, skipped_runs, has_newer_suite)
 
 
 def _is_known_failure(remote: Run, local: Run | None) -> bool:

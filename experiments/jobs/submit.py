@@ -137,10 +137,15 @@ def start_job(
         if requirements:
             runtime_env["pip"] = requirements
         entrypoint = _entrypoint(job_id, destination.remote_dir, work.arguments)
+        is_refused = False
         try:
             client.submit(job_id, entrypoint, runtime_env, work.metadata)
-        finally:  # The head may have accepted the job, even if its answer was lost.
-            job_file.add_job(folder, job_id)
+        except InputError:
+            is_refused = True
+            raise
+        finally:
+            if not is_refused:  # The head may have accepted the job, even if its answer was lost.
+                job_file.add_job(folder, job_id)
     print(hints)
     return attach(job_id, destination.address, folder, on_results) if follows else 0
 

@@ -130,7 +130,7 @@ class Command:
     omits the line per run, and keeps the dashboard from resuming the folder as a full sweep.
 
     The folder is marked as unfinished from the first run on, until the command is left without an
-    error and without missing runs.
+    error and without missing runs. From the first run on, it also awaits no job any more.
     """
 
     def __init__(
@@ -276,6 +276,7 @@ class Command:
             self.has_run = True
             place = describe_place(self._address)
             self._console.print_progress(f"{self._name}: {self._progress.summary}, {place}")
+            progress_file.forget_jobs(self._folder)
             progress_file.mark_unfinished(self._folder, is_tuning=self._is_tuning)
             self._opened.enter_context(self._monitor)
             self._opened.enter_context(self._display)

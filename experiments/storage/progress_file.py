@@ -5,9 +5,11 @@ A command has one progress file, even if it runs several suites into folders bel
 on another machine that sees the same files.
 
 A second, empty file marks the folder from the first run until the command has tried all its runs.
-It stays if the command is interrupted, killed or fails.
+It stays if the command is interrupted, killed or fails. A third file names the Ray jobs that fill
+the folder, until a local command takes it over.
 """
 
+import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -22,6 +24,9 @@ from experiments.suite.run_config import RunConfig
 PROGRESS_FILE = "progress.json"
 
 UNFINISHED_FILE = ".unfinished"
+
+JOB_FILE = ".job.json"
+"""See `experiments.jobs.job_file`."""
 
 _TUNING_MARK = b"tune"
 """The content of `UNFINISHED_FILE` for `paxoscope tune`. Other commands leave the file empty."""
@@ -119,11 +124,30 @@ class ProgressFile:
             write(self._folder, progress)
             self._last = progress
 
+    @property
+    def has_other_writer(self) -> bool:
+        """Whether the file is another command's, and not stale."""
+        found = load(self._folder)
+        if found is None or found == self._last:
+            return False
+        return abs(time.time() - found.updated_at_s) < STALE_AFTER_S
+
+    @property
+    def has_written(self) -> bool:
+        """Whether this object has ever written the file."""
+        return self._last is not None
+
     def remove(self) -> None:
         """Remove the file, unless another process has written it since."""
         if self._last is None or load(self._folder) == self._last:
             with suppress(OSError):
                 (self._folder / PROGRESS_FILE).unlink(missing_ok=True)
+
+
+def forget_jobs(folder: Path) -> None:
+    """Record that a local command fills a folder, which awaits no job. Errors are ignored."""
+    with suppress(OSError):
+        (folder / JOB_FILE).unlink()
 
 
 def mark_unfinished(folder: Path, *, is_tuning: bool = False) -> None:

@@ -1,5 +1,6 @@
 """A fake of Ray's job API, for the commands that submit and fetch."""
 
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -31,6 +32,7 @@ class FakeClient(RayJobClient):
         self.version = "2.60.0"
         self.metadata = {"paxoscope_suite": SUITE}
         self.status = JobStatus.SUCCEEDED
+        self.started_at_ms = _now_ms()
         self.exit_code: int | None = None
         self.outage: Exception | None = None
         self.versions = ""
@@ -70,6 +72,7 @@ class FakeClient(RayJobClient):
     ) -> None:
         self.submitted[job_id] = runtime_env or {}
         self.metadata = metadata or {}
+        self.started_at_ms = _now_ms()
 
     def job(self, job_id: str) -> JobDetails:
         if self.outage:
@@ -79,6 +82,7 @@ class FakeClient(RayJobClient):
             submission_id=job_id,
             status=self.status,
             driver_exit_code=self.exit_code,
+            start_time=self.started_at_ms,
             entrypoint="",
             metadata=self.metadata,
         )
@@ -97,6 +101,10 @@ class FakeClient(RayJobClient):
         assert self.folder is not None
         paths = [*self.folder.glob("*"), *self.folder.glob("*/*")]
         return [str(path.relative_to(self.folder)) for path in paths if path.is_file()]
+
+
+def _now_ms() -> int:
+    return time.time_ns() // 1_000_000
 
 
 def invoke(*arguments: str) -> Result:

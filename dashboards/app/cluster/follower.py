@@ -11,7 +11,7 @@ from dashboards.app.background import failure_reason
 from experiments.errors import ConnectionFailed, InputError, brief
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code, has_failed
 from experiments.jobs.job_results import results_of
-from experiments.jobs.mirror import JobMirror
+from experiments.jobs.mirror import JobMirror, missing_results
 from experiments.jobs.run_download import Download
 from experiments.storage.store import FolderInUse
 
@@ -19,6 +19,10 @@ ATTEMPTS_MAX = 5
 """How often in a row a job may fail to be fetched from a cluster that answers."""
 
 _log = logging.getLogger(__name__)
+
+
+class _ClosingError(Exception):
+    """Ends a download between two runs."""
 
 
 class Follower:
@@ -33,7 +37,8 @@ class Follower:
         self.job_id = job_id
         self.failure = ""
         """Why the job failed or cannot be fetched. It is empty once it was dismissed."""
-        self.has_given_up = False
+        self.is_done = False
+        """Whether it has made its last download, or has given up."""
         self.has_job_ended = False
         self._address = address
         self._folder = folder
@@ -53,6 +58,7 @@ class Follower:
 
     def _run(self) -> None:
         download = self._keep_following()
+        self.is_done = True
         if download and download.is_reportable:
             with suppress(InputError, OSError):  # The pages need no report file.
                 folder_report.write(self._folder)
@@ -61,7 +67,7 @@ class Follower:
         while not self._is_closing.is_set():
             try:
                 return self._follow()
-            except FolderInUse:  # A terminal follows the same job.
+            except (FolderInUse, _ClosingError):  # The former if another command holds the folder.
                 pass
             except Exception as error:  # Otherwise the job would seem to run forever.
                 if not isinstance(error, InputError | ConnectionFailed | OSError):
@@ -69,7 +75,6 @@ class Follower:
                 self._failed_attempts = self._failed_attempts + 1 if self._is_cluster_up() else 0
                 if self._failed_attempts == ATTEMPTS_MAX:
                     self.failure = brief(f"cannot fetch the results: {error}")
-                    self.has_given_up = True
                     break
             self._is_closing.wait(POLL_S)
         return None
@@ -77,7 +82,7 @@ class Follower:
     def _follow(self) -> Download | None:
         client = RayJobClient(self._address, reconnects=False)
         results_of(client.job(self.job_id), client).check_folder(self._folder)
-        with JobMirror(client, self.job_id, self._folder) as mirror:
+        with JobMirror(client, self.job_id, self._folder, self._raise_if_closing) as mirror:
             while not (job := mirror.update()).status.is_terminal():
                 self._failed_attempts = 0
                 if self._is_closing.wait(POLL_S):
@@ -88,4 +93,12 @@ class Follower:
             elif has_failed(job):
                 log_lines = client.log(self.job_id).splitlines()
                 self.failure = brief(failure_reason(exit_code(job), log_lines))
-            return mirror.download(job)
+            download = mirror.download(job)
+        if missing := missing_results(job, download):
+            reasons = self.failure, f"{missing}; fetch it again on Sweeps"
+            self.failure = "; ".join(filter(None, reasons))
+        return download
+
+    def _raise_if_closing(self) -> None:
+        if self._is_closing.is_set():
+            raise _ClosingError

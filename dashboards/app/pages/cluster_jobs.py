@@ -1,6 +1,6 @@
-"""The part of the page "Sweeps" that lists the cluster's jobs without a local folder.
+"""The part of the page "Sweeps" that lists the cluster's jobs whose results are not here.
 
-"Fetch" only creates a folder that awaits the job. `ClusterConnection` then fills it.
+"Fetch" only makes a folder await the job. `ClusterConnection` then fills it.
 """
 
 import time
@@ -81,7 +81,8 @@ def job_list(results: ResultIndex) -> list[Any]:
     if len(jobs) > JOBS_MAX:
         about += f" These are the latest {JOBS_MAX} of {len(jobs):,} jobs."
     head = html.Tr([html.Th("Job"), html.Th("Status"), html.Th("Started"), html.Td()])
-    rows = [_row(state, job) for job in jobs[:JOBS_MAX]]
+    folders = _folders_by_job(results)
+    rows = [_row(state, job, has_folder=job.id in folders) for job in jobs[:JOBS_MAX]]
     return [note(about), html.Table([html.Thead(head), html.Tbody(rows)])]
 
 
@@ -93,18 +94,27 @@ def fetch(results: ResultIndex, job_id: str) -> str:
     if cluster is None or job_id not in cluster.state.jobs:
         raise InputError("The cluster has no such job.")
     with activity.changing_folders:
-        for folder, jobs in results.jobs_by_folder().items():
-            if job_id in jobs.ids:
-                cluster.fetch_again(folder)
-                return folder
-        folder = numbered_name(_stem(cluster.state.jobs[job_id]), results.root)
+        known = _folders_by_job(results).get(job_id)
+        folder = known or numbered_name(_stem(cluster.state.jobs[job_id]), results.root)
         try:
             job_file.add_job(results.root / folder, job_id)
         except OSError as error:
             reason = f"cannot be written: {error.strerror}"
             raise InputError(f"{results.root / folder}: {reason}") from error
-        mark_unfinished(results.root / folder)
+        if not known:
+            mark_unfinished(results.root / folder)
+        cluster.follow(folder, job_id)
     return folder
+
+
+def _folders_by_job(results: ResultIndex) -> dict[str, str]:
+    """Return the folder of each job that has one. A folder that lacks its results comes first."""
+    folders: dict[str, str] = {}
+    for folder, jobs in results.jobs_by_folder().items():
+        for job_id in jobs.ids:
+            if job_id not in folders or job_id not in jobs.fetched:
+                folders[job_id] = folder
+    return folders
 
 
 def _stem(job: ListedJob) -> str:
@@ -117,18 +127,18 @@ def _stem(job: ListedJob) -> str:
 def _fetchable_jobs(results: ResultIndex) -> list[ListedJob]:
     """Return the jobs that have no folder here, and those whose fetching has failed."""
     assert results.cluster is not None
-    followed = results.cluster.followed()
-    here: set[str] = set()
-    for folder, jobs in results.jobs_by_folder().items():
-        here.update(each for each in jobs.ids if folder in followed or each != jobs.awaited)
+    here = {job_id for job in results.cluster.followed().values() for job_id in job.ids}
+    for jobs in results.jobs_by_folder().values():
+        here |= jobs.fetched
     return [job for job in results.cluster.state.jobs.values() if job.id not in here]
 
 
-def _row(state: ClusterState, job: ListedJob) -> Any:
+def _row(state: ClusterState, job: ListedJob, *, has_folder: bool) -> Any:
     name = printable(job.name)
     in_ray = html.A(job.id, href=state.job_url(job.id), target="_blank", rel="noreferrer")
     title = [html.Strong(printable(job.summary) or name), html.Small([f"{name}, ", in_ray])]
     age = format_duration(max(0.0, time.time() - job.started_at_s))
-    label: Any = {"aria-label": f"Fetch {job.id}"}
-    button = dmc.Button("Fetch", id={"fetch": job.id}, variant="default", size="xs", **label)
+    action = "Fetch again" if has_folder else "Fetch"
+    label: Any = {"aria-label": f"{action} {job.id}"}
+    button = dmc.Button(action, id={"fetch": job.id}, variant="default", size="xs", **label)
     return html.Tr([html.Td(cell) for cell in (title, job.status, f"{age} ago", button)])

@@ -181,7 +181,9 @@ def _head_without_run(results: ResultIndex, folder: str, killed: WatchedSweep | 
     for command in activity.running_commands(results):
         if command.folder == folder:
             is_done = command.progress is None and not command.is_starting
-            return dmc.Text("Writing the report." if is_done else "The sweep is starting.")
+            return dmc.Text(
+                f"{command.last_step.capitalize()}." if is_done else "The sweep is starting."
+            )
     if killed:
         text = "The sweep was probably killed. Finished runs are saved."
         return error_alert(describe(killed), text)

@@ -41,7 +41,7 @@ def edit_button(results: ResultIndex, name: str) -> Iterator[Any]:
 
 def job_button(results: ResultIndex, name: str) -> Iterator[Any]:
     """Yield a link to the sweep's last job in Ray's own dashboard, if the cluster has that job."""
-    if (cluster := results.cluster_state) is None:
+    if (cluster := results.cluster_state) is None or not activity.can_start_suites(results):
         return
     for folder, jobs in results.jobs_by_folder().items():
         if activity.is_within(name, folder) and jobs.last in cluster.jobs:

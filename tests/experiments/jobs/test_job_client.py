@@ -293,7 +293,12 @@ def test_only_live_nodes_with_cpus_and_submitted_jobs_are_listed() -> None:
     job = {"type": "SUBMISSION", "status": "RUNNING", "entrypoint": ""}
     answers = _answers("disabled") | {
         "/api/v0/nodes?limit=10000": {"data": {"result": {"result": nodes}}},
-        "/api/jobs/": [job | {"submission_id": "a"}, job | {"type": "DRIVER"}],
+        "/api/jobs/": [
+            job | {"submission_id": "a"},
+            job | {"type": "DRIVER"},
+            job | {"submission_id": "malformed", "status": "?"},
+            None,
+        ],
     }
     with dashboard(answers) as address:
         client = RayJobClient(address)

@@ -2,6 +2,7 @@
 
 import time
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from msgspec.structs import replace
@@ -9,12 +10,14 @@ from ray.job_submission import JobStatus
 
 from experiments.jobs import job_file
 from experiments.jobs.job_file import FolderJobs, read_jobs
+from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror
 from experiments.storage import progress_file, store
 from experiments.storage.completeness import is_finished
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite
 from tests.support.fake_job_client import JOB, SUITE, FakeClient
+from tests.support.progress import PROGRESS
 
 HOME = Path("home")
 HEAD = Path("head")
@@ -24,6 +27,8 @@ HEAD = Path("head")
 def _running(client: FakeClient) -> None:
     client.folder, client.status = HEAD, JobStatus.RUNNING
     client.finish_run("a")
+    job_file.add_job(HOME, JOB)
+    results_of(client.job(JOB), client).check_folder(HOME)
 
 
 def test_a_folder_is_unfinished_and_awaits_its_job_until_the_last_download(
@@ -38,7 +43,7 @@ def test_a_folder_is_unfinished_and_awaits_its_job_until_the_last_download(
         download = mirror.download(mirror.update())
     assert download is not None
     assert download.runs == 2
-    assert (is_finished(HOME), read_jobs(HOME)) == (True, FolderJobs((JOB,), is_fetched=True))
+    assert (is_finished(HOME), read_jobs(HOME)) == (True, FolderJobs((JOB,), frozenset({JOB})))
 
 
 def test_all_progress_is_copied_with_the_local_time_of_its_last_change(client: FakeClient) -> None:
@@ -46,7 +51,6 @@ def test_all_progress_is_copied_with_the_local_time_of_its_last_change(client: F
     remote = progress_file.load(HEAD)
     assert remote is not None
     with JobMirror(client, JOB, HOME) as mirror:
-        HOME.mkdir()
         mirror.update()
         copied = progress_file.load(HOME)
         assert copied is not None
@@ -79,4 +83,63 @@ def test_fetching_an_earlier_job_leaves_the_later_one_awaited(client: FakeClient
         job_file.add_job(HOME, job_id)
     client.status = JobStatus.STOPPED
     JobMirror(client, JOB, HOME).download(client.job(JOB))
-    assert read_jobs(HOME) == FolderJobs((JOB, "later"), is_fetched=False)
+    assert read_jobs(HOME) == FolderJobs((JOB, "later"), fetched=frozenset({JOB}))
+
+
+@pytest.mark.parametrize("is_finished_here", [False, True])
+def test_a_newer_suite_stays_with_its_state(client: FakeClient, is_finished_here: bool) -> None:
+    newer = replace(Suite.from_toml(SUITE), repeats=5)
+    with ResultsWriter(HOME, newer):
+        if not is_finished_here:
+            progress_file.mark_unfinished(HOME)
+    client.status = JobStatus.STOPPED if is_finished_here else JobStatus.SUCCEEDED
+    for _ in range(2):
+        results_of(client.job(JOB), client).check_folder(HOME)
+        JobMirror(client, JOB, HOME).download(client.job(JOB))
+    assert (store.read_suite(HOME)["repeats"], is_finished(HOME)) == (5, is_finished_here)
+    assert list(store.read_runs(HOME)["run_id"]) == ["a"]
+
+
+def test_a_job_replaces_its_own_earlier_suite(client: FakeClient) -> None:
+    """The metadata of a job has only the name of a long suite."""
+    client.metadata["paxoscope_suite"] = f"repeats = 5\n{SUITE}"
+    client.finish_run("b")
+    client.status = JobStatus.SUCCEEDED
+    JobMirror(client, JOB, HOME).download(client.job(JOB))
+    assert (store.read_suite(HOME)["repeats"], is_finished(HOME)) == (5, True)
+
+
+def test_a_download_does_not_make_a_folder_await_a_forgotten_job(client: FakeClient) -> None:
+    progress_file.forget_jobs(HOME)
+    JobMirror(client, JOB, HOME).download(client.job(JOB))
+    assert read_jobs(HOME) is None
+
+
+def test_a_run_without_tables_is_requested_again_only_at_the_end(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (HEAD / "timeline/a.parquet").unlink()
+    read = Mock(wraps=client.read_result_file)
+    monkeypatch.setattr(client, "read_result_file", read)
+    mirror = JobMirror(client, JOB, HOME)
+    mirror.update()
+    client.finish_run("b")
+    mirror.update()
+    assert [call.args[1] for call in read.mock_calls].count("timeline/a.parquet") == 1
+    client.status = JobStatus.SUCCEEDED
+    download = mirror.download(mirror.update())
+    assert download is not None
+    assert (download.runs, download.skipped_runs) == (1, 1)
+    assert (HOME / progress_file.UNFINISHED_FILE).exists()
+    assert read_jobs(HOME) == FolderJobs((JOB,), incomplete=frozenset({JOB}))
+
+
+@pytest.mark.parametrize("status", [JobStatus.RUNNING, JobStatus.SUCCEEDED])
+def test_the_progress_of_a_local_sweep_is_left_alone(client: FakeClient, status: JobStatus) -> None:
+    client.status = status
+    with ResultsWriter(HOME, Suite.from_toml(SUITE)):
+        local = replace(PROGRESS, suite="local", updated_at_s=time.time())
+        progress_file.write(HOME, local)
+        with JobMirror(client, JOB, HOME) as mirror:
+            mirror.update()
+    assert progress_file.load(HOME) == local

@@ -4,6 +4,7 @@ import os
 import platform
 import subprocess
 import sys
+from contextlib import ExitStack
 from functools import partial
 from importlib import metadata
 from pathlib import Path
@@ -280,8 +281,11 @@ def test_a_long_suite_is_read_from_the_results_of_its_job(
     assert "clients = 7" in client.metadata["paxoscope_suite"]
 
 
-def test_a_job_can_be_followed_twice_into_one_folder(client: FakeClient, tmp_path: Path) -> None:
+def test_a_job_can_be_followed_twice_into_one_folder(
+    client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """One of them stores the results. Both end like the job."""
+    monkeypatch.setattr(fetch, "LOCK_WAIT_S", 0.0)
     client.folder, suite = tmp_path / "head", Suite(name="tiny")
     with ResultsWriter(client.folder, suite) as there:
         there.save_run(row_of("a", suite="tiny"), tables())
@@ -341,7 +345,38 @@ def test_interrupted_following_prints_how_to_continue(
 
 def test_a_folder_names_the_job_that_was_submitted_for_it(client: FakeClient) -> None:
     assert _submit("--dependencies=cluster").exit_code == 0
-    assert read_jobs(Path("results/tiny")) == FolderJobs(tuple(client.submitted), is_fetched=False)
+    assert read_jobs(Path("results/tiny")) == FolderJobs(tuple(client.submitted))
+
+
+@pytest.mark.parametrize(("error", "awaited"), [(InputError("no"), 0), (ConnectionFailed("?"), 1)])
+def test_a_folder_awaits_a_job_unless_the_head_has_refused_it(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch, error: Exception, awaited: int
+) -> None:
+    monkeypatch.setattr(client, "submit", lambda *_: _raise(error))
+    assert _submit("--dependencies=cluster").exit_code != 0
+    assert len((read_jobs(Path("results/tiny")) or FolderJobs()).awaited) == awaited
+
+
+@pytest.mark.parametrize("command", [fetch.attach, fetch.fetch])
+def test_a_command_waits_for_a_folder_that_a_dashboard_holds(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch, command: Any
+) -> None:
+    client.folder, home = Path("head"), Path("home")
+    client.finish_run("a")
+    reported: list[Path] = []
+    with ExitStack() as dashboard:
+        dashboard.enter_context(ResultsWriter(home, Suite.from_toml(SUITE)))
+        monkeypatch.setattr("time.sleep", lambda _: dashboard.close())
+        command(JOB, ADDRESS, home, reported.append)
+    assert (reported, read_jobs(home)) == ([home], FolderJobs((JOB,), frozenset({JOB})))
+
+
+def test_following_fails_if_a_run_cannot_be_fetched(client: FakeClient) -> None:
+    client.folder = Path("head")
+    client.finish_run("a")
+    Path("head/timeline/a.parquet").unlink()
+    result = invoke("attach", JOB)
+    assert (result.exit_code, f"paxoscope fetch {JOB}" in result.stdout) == (1, True)
 
 
 def test_a_followed_job_delivers_each_run_before_it_ends(

@@ -10,6 +10,7 @@ from queue import SimpleQueue
 import pytest
 from msgspec.structs import replace
 
+from experiments.jobs import job_file
 from experiments.runner import backends, suite_run
 from experiments.runner.observer import SweepObserver
 from experiments.runner.open_backends import OpenBackends
@@ -53,6 +54,14 @@ def run_all(folder: Path, *suites: Suite, observers: Sequence[SweepObserver] = (
         for suite in suites:
             assert command.run(suite, folder / suite.name, observers).is_complete
     return [line for line in pipe.getvalue().splitlines() if not line.endswith(" left")]
+
+
+@pytest.mark.system
+@pytest.mark.usefixtures("made")
+def test_a_local_sweep_ends_the_wait_for_a_job(tmp_path: Path) -> None:
+    job_file.add_job(tmp_path, "earlier")
+    suite_run.run_suite(FIRST, tmp_path, Terminal(file=io.StringIO()))
+    assert job_file.read_jobs(tmp_path) is None
 
 
 @pytest.mark.system

@@ -3,22 +3,24 @@
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from threading import Event
+from threading import enumerate as all_threads
 from typing import Any
 
 import pytest
 from ray.job_submission import JobStatus
 from typer.testing import CliRunner
 
-from dashboards.app import activity, server, server_pipe
+from dashboards.app import activity, server, server_pipe, tasks
 from dashboards.app.cluster import connection, follower
-from dashboards.app.pages import cluster_jobs, start_form
+from dashboards.app.pages import cluster_jobs, result_sweeps, start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import job_file
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
-from experiments.suite import Suite
+from experiments.suite import Suite, load_suite
 from tests.support.fake_job_client import ADDRESS, JOB, FakeClient
 from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import TIMEOUT_S
@@ -38,7 +40,7 @@ class Lab:
         self.results = ResultIndex(self.folder.parent)
         self.results.connect_cluster(ADDRESS)
         self.browser = server.create(self.results).server.test_client()
-        _until(lambda: self.results.cluster_state and self.results.cluster_state.jobs)
+        _until(lambda: (state := self.results.cluster_state) and (state.jobs or state.problem))
 
     def restart(self) -> None:
         self.results.close()
@@ -76,7 +78,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Lab]:
     client.finish_run("a")
     for module in (connection, follower):
         monkeypatch.setattr(module, "RayJobClient", lambda *_, **__: client)
-        monkeypatch.setattr(module, "POLL_S", 0.02)
+    monkeypatch.setattr(follower, "POLL_S", 0.02)
     monkeypatch.setattr(connection, "SURVEY_S", 0.02)
     monkeypatch.setattr("dashboards.folder_report.write", lambda _: None)
     monkeypatch.setattr(server_pipe, "PROGRAM", "input()")
@@ -217,3 +219,128 @@ def test_a_job_cannot_choose_any_folder(lab: Lab, name: str, folder: str) -> Non
 def test_an_address_that_pages_cannot_link_to_is_refused(tmp_path: Path, address: str) -> None:
     result = CliRunner().invoke(app, ["dashboard", str(tmp_path), "--address", address])
     assert (result.exit_code, len(result.stderr.splitlines())) == (2, 1)
+    assert "secret" not in result.output
+    assert ("password" in result.stderr) == ("@" in address)
+
+
+@pytest.mark.parametrize("options", [[], ["--prefix", "/lab"]])
+def test_the_environment_names_no_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options: list[str]
+) -> None:
+    served = []
+    monkeypatch.setattr(
+        server, "serve", lambda *_, **given: served.append(given["cluster_address"])
+    )
+    monkeypatch.setattr("experiments.jobs.local_head.find_job_address", lambda: None)
+    monkeypatch.setenv("RAY_API_SERVER_ADDRESS", "auto")
+    result = CliRunner().invoke(app, ["dashboard", str(tmp_path), *options])
+    assert (result.exit_code, result.output, served) == (0, "", [None])
+
+
+def test_a_later_job_does_not_hide_a_running_one(lab: Lab) -> None:
+    for job_id in (JOB, "of-another-cluster"):
+        job_file.add_job(lab.folder, job_id)
+    _until(lambda: lab.runs() == ["a"])
+    assert lab.click("stop") == 200
+    _until(lambda: lab.client.status == JobStatus.STOPPED and not lab.rows())
+
+
+@pytest.mark.parametrize("lost", ["timeline/a.parquet", store.RUNS_FILE])
+def test_a_job_with_missing_results_is_reported_and_offered_again(lab: Lab, lost: str) -> None:
+    assert lab.client.folder is not None
+    path = lab.client.folder / lost
+    aside = path.rename(path.with_suffix(".aside"))
+    lab.client.status = JobStatus.SUCCEEDED
+    cluster_jobs.fetch(lab.results, JOB)
+    _until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
+    assert not is_finished(lab.folder)
+    assert "Fetch again" in texts(cluster_jobs.job_list(lab.results))
+    aside.rename(path)
+    lab.follow()
+    _until(lambda: is_finished(lab.folder) and not lab.rows())
+
+
+@pytest.mark.parametrize("name", ["demo", tasks.REPRODUCTION])
+def test_a_built_in_task_stays_on_this_machine(lab: Lab, name: str) -> None:
+    root = lab.results.root
+    with store.ResultsWriter(root / name, load_suite("demo")):
+        task = tasks.task_of_folder(name, root, lab.results.cluster_state)
+    assert task.arguments[2:] == ("--address", "local")
+    assert bool(tasks.conflict(task, root)) == (name == tasks.REPRODUCTION)
+
+
+def test_stop_does_not_wait_for_the_head_but_reports_its_failure(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    has_timed_out = Event()
+
+    def hang(_job_id: str) -> None:
+        has_timed_out.wait(TIMEOUT_S)
+        raise ConnectionFailed("hangs")
+
+    monkeypatch.setattr(lab.client, "stop", hang)
+    lab.follow()
+    assert (lab.click("stop"), activity.failures(lab.results)) == (200, [])
+    has_timed_out.set()
+    _until(lambda: any("hangs" in row["text"] for row in lab.rows()))
+    lab.click("dismiss")
+    assert activity.failures(lab.results) == []
+
+
+def test_a_job_on_this_machine_blocks_local_sweeps(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lab.client, "node_ips", lambda: {"127.0.0.1"})
+    _until(lambda: lab.results.cluster_state and lab.results.cluster_state.has_this_machine)
+    lab.follow()
+    with pytest.raises(InputError, match="tiny is running"):
+        activity.start_suite(lab.results, SUITE, "second")
+
+
+def test_a_malformed_suite_leaves_the_cluster_available(lab: Lab) -> None:
+    lab.client.metadata = {"paxoscope_suite": f"x = {3000 * '['}{3000 * ']'}"}
+    lab.restart()
+    assert lab.results.cluster_state is not None
+    assert lab.results.cluster_state.problem == ""
+
+
+def test_a_job_still_holds_its_folder_after_a_restart_during_an_outage(lab: Lab) -> None:
+    lab.follow()
+    lab.client.outage = ConnectionFailed("is off")
+    lab.restart()
+    assert [row["text"] for row in lab.rows()] == ["is off"]
+    with pytest.raises(InputError, match="tiny is running"):
+        activity.start_suite(lab.results, SUITE, "tiny")
+
+
+def test_proxied_readers_do_not_learn_the_address(lab: Lab) -> None:
+    proxied = {"X-Forwarded-For": "somewhere"}
+    lab.follow()
+    assert list(result_sweeps.job_button(lab.results, "tiny"))
+    with lab.browser.application.test_request_context(headers=proxied):
+        assert not list(result_sweeps.job_button(lab.results, "tiny"))
+    lab.client.outage = ConnectionFailed(f"{ADDRESS}: is off")
+    _until(lambda: ADDRESS in lab.rows()[0]["text"])
+    assert ADDRESS not in lab.browser.get("/activity", headers=proxied).text
+
+
+def test_closing_ends_a_download_between_two_runs(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lab.client.finish_run("b")
+    read, is_reading = lab.client.read_result_file, Event()
+    cluster = lab.results.cluster
+    assert cluster is not None
+
+    def read_slowly(job: Any, name: str) -> bytes | None:
+        if name == "timeline/a.parquet":
+            is_reading.set()
+            _until(lambda: any(each._is_closing.is_set() for each in cluster._followers.values()))
+        return read(job, name)
+
+    monkeypatch.setattr(lab.client, "read_result_file", read_slowly)
+    cluster_jobs.fetch(lab.results, JOB)
+    assert is_reading.wait(TIMEOUT_S)
+    lab.results.close()
+    assert lab.runs() == ["a"]
+    assert not {"cluster", JOB} & {thread.name for thread in all_threads()}
