@@ -12,7 +12,14 @@ from experiments.suite.run_config import config_of
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import PATIENT, Settings, stored
 
-_NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host", "modelled_cores")
+_NOT_MODELLED = (
+    "profile",
+    "disk",
+    "dilation",
+    "cores_per_host",
+    "modelled_cores",
+    "execution_threads",
+)
 LIMITS = [key for key in HostLimits.__struct_fields__ if key not in _NOT_MODELLED]
 
 
