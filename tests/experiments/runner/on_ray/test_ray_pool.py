@@ -10,7 +10,7 @@ import pytest
 import ray
 
 from actors.runtime.cores import available_cores
-from experiments.errors import ConnectionFailed, RunFailed
+from experiments.errors import RunFailed
 from experiments.runner.events import Ended
 from experiments.runner.on_ray import ray_pool
 from experiments.runner.on_ray.ray_backend import RayBackend
@@ -65,12 +65,11 @@ def test_the_cores_of_a_machine_with_several_nodes_count_once(
 
 def test_lost_nodes_have_no_cores(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     (node,) = [each for each in ray.nodes() if each["Alive"]]
-    monkeypatch.setattr(ray, "nodes", lambda: [node | {"NodeID": "0" * 56}])
-    with pytest.raises(RunFailed, match="has no CPUs"):
-        RayWorkerPool(address).__enter__()
-    monkeypatch.setattr(ray, "nodes", lambda: [node | {"Alive": False}])
-    with pytest.raises(ConnectionFailed):  # Without any node, even the head is gone.
-        RayWorkerPool(address).__enter__()
+    head, lost = node | {"Resources": {}}, node | {"NodeID": "0" * 56}
+    for nodes in ([lost], [lost | {"Alive": False}], []):
+        monkeypatch.setattr(ray, "nodes", lambda nodes=nodes: [head, *nodes])
+        with pytest.raises(RunFailed, match="has no CPUs"):
+            RayWorkerPool(address).__enter__()
 
 
 def test_a_node_with_other_code_is_refused(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
