@@ -30,7 +30,7 @@ class Screen(NamedTuple):
 
 SCREENS = {
     "dashboard.png": Screen("", ".scatterlayer .point", 900),
-    "form.png": Screen("start", "#form-size:has-text('runs')", 784),
+    "form.png": Screen("start", "#form-time:has-text('About')", 900),
     "design.png": Screen("design", ".scatterlayer .trace", 716),
     "playground.png": Screen("playground?lesson=2&t=30", ".stage", 840),
 }

@@ -59,6 +59,9 @@ _CAVEATS = ("overloaded", "lower_bound_percentile", "unanswered")
 
 _PAGE_SIZES = (20, 50, 100)
 
+_CELL_PADDING_PIXELS = 24
+_DIGIT_PIXELS = 7
+
 
 def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any]]) -> Any:
     """Return the table with `table_rows`, and the filters and ticked rows of a state."""
@@ -179,7 +182,7 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             "headerName": measure.heading,
             "headerTooltip": f"{measure.label}: {measure.meaning}",
             "filter": "agNumberColumnFilter",
-            "minWidth": 120,
+            "minWidth": _measure_width_pixels(runs.get(measure.column)),
             "headerClass": "measure",
             "cellClass": "measure",  # It shows the interval in a second line.
             # `measured` is a function of the dashboard's JavaScript, which formats a cell.
@@ -232,6 +235,13 @@ def _measure_fields(point: Point) -> dict[str, float | str | None]:
 def _number_fields(measures: Sequence[str]) -> list[str]:
     """Return the fields of a row that hold some measures, with their intervals and caveats."""
     return [*_CAVEATS, *(f"{measure}{end}" for measure in measures for end in ENDS)]
+
+
+def _measure_width_pixels(values: "pd.Series[float] | None") -> int:
+    """Return a column width that fits the interval of the largest value."""
+    largest = values.max() if values is not None else math.nan
+    text = format_three_digits(largest) if 0 < largest < math.inf else ""
+    return max(120, _CELL_PADDING_PIXELS + _DIGIT_PIXELS * len(f"({text}-{text})"))
 
 
 def _setting_column(key: str) -> dict[str, Any]:

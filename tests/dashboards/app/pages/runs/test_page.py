@@ -43,7 +43,7 @@ def test_only_ticked_rows_are_drawn_and_two_are_compared(site: Site) -> None:
     tick(page, 2)
     expect(page.locator(POINTS)).to_have_count(2)
     expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
-    expect(page.get_by_text(re.compile(r"[\d.]+\N{MULTIPLICATION SIGN}")).first).to_be_visible()
+    expect(page.get_by_text(re.compile("[0-9.]+\N{MULTIPLICATION SIGN}")).first).to_be_visible()
     page.wait_for_url(lambda url: url.count("ticked=") == 2)
     page.reload()
     expect(page.get_by_role("columnheader", name="second vs. first")).to_be_visible()
