@@ -5,7 +5,7 @@ A page shows the `change_button` beside the results of a folder, a `change_addre
 first shows what it will cost.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlencode
 
@@ -42,7 +42,7 @@ class FormQuery(NamedTuple):
     """The result folder to start from."""
     changes: Mapping[str, str] = {}
     """Entries that replace settings of that origin, also in its cases."""
-    to_choose: Sequence[str] = ()
+    to_choose: tuple[str, ...] = ()
     """The fields to highlight, so that the user chooses their values."""
     entries: Mapping[str, Entry] = {}
     """The entries that the user has made since."""
@@ -62,9 +62,14 @@ class FormQuery(NamedTuple):
             suite=given.get("suite", [""])[-1],
             folder=given.get("folder", [""])[-1],
             changes={key: entry for key, _, entry in changes},
-            to_choose=[key for key in given.get("choose", []) if key in FIELDS],
+            to_choose=tuple(key for key in given.get("choose", []) if key in FIELDS),
             entries=entries,
         )
+
+    @property
+    def is_blank(self) -> bool:
+        """Whether the form opens with its defaults."""
+        return self == FormQuery()
 
     @property
     def text(self) -> str:

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import pandas as pd
 
 from dashboards.figures.drawing.curves import Curve
-from experiments.analysis import ComparisonTable, Ratio, Row, Verdict, compare, speedup
+from experiments.analysis import ComparisonTable, Ratio, Row, Verdict, compare
 from experiments.schema import THROUGHPUT, Point
 
 
@@ -27,11 +27,6 @@ class ProtocolPair(NamedTuple):
     def contrast(self) -> Ratio:
         """The ratio of the measured throughputs, whether or not they are peaks."""
         return compare(self.faster, self.slower, THROUGHPUT)
-
-    @property
-    def gain(self) -> Ratio:
-        """The faster protocol's peak relative to the slower one's."""
-        return speedup(self.faster, self.slower)
 
     @property
     def ratio(self) -> float:

@@ -22,9 +22,8 @@ def with_defaults_of_folder(suite: Suite, folder: Path) -> Suite:
     Raise InputError for an axis without effect, unless the folder's runs have it already.
     """
     stored = _suite_of(folder)
-    for key, problem in idle_axes(suite):
-        if key not in stored.get("axes", ()):
-            raise InputError(f"{suite.name}: {key} = {suite.axes[key]}: {problem}")
+    for key, problem in idle_axes(suite, stored.get("axes", ())):
+        raise InputError(f"{suite.name}: {key} = {suite.axes[key]}: {problem}")
     # Run ids already account for the changes before `PLANNED_SINCE`.
     revision = max(stored["revision"], PLANNED_SINCE - 1)
     if suite.revision <= revision:

@@ -4,7 +4,7 @@ The answer errs on the side of an effect: a user's protocol, system or service m
 None of them is imported here, so stored results can be checked, too.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -123,9 +123,16 @@ def affects(key: str, points: Sequence[RunConfig]) -> bool:
     return any(applies(each, point) for each in keys for point in points)
 
 
-def idle_axes(suite: Suite) -> Iterator[tuple[str, str]]:
-    """Yield each axis of a suite that affects no point, with the reason and the remedy."""
-    keys = [key for key, axis in suite.axes.items() if len(axis) > 1 and DECLARED[key].needs]
+def idle_axes(suite: Suite, stored_axes: Collection[str] = ()) -> Iterator[tuple[str, str]]:
+    """Yield each axis of a suite that affects no point, with the reason and the remedy.
+
+    The axes that the suite's result folder has stored are exempt, so that it can be continued.
+    """
+    keys = [
+        key
+        for key, axis in suite.axes.items()
+        if len(axis) > 1 and DECLARED[key].needs and key not in stored_axes
+    ]
     if not keys:
         return
     points = list(suite.points())

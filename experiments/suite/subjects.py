@@ -68,7 +68,7 @@ def suites_by_subject() -> dict[str, dict[str, str]]:
     for name in dict.fromkeys([*first_names, *built_in]):
         path = built_in[name]
         subject = next((subject for subject in SUBJECTS if subject.has(path)), _OTHERS)
-        summary, _ = description_of(name)
+        summary, _ = _description_in(path)
         grouped.setdefault(subject.title, {})[name] = summary
     return grouped
 
@@ -76,5 +76,8 @@ def suites_by_subject() -> dict[str, dict[str, str]]:
 @cache
 def description_of(name: str) -> tuple[str, str]:
     """Return the first line of a built-in suite's description, and its introduction."""
-    text = built_in_suites()[name].read_text("utf-8")
-    return split_description(tomllib.loads(text)["description"])
+    return _description_in(built_in_suites()[name])
+
+
+def _description_in(path: Path) -> tuple[str, str]:
+    return split_description(tomllib.loads(path.read_text("utf-8"))["description"])

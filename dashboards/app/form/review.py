@@ -220,9 +220,8 @@ def _find_conflicts(result: Review, stored_axes: Collection[str]) -> None:
             result.errors.setdefault(LOAD, f"{key} = {conflict}")
         else:
             result.errors.setdefault(key, conflict)
-    for key, problem in idle_axes(result.suite):
-        if key not in stored_axes:
-            result.errors.setdefault(key, f"this setting {problem}")
+    for key, problem in idle_axes(result.suite, stored_axes):
+        result.errors.setdefault(key, f"this setting {problem}")
 
 
 def _is_continued(origin: Origin, entries: Mapping[str, Entry]) -> bool:

@@ -63,10 +63,9 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
 def layout(results: ResultIndex, query: str) -> Any:
     """Return the page. The questions come first, unless a link has filled in the form."""
     has_form = activity.can_start_suites(results)
-    is_blank = not any(FormQuery.parse(query))
     parts = [
         html.H1("New sweep"),
-        *(_questions(has_form=has_form) if is_blank else ()),
+        *(_questions(has_form=has_form) if FormQuery.parse(query).is_blank else ()),
         start_form.layout(results, query) if has_form else note(activity.why_no_suites(results)),
         # Only these cards follow the commands. Laying out the page again would disturb typing.
         html.Div(_task_cards(results), id="start-tasks"),

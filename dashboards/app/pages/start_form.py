@@ -130,7 +130,7 @@ def _cluster_entries(results: ResultIndex, query: FormQuery, origin: Origin) -> 
     """Return the entries that preselect the cluster, if the form's origin is meant for it."""
     if results.cluster is None or BACKEND in query.changes:
         return {}
-    if query == FormQuery.parse(""):
+    if query.is_blank:
         return {BACKEND: [CLUSTER], "profile": []}
     was_job = origin.kind == "folder" and read_jobs(results.root / origin.name) is not None
     if not (was_job or query.suite in ON_CLUSTER.names):
