@@ -15,7 +15,7 @@ from experiments.reproduction.real_hosts.stored import BUILT_IN_FILE, summarise
 
 
 def store(folder: Path) -> None:
-    """Replace the built-in measurement, and its figure in the README."""
+    """Replace the built-in measurement, and its figure in the findings."""
     measurement = summarise(folder)
     content = msgspec.json.encode(measurement)
     BUILT_IN_FILE.write_bytes(content.replace(b"],", b"],\n") + b"\n")  # A line for each column.

@@ -1,28 +1,30 @@
 """The page of suites, from the class `Suite` and the built-in suite files."""
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import msgspec
 
 from docs.generator import source
 from docs.generator.markdown import code, fence, prose, table
+from experiments.storage.environment import ROOT
 from experiments.suite import Suite, built_in_suites
-from experiments.suite.definition import split_description
+from experiments.suite.subjects import SUBJECTS, description_of
 
 
 def page() -> Iterator[str]:
-    """Yield the keys of a suite, and each built-in suite with its file."""
+    """Yield the keys of a suite, and each built-in suite with its file or a link to it."""
     yield "# Suites"
     yield "A suite is a TOML file that describes a set of runs by their [settings](settings.md)."
     yield "## Keys of a suite"
     yield table(("key", "default", "meaning"), _keys())
     yield "## Built-in suites"
     yield "`paxoscope run NAME` runs one. `paxoscope list --all` says how long each takes."
-    texts = {name: path.read_text(encoding="utf-8") for name, path in built_in_suites().items()}
-    rows = ((f"[`{name}`](#suite-{name})", _title(text)) for name, text in texts.items())
+    paths = built_in_suites()
+    rows = ((f"[`{name}`](#suite-{name})", prose(description_of(name)[0])) for name in paths)
     yield table(("suite", "title"), rows)
-    for name, text in texts.items():
-        yield from (f"### Suite `{name}`", fence("toml", text))
+    for name, path in paths.items():
+        yield from (f"### Suite `{name}`", _file(path))
 
 
 def _keys() -> Iterator[tuple[str, str, str]]:
@@ -34,5 +36,9 @@ def _keys() -> Iterator[tuple[str, str, str]]:
             yield code(key.name), shown, prose(key.doc)
 
 
-def _title(text: str) -> str:
-    return prose(split_description(msgspec.toml.decode(text)["description"])[0])
+def _file(path: Path) -> str:
+    """Quote the suites that `paxoscope list` shows. The others serve our own evaluations."""
+    if any(path.stem in subject.names for subject in SUBJECTS):
+        return fence("toml", path.read_text(encoding="utf-8"))
+    relative = path.relative_to(ROOT).as_posix()
+    return f"[{code(relative)}](../../{relative})"

@@ -112,14 +112,14 @@ def spelled_out(estimate: Estimate, format_number: Callable[[float], str], unit:
     return f"{number} ({ends})" if ends else number
 
 
-def spelled_out_rate(rate: Estimate, unit: str = " requests/s") -> str:
+def spelled_out_rate(rate: Estimate) -> str:
     """Return a throughput for a sentence, with three significant digits."""
-    return spelled_out(rate, lambda rps: f"{round_significant(rps):,.0f}", unit)
+    return spelled_out(rate, lambda rps: f"{round_significant(rps):,.0f}", " requests/s")
 
 
-def spelled_out_times(times: Estimate, unit: str = " times") -> str:
+def spelled_out_times(times: Estimate) -> str:
     """Return a ratio for a sentence, with one decimal."""
-    return spelled_out(times, "{:.1f}".format, unit)
+    return spelled_out(times, "{:.1f}".format, " times")
 
 
 def cautious_times(times: Estimate) -> str:

@@ -18,7 +18,7 @@ import pytest
 from docs.generator.examples import fences, follow
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import built_in_suites, load_suite
-from tests.docs.pages import PAGES, ROOT, USERS_PAGES, blocks, name_of, read
+from tests.docs.pages import DOCS, PAGES, ROOT, USERS_PAGES, blocks, name_of, read
 from tests.support.command import Command
 from tests.support.command_parser import ROOT_COMMAND, parse
 
@@ -36,6 +36,8 @@ def pages_to_run() -> Iterator[Any]:
         if blocks(page.read_text(), "sh"):
             marks = () if page.stem == "failover" else pytest.mark.long
             yield pytest.param(page, id=name_of(page), marks=marks)
+    findings = DOCS / "explanations/findings.md"
+    yield pytest.param(findings, id=name_of(findings), marks=pytest.mark.release)
 
 
 @pytest.mark.system

@@ -14,7 +14,7 @@ from experiments.model.model_errors import (
 from tests.docs.pages import ROOT
 
 SPAN = re.compile(r"[+-]\d+%(?: to [+-]\d+%)?")
-COUNT = re.compile(r"\d+ of \d+ peaks of (?:external systems|our own protocols)")
+EXTERNAL_COUNT = re.compile(r"\d+ of \d+ peaks of external systems")
 
 PEAKS = built_in_validation().peak_errors(Origin.EXTERNAL)
 OWN_PEAKS = built_in_validation().peak_errors(Origin.OWN)
@@ -43,9 +43,27 @@ STATED = {
 """The errors that each page states, in its order."""
 
 
+def text_of(page: str) -> str:
+    return " ".join((ROOT / page).read_text(encoding="utf-8").split())
+
+
 @pytest.mark.parametrize("page", STATED)
-def test_a_page_states_the_count_and_the_errors_of_the_scorecard(page: str) -> None:
-    text = " ".join((ROOT / page).read_text(encoding="utf-8").split())
-    assert SPAN.findall(text) == [errors.span for errors in STATED[page]]
-    assert COUNT.findall(text) == COUNT.findall(built_in_validation().sentence)
-    assert len(COUNT.findall(text)) == 2
+def test_a_page_states_the_errors_of_the_scorecard(page: str) -> None:
+    assert SPAN.findall(text_of(page)) == [errors.span for errors in STATED[page]]
+
+
+@pytest.mark.parametrize("page", STATED)
+def test_a_page_states_the_hits_on_external_systems(page: str) -> None:
+    (count,) = EXTERNAL_COUNT.findall(built_in_validation().sentence)
+    assert EXTERNAL_COUNT.findall(text_of(page)) == [count]
+
+
+@pytest.mark.parametrize("page", STATED)
+def test_a_page_states_the_hits_on_our_protocols_for_slow_links_and_slow_cpus(page: str) -> None:
+    """Their sum would hide that the model misses nearly all peaks with a slow CPU."""
+    stated = re.findall(r"(\d+) of (\d+)[^.,]* with a slow (link|CPU)", text_of(page))
+    kinds = {Situation.SLOW_LINK: "link", Situation.SLOW_CPU: "CPU"}
+    assert stated == [
+        (str(errors.hits), str(errors.values), kinds[situation])
+        for situation, errors in OWN_PEAKS.items()
+    ]

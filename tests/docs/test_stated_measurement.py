@@ -10,7 +10,7 @@ from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES
 from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
 from experiments.text.numbers import spelled_out_times
-from tests.docs.pages import read, rows, section
+from tests.docs.pages import blocks, read, rows, section
 
 BUILT_IN = built_in_measurement()
 ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated hosts").split(
@@ -42,3 +42,10 @@ def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
     assert stated == [
         spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios
     ]
+
+
+def test_the_headline_has_the_simulated_gain_and_price_of_the_findings() -> None:
+    (answer,) = blocks(section(read("explanations/findings.md"), "At equal load"), "text")
+    gain, price = re.findall(r"([\d.]+)\N{MULTIPLICATION SIGN}", answer)
+    stated = re.findall(r"([\d.]+) times", section(read("../README.md"), "Headline result"))
+    assert stated[-2:] == [price, gain]

@@ -2,7 +2,8 @@
 
 import pandas as pd
 
-from actors.notation.formatting import format_significant
+from actors.notation.formatting import format_significant, joined
+from experiments.analysis import Estimate
 from experiments.reproduction.readings import (
     COMPARED,
     Points,
@@ -15,7 +16,7 @@ from experiments.reproduction.readings import (
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.suite.measured_suites import LINKS, REPLICAS
-from experiments.text.numbers import spelled_out_rate, spelled_out_times
+from experiments.text.numbers import ends_text, estimate_text, with_bound
 
 PEAK_HEADINGS = ("bytes", "hosts", "protocol", "requests/s", "speedup", "bottleneck")
 HEADINGS = (*PEAK_HEADINGS, "leader CPU (µs/request)", "follower CPU (µs/request)")
@@ -42,8 +43,13 @@ def _row(of_point: pd.DataFrame, baseline: pd.DataFrame) -> list[str]:
         f"{point['request_bytes']:,}",
         str(point["replicas"]),
         COMPARED[point["protocol"]],
-        spelled_out_rate(peak_of(of_point), unit=""),
-        spelled_out_times(ratio_of_peaks(of_point, baseline), unit="") if has_speedup else "",
+        estimate_text(peak_of(of_point)),
+        _speedup_text(ratio_of_peaks(of_point, baseline)) if has_speedup else "",
         short_name(Bottleneck.of(point)),
         *map(format_significant, cpu_times_us(point)),
     ]
+
+
+def _speedup_text(times: Estimate) -> str:
+    one_decimal = "{:.1f}".format
+    return joined(with_bound(one_decimal(times.value), times.bound), ends_text(times, one_decimal))

@@ -352,3 +352,17 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
     assert laptop.sweep()[1] == [3]
     laptop.run(down)
     assert laptop.hosts.packets_to_outside() == 0
+
+
+@pytest.mark.release
+@pytest.mark.timeout(REPRODUCTION_S)
+def test_the_commands_of_the_readme_measure_the_machines(laptop: Laptop) -> None:
+    (commands,) = (each for each in blocks(read("../README.md"), "console") if "ray up" in each)
+    up, submit = commands.splitlines()
+    laptop.run(up)
+    output = laptop.run(submit, timeout_s=REPRODUCTION_S)
+    assert {*_announced_addresses(output)} == {*map(laptop.hosts.address, laptop.hosts.names)}
+    runs = store.read_runs(laptop.hosts.home("host-0") / "results/real_hosts")
+    assert {*runs["nodes"]} == {3}
+    assert {*runs.loc[runs["arrival_rate_rps"] > 0, "protocol"]} == {"jpaxos", "spaxos"}
+    assert laptop.hosts.packets_to_outside() == 0
