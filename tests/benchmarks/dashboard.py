@@ -57,6 +57,7 @@ SUITE = Suite(
     base={
         "backend": "simulation",
         "profile": "ethernet-100mbit",
+        "network_delay_ms": 10.0,  # On a LAN, these two runs would take ten minutes.
         "clients": 100,
         "warmup_s": 1.0,
         "duration_s": 4.0,

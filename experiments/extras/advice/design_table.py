@@ -230,7 +230,7 @@ def _legend_of_peaks(decision: Decision) -> Iterator[str]:
         yield f"Peaks {'without a mark ' if has_computed or has_bounds else ''}are simulated."
     if names := [row.design.name for row in decision.assessments if row.is_peak_overestimated]:
         yield (
-            f"Where {listed(names, 'or')} is CPU-bound, external systems fell short of the "
+            f"CPU-bound external systems with {listed(names, 'or')} fell short of the "
             "modelled peak."
         )
     if decision.best_setting is not baseline:
