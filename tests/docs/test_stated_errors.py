@@ -11,7 +11,7 @@ from experiments.model.model_errors import (
     Statistic,
     built_in_validation,
 )
-from tests.docs.pages import ROOT
+from tests.docs.pages import unwrapped
 
 SPAN = re.compile(r"[+-]\d+%(?: to [+-]\d+%)?")
 EXTERNAL_COUNT = re.compile(r"\d+ of \d+ peaks of external systems")
@@ -22,8 +22,8 @@ MEANS = built_in_validation().latency_errors(Statistic.MEAN)
 FAULTS = built_in_validation().fault_errors()
 
 STATED = {
-    "README.md": [],
-    "docs/explanations/model.md": [
+    "../README.md": [],
+    "explanations/model.md": [
         PEAKS[Situation.LINK],
         PEAKS[Situation.SMALL_REQUESTS],
         PEAKS[Situation.CPU],
@@ -43,25 +43,21 @@ STATED = {
 """The errors that each page states, in its order."""
 
 
-def text_of(page: str) -> str:
-    return " ".join((ROOT / page).read_text(encoding="utf-8").split())
-
-
 @pytest.mark.parametrize("page", STATED)
 def test_a_page_states_the_errors_of_the_scorecard(page: str) -> None:
-    assert SPAN.findall(text_of(page)) == [errors.span for errors in STATED[page]]
+    assert SPAN.findall(unwrapped(page)) == [errors.span for errors in STATED[page]]
 
 
 @pytest.mark.parametrize("page", STATED)
 def test_a_page_states_the_hits_on_external_systems(page: str) -> None:
     (count,) = EXTERNAL_COUNT.findall(built_in_validation().sentence)
-    assert EXTERNAL_COUNT.findall(text_of(page)) == [count]
+    assert EXTERNAL_COUNT.findall(unwrapped(page)) == [count]
 
 
 @pytest.mark.parametrize("page", STATED)
 def test_a_page_states_the_hits_on_our_protocols_for_slow_links_and_slow_cpus(page: str) -> None:
     """Their sum would hide that the model misses nearly all peaks with a slow CPU."""
-    stated = re.findall(r"(\d+) of (\d+)[^.,]* with a slow (link|CPU)", text_of(page))
+    stated = re.findall(r"(\d+) of (\d+)[^.,]* with a slow (link|CPU)", unwrapped(page))
     kinds = {Situation.SLOW_LINK: "link", Situation.SLOW_CPU: "CPU"}
     assert stated == [
         (str(errors.hits), str(errors.values), kinds[situation])
