@@ -18,7 +18,7 @@ from hashlib import blake2b
 from typing import Any
 from urllib.parse import parse_qs
 
-from dash import Dash, Input, Output, State, dcc, html
+from dash import Dash, Input, Output, Patch, State, dcc, html
 
 from dashboards.app import activity
 from dashboards.app.result_index import ResultIndex, Stamp
@@ -56,12 +56,17 @@ def trigger(trigger_id: str, change: Change) -> Any:
     return html.Button(id=trigger_id, hidden=True, **attributes)
 
 
-def one_at_a_time(trigger_id: str) -> list[tuple[Output, bool, bool]]:
-    """Return the value for a callback's `running` that disables its trigger while it runs.
+def one_at_a_time(trigger_id: str) -> list[tuple[Output, Patch, Patch]]:
+    """Return the value for a callback's `running` that holds back its trigger while it runs.
 
     Dash drops an answer if a newer request was sent, so a slow server would never update the page.
+    The callback's other inputs can still make requests overlap. So the store `pending-requests`
+    has a list per trigger, with one item for each unanswered request.
     """
-    return [(Output(trigger_id, "disabled"), True, False)]
+    sent, answered = Patch(), Patch()
+    sent[trigger_id].append(None)  # Unlike addition, this needs no initial value.
+    del answered[trigger_id][0]
+    return [(Output("pending-requests", "data"), sent, answered)]
 
 
 def page_marker(results: ResultIndex, change: Change, query: str) -> Any:

@@ -53,6 +53,7 @@ def layout(root: Path, prefix: str) -> Any:
             # `activity.js` sets and clicks these to lay out the page again.
             dcc.Store(id="redraw-query"),
             html.Button(id="redraw", hidden=True),
+            dcc.Store(id="pending-requests", data={}),  # See `following.one_at_a_time`.
             dcc.Store(id="kept-key", data=""),
             dcc.Store(id="templates", data=templates),
             html.A("Skip to the content", href="#content", className="skip"),

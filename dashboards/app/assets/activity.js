@@ -80,7 +80,8 @@
 
     // Click a trigger, unless that is too early. Then a later poll does it. Return whether it was clicked.
     function fire(trigger, change, state) {
-        if (trigger.disabled) {
+        const pendingRequests = globalThis.dash_component_api.getLayout("pending-requests").props.data;
+        if (pendingRequests[trigger.id]?.length) {
             return false;
         }
         if (SLOW_CHANGES.includes(change)) {
