@@ -10,12 +10,14 @@ from dashboards.app.pages import point_panel
 from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.result_index import ResultIndex
+from dashboards.figures.selection.choices import CARDS
 from experiments.analysis.warnings.result_checks import group_by_rule
 from tests.dashboards.app.browsing import Site, click_a_point
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 
 HAS_POINT = re.compile("point=")
+PANEL_FIGURES = 3
 
 
 def test_the_keyboard_opens_and_closes_the_panel_and_its_link_restores_it(site: Site) -> None:
@@ -23,20 +25,20 @@ def test_the_keyboard_opens_and_closes_the_panel_and_its_link_restores_it(site: 
     name = "S-Paxos, 3 hosts, 100 clients"
     button, panel = page.get_by_role("button", name=name), page.get_by_role("dialog", name=name)
     button.press("Enter")
-    expect(panel.locator(".js-plotly-plot")).to_have_count(3)
+    expect(panel.locator(".js-plotly-plot")).to_have_count(PANEL_FIGURES)
     address = page.url
     page.keyboard.press("Escape")
     expect(page).not_to_have_url(HAS_POINT)
     expect(button).to_be_focused()
     page.goto(address)
-    expect(panel.locator(".js-plotly-plot")).to_have_count(3)
+    expect(panel.locator(".js-plotly-plot")).to_have_count(PANEL_FIGURES)
 
 
 @pytest.mark.long
 def test_a_marker_opens_the_panel_again_after_it_was_closed(site: Site) -> None:
     page = site.open("/")
     panel = page.get_by_role("dialog", name="JPaxos, 3 hosts, 10 clients")
-    expect(page.locator("#further-figures .js-plotly-plot")).to_have_count(3)
+    expect(page.locator("#further-figures .js-plotly-plot")).to_have_count(len(CARDS))
     for _ in range(2):
         click_a_point(page, page.get_by_role("dialog"))
         panel.get_by_role("button", name="Close").click()
@@ -48,7 +50,7 @@ def test_a_row_opens_a_panel_that_fits_a_phone_and_back_closes_it(site: Site) ->
     site.page.set_viewport_size({"width": 390, "height": 844})
     page = site.open("/", folder="before")
     page.locator(".comparison td.protocol").last.click()
-    expect(page.locator(".stackable .legend")).to_have_count(6)
+    expect(page.locator(".stackable .legend")).to_have_count(len(CARDS) + PANEL_FIGURES)
     boxes = page.locator("html, .stackable, [role=dialog]")
     assert boxes.evaluate_all("all => all.every(box => box.scrollWidth <= box.clientWidth)")
     assert figure_faults(page) == []
