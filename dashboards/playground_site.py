@@ -51,14 +51,14 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     pyodide = downloads.pyodide(lock) if offline else {}
     code_mirror, code_mirror_links = _code_mirror(offline=offline)
     code = modules.archive()
+    scripts = _scripts()
     setup = {
         **player.setup(),
         "player": "player.js",
-        "python": _python_setup(code, lock, pyodide),
+        "python": _python_setup(code, scripts["worker.js"], lock, pyodide),
         "files": [_exercise_for_editor(file) for file in FILES.values()],
         "codeMirror": code_mirror_links,
     }
-    scripts = _scripts()
     page = _ENVIRONMENT.get_template(_PAGE).render(
         setup=setup,
         sheets=[name for name in scripts if name.endswith(".css")],
@@ -94,9 +94,9 @@ def _code_mirror(*, offline: bool) -> tuple[dict[str, bytes], list[tuple[str, st
 
 
 def _python_setup(
-    code: bytes, lock: Mapping[str, Any], pyodide: Mapping[str, bytes]
+    code: bytes, worker: bytes, lock: Mapping[str, Any], pyodide: Mapping[str, bytes]
 ) -> dict[str, Any]:
-    """Return what the page needs to start Python with our `code`.
+    """Return what the page needs to start Python with our `code`, in the script `worker`.
 
     `lock` is Pyodide's list of packages. `pyodide` has the files of Pyodide if the site includes
     them, and is empty otherwise.
@@ -111,7 +111,7 @@ def _python_setup(
         # The address changes with the code, because browsers cache files for a while.
         "code": (f"{_ARCHIVE}?{_digest(code)}", downloads.integrity(code)),
         # The name under which the browser stores a snapshot of Python, for faster later starts.
-        "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code),
+        "image": _digest(downloads.PYODIDE.encode(), *pyodide.values(), code, worker),
         "runtime": runtime,
         "lock": lock,
         "hashes": downloads.hashes(lock),

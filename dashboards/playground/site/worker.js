@@ -90,13 +90,13 @@ async function start(files, packages, image) {
 
 // --- Images -------------------------------------------------------------------------------------
 
-// Yield the path and the content of each module below a folder.
+// Yield the path and the content of each file below a folder.
 function* read(FS, folder) {
     for (const name of FS.readdir(folder).filter((each) => each !== "." && each !== "..")) {
         const path = `${folder}/${name}`;
         if (FS.isDir(FS.stat(path).mode)) {
             yield* read(FS, path);
-        } else if (/\.(py|pyc|so)$/.test(name)) {
+        } else {
             const content = FS.readFile(path);
             if (name.endsWith(".pyc")) {
                 content[4] = 1; // Valid whatever the time of its source. See PEP 552.

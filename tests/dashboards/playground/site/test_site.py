@@ -114,6 +114,18 @@ def test_python_in_the_browser_plays_what_a_reader_changes(ready: Page) -> None:
     expect(ready.locator(".host")).to_have_count(3)
 
 
+def test_a_second_visit_starts_python_from_its_kept_image(started: Page, address: str) -> None:
+    count_images = "async () => (await (await caches.open('paxoscope')).keys()).length"
+    wait_until(lambda: started.evaluate(count_images))
+    downloads: list[str] = []
+    with started.context.new_page() as page:
+        page.on("request", lambda request: downloads.append(request.url))
+        page.goto(address)
+        choose_three_hosts(page)
+        expect(page.locator(".host")).to_have_count(3)
+    assert not any("paxoscope.tar.xz" in each for each in downloads)
+
+
 def test_python_in_the_browser_plays_groups(ready: Page) -> None:
     lessons = ready.get_by_label("Lesson", exact=True)
     lessons.select_option("groups")
