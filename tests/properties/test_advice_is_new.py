@@ -40,6 +40,8 @@ def test_every_fix_is_a_valid_option_and_is_not_repeated(
     always = RULES[name]._replace(finds=lambda runs: runs["run_id"] != "")
     monkeypatch.setattr(result_checks, "RULES", {name: always})
     troubled = {"completed": 500.0, "filling_requests": 1e7, "group_leaders": "sticky"}
+    if name == "small-pool":  # Only an open loop has a pool.
+        troubled["arrival_rate_rps"] = 2 * FAULTLESS["throughput_rps"].iloc[0]
     runs = FAULTLESS.head(1).assign(
         **troubled, client_actors=1, warmup_s=0.1, compaction_cycle_s=9.0
     )
