@@ -141,6 +141,7 @@ def test_repeats_and_a_precision_keep_the_rates(tmp_path: Path) -> None:
 
 @pytest.mark.long
 @pytest.mark.ray
+@pytest.mark.alone  # On busy cores, the open loop is repeated with up to 16-fold time dilation.
 def test_ray_actors_have_the_median_of_the_simulator(tmp_path: Path) -> None:
     table = run(tmp_path, protocol="jpaxos", backend=["simulation", "ray"]).table()
     assert list(table["latency_at_arrival_rate_rps"]) == [50, 50]
