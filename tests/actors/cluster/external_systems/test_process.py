@@ -4,8 +4,7 @@ import signal
 import socket
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
@@ -15,7 +14,7 @@ from actors import operating_system
 from actors.cluster.external_systems.host_node import SocketTraffic
 from actors.cluster.external_systems.process import HostProcess
 from actors.systems.system import SPARE_PORTS
-from tests.support.on_ray import TIMEOUT_S
+from tests.support.polling import wait_until
 from tests.support.ray_head import free_ports
 
 OWNER = """
@@ -43,13 +42,6 @@ def process() -> Iterator[HostProcess]:
     yield created
     created.remove()
     assert not created.host.folder.exists()
-
-
-def wait_until(holds: Callable[[], object]) -> None:
-    until_s = time.monotonic() + TIMEOUT_S
-    while not holds():
-        assert time.monotonic() < until_s
-        time.sleep(0.01)  # Other processes send no event.
 
 
 def test_a_host_takes_only_ports_that_its_node_allows(monkeypatch: pytest.MonkeyPatch) -> None:

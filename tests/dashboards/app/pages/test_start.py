@@ -1,8 +1,6 @@
 """A sweep is set up, started, watched, stopped and resumed in a real browser."""
 
 import re
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 import psutil
@@ -16,16 +14,10 @@ from experiments.storage.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
 from experiments.text.summary import SUMMARY_FILE
 from tests.dashboards.app.browsing import TRACES, Site, open_site
+from tests.support.polling import wait_until
 
 SUITE = "srds12_unloaded"
 """The shortest simulated suite."""
-
-
-def wait_until(condition: Callable[[], bool]) -> None:
-    until_s = time.monotonic() + 120
-    while not condition():
-        assert time.monotonic() < until_s
-        time.sleep(0.01)
 
 
 @pytest.mark.long

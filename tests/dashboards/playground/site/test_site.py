@@ -15,6 +15,7 @@ from dashboards.playground.lessons import LESSONS
 from experiments.extras.teaching.play_requests import FILES
 from tests.dashboards.playground.released_links import TO_CODE
 from tests.experiments.extras.teaching.exercises.solutions import solution
+from tests.support.polling import wait_until
 from tests.support.static_site import QuietHandler, served
 
 requested: list[str] = []
